@@ -9,7 +9,8 @@ import urllib.request
 
 SECONDS_MAX = 30
 # The same engine without the browser around it, which takes half the CPU.
-HEADLESS_SHELL = "/usr/bin/chromium-headless-shell"
+# Not the script in /usr/bin: the driver would end only that, and leave the engine running.
+HEADLESS_SHELL = "/usr/lib/chromium/chromium-headless-shell"
 
 
 class Browser:
