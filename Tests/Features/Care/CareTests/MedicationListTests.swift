@@ -148,10 +148,15 @@ import Testing
             try await doctor.page(next), has: ["reported stopped", "still be dispensed"],
             lacks: ["?change="])
         let local = String(page.dropFirst("/patients/".count))
-        check(try await doctor.get("/fhir/Patient/\(local)/$summary").text, has: ["Cough"])
+        check(
+            try await doctor.get("/fhir/Patient/\(local)/$summary").text,
+            has: ["Cough", "on-hold, reported stopped"])
         // The clinic shares nothing else.
         try await prescriber.wait("\(chart)/medicines", for: "reported stopped", "Cough")
         try await prescriber.wait("/inbox", for: "reports a medicine as stopped", "Ada Quill")
+        check(
+            try await prescriber.get("/fhir/Patient/ada/$summary").text,
+            has: ["on-hold, reported stopped"])
         let held = try await prescriber.get("/fhir/MedicationRequest/held").text
         _ = try await prescriber.put(
             "/fhir/MedicationRequest/held", json: held.replacing("on-hold", with: "active"))

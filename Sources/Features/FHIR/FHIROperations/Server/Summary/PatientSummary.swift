@@ -1,5 +1,7 @@
+import AccessAudit
 import AccessPolicy
 import ConsoleKit
+import Contracts
 import FHIR
 import FHIRAPI
 import FeatureKit
@@ -73,10 +75,37 @@ extension OperationHandler {
             missing: gaps
                 + (isPartial ? ["The reader's role shows only part of the record."] : []))
         document.sources = try sources(records.contains { $0.custodian != nil })
+        document.reportedStopped = try reportedStopped(records, reader, isExtract: only != nil)
         for (section, rows) in zip(SummarySection.all, listed) {
             document.add(section, rows, conflicts: conflicts)
         }
         return document
+    }
+
+    /// The medicines that one of these records stops, or a `StopReport` that came by itself. An
+    /// extract cannot list another member's report. It tells of one, as a pharmacy is told, unless
+    /// that is more sensitive than the medicine.
+    private static func reportedStopped(_ all: [Record], _ reader: RecordReader, isExtract: Bool)
+        throws -> Set<Identifier>
+    {
+        let records = reader.records
+        let named = Set(all.flatMap(\.resource.stoppedMedicines))
+        let medicines = all.map(\.row).filter { MedicationList.types.contains($0.type) }
+        let hasReports = try !StopReport.all(about: medicines.map(\.record), in: records).isEmpty
+        func isReported(_ row: VersionRow) throws -> Bool {
+            guard hasReports, let medicine = try records.index.found(record: row.record) else {
+                return false
+            }
+            return try StopReport.all(about: [row.record], in: records).contains { report in
+                isExtract && report.data.share != nil
+                    ? report.data.sensitivity.isPermitted(by: medicine.data.sensitivity)
+                    : try reader.judge(report, .read).decision.isPermitted
+                        && reader.note(.opening, report)
+            }
+        }
+        return Set(
+            try medicines.filter { try named.contains($0.reference) || isReported($0) }
+                .map(\.record))
     }
 
     /// An extract has one member's records. So it also lists a stop of another member's medicine.

@@ -21,6 +21,8 @@ struct SummaryDocument {
     private let missing: [String]
     /// Members' names by `Record.custodian`; empty if everything is this member's.
     var sources: [Identifier?: String] = [:]
+    /// Medicines that a clinician has reported as stopped.
+    var reportedStopped: Set<Identifier> = []
     private var sections: [JSONObject] = []
     /// The cells of each section's narrative.
     private(set) var tables: [(title: String, rows: [SummaryRow])] = []
@@ -48,7 +50,8 @@ struct SummaryDocument {
         let items = listed.map {
             SummaryNarrative.Item(
                 resource: $0.resource, source: sources[$0.custodian],
-                isDisputed: disputed.contains($0.row.record))
+                isDisputed: disputed.contains($0.row.record),
+                isReportedStopped: reportedStopped.contains($0.row.record))
         }
         let cells = items.map { SummaryNarrative.cells(of: $0) { byReference[$0]?.resource } }
         var text = SummaryNarrative.table(

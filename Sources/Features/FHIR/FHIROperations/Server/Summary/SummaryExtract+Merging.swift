@@ -11,6 +11,20 @@ extension SummaryExtract {
         var rows: [[String]] = []
     }
 
+    /// Marks in each of one person's extracts the medicines that another reports as stopped.
+    package static func markingStops(in extracts: [SummaryExtract]) throws -> [SummaryExtract] {
+        let stopped = Set(
+            try extracts.flatMap { try $0.resources().values.flatMap(\.stoppedMedicines) })
+        return extracts.map { extract in
+            var marked = extract
+            for (place, entry) in extract.entries.enumerated()
+            where stopped.contains(entry.sharedReference) {
+                marked.entries[place].isReportedStopped = true
+            }
+            return marked
+        }
+    }
+
     /// One document from several members' extracts about one person, with the first one's Patient.
     ///
     /// - Parameter gaps: sentences on what is missing, for every narrative.
@@ -19,8 +33,9 @@ extension SummaryExtract {
     ) throws -> [UInt8] {
         var (head, subject): (JSONView?, String?)
         var (merged, entries) = ([String: MergedSection](), [JSONView]())
+        let urls = Dictionary(try parts.flatMap { try $0.extract.urls() }) { first, _ in first }
         for (source, extract) in parts {
-            let bundle = try extract.bundle(about: subject)
+            let bundle = try extract.bundle(about: subject, urls)
             let all = bundle.items("entry")
             let composition = all.first?["resource"]
             // The Composition and the Patient come first.
@@ -64,18 +79,30 @@ extension SummaryExtract {
         ]).bytes
     }
 
-    /// The Bundle, with the references to its Patient leading to `subject` instead.
-    private func bundle(about subject: String?) throws -> JSONView {
+    /// The `fullUrl` of each entry but the Patient, by its `sharedReference`.
+    private func urls() throws -> [(String, String)] {
+        let stored = try JSONDocument(input: Array(json.utf8)).root.items("entry").dropFirst()
+        return zip(entries, stored).dropFirst().compactMap { entry, item in
+            item["fullUrl"]?.string.map { (entry.sharedReference, $0) }
+        }
+    }
+
+    /// The Bundle, with the references to its Patient leading to `subject` instead, and those to
+    /// other members' records to their entries.
+    private func bundle(about subject: String?, _ urls: [String: String]) throws -> JSONView {
         let bytes = Array(json.utf8)
         let root = try JSONDocument(input: bytes).root
-        guard let subject, let own = entries.first?.reference else { return root }
+        guard let own = entries.first?.reference else { return root }
         let edits = root.items("entry").compactMap { $0["resource"] }
             .flatMap { ReferenceFinder.references(in: $0) }
-            .filter { $0.kind == .reference && ("/" + $0.text).hasSuffix("/" + own) }
-            .map {
-                Edit(
-                    offset: $0.range.lowerBound, deleted: $0.range.count,
-                    inserted: $0.replacement(subject))
+            .filter { $0.kind == .reference }
+            .compactMap { found -> Edit? in
+                let target = ("/" + found.text).hasSuffix("/" + own) ? subject : urls[found.text]
+                return target.map {
+                    Edit(
+                        offset: found.range.lowerBound, deleted: found.range.count,
+                        inserted: found.replacement($0))
+                }
             }
         return try JSONDocument(
             parsing: Edits.apply(edits.sorted { $0.offset < $1.offset }, to: bytes)

@@ -13,6 +13,11 @@ package struct SummaryExtract: Codable, Sendable {
         package let record: Identifier
         package let version: UInt32
         let isDisputed: Bool
+        /// Whether it is a current medicine that a clinician has reported as stopped.
+        package internal(set) var isReportedStopped: Bool
+
+        /// How another member's records refer to it.
+        var sharedReference: String { "\(reference.prefix { $0 != "/" })/\(record)" }
     }
 
     private struct Section: Codable {
@@ -23,7 +28,7 @@ package struct SummaryExtract: Codable, Sendable {
     /// The document Bundle.
     package let json: String
     /// The Patient comes first.
-    package let entries: [Entry]
+    package internal(set) var entries: [Entry]
     private let sections: [Section]
 
     /// Composes it from the readable records that `includes` accepts. It never says "none known".
@@ -40,7 +45,8 @@ package struct SummaryExtract: Codable, Sendable {
         entries = document.records.map(\.row).map {
             Entry(
                 reference: $0.reference, record: $0.record, version: $0.version,
-                isDisputed: document.disputed.contains($0.record))
+                isDisputed: document.disputed.contains($0.record),
+                isReportedStopped: document.reportedStopped.contains($0.record))
         }
         sections = document.tables.map {
             Section(title: $0.title, references: $0.rows.map { Self.reference($0.resource) })
@@ -50,7 +56,8 @@ package struct SummaryExtract: Codable, Sendable {
     /// Equal for two summaries that list the same versions in the same way.
     package var fingerprint: Digest {
         let parts =
-            entries.map { "\($0.record) \($0.version) \($0.isDisputed)" }.sorted()
+            entries.map { "\($0.record) \($0.version) \($0.isDisputed) \($0.isReportedStopped)" }
+            .sorted()
             + sections.flatMap { [$0.title] + $0.references.sorted() }
         return .sha256(Array(parts.joined(separator: "\n").utf8))
     }
@@ -68,10 +75,12 @@ package struct SummaryExtract: Codable, Sendable {
     {
         let resources = try resources()
         let disputed = Set(entries.filter(\.isDisputed).map(\.reference))
+        let stopped = Set(entries.filter(\.isReportedStopped).map(\.reference))
         func cells(_ reference: String) -> [String] {
             guard let resource = resources[reference] else { return [reference, "missing"] }
             let item = SummaryNarrative.Item(
-                resource: resource, source: nil, isDisputed: disputed.contains(reference))
+                resource: resource, source: nil, isDisputed: disputed.contains(reference),
+                isReportedStopped: stopped.contains(reference))
             return SummaryNarrative.cells(of: item) { resources[$0] }
         }
         return sections.map { ($0.title, $0.references.map { ($0, cells($0)) }) }

@@ -13,6 +13,8 @@ enum SummaryNarrative {
         let source: String?
         /// Whether another item contradicts it.
         let isDisputed: Bool
+        /// Whether it is a current medicine that a clinician has reported as stopped.
+        let isReportedStopped: Bool
     }
 
     /// Name, details, status, date and source.
@@ -27,6 +29,7 @@ enum SummaryNarrative {
         if resource.resourceType == "MedicationDispense" {
             status = [localized("dispensed instead of the medicine above")]
         }
+        if item.isReportedStopped { status.append(translatedTerm("reported stopped")) }
         if item.isDisputed { status.append(localized("conflicts with another statement")) }
         return [
             name(of: resource, resolve) ?? resource.resourceType ?? "",

@@ -82,10 +82,8 @@ struct SummarySection: Sendable {
 
     /// Whether a medicine is current, says that there is none, or reports a listed one as stopped.
     static func lists(_ entry: MedicationEntry, beside listed: Set<String?>) -> Bool {
-        let (medicine, state) = (entry.json, entry.state)
-        return state.isCurrent || state == .absence
-            || medicine.has("status", in: ["stopped"])
-                && medicine.references("derivedFrom").contains { listed.contains($0.literal) }
+        entry.state.isCurrent || entry.state == .absence
+            || entry.json.stoppedMedicines.contains(where: listed.contains)
     }
 
     private static func isOver(_ resource: JSONView) -> Bool {
@@ -94,6 +92,11 @@ struct SummarySection: Sendable {
 }
 
 extension JSONView {
+    /// The references to the medicines that a statement reports as stopped.
+    var stoppedMedicines: [String] {
+        has("status", in: ["stopped"]) ? references("derivedFrom").compactMap(\.literal) : []
+    }
+
     /// Whether an element of type code or CodeableConcept has one of these codes.
     func has(_ name: String, in wanted: Set<String>) -> Bool {
         !wanted.isDisjoint(with: strings(name) + codes(name))
