@@ -23,6 +23,9 @@ struct ProgramCommandTests {
         try await project.build()
         let network = try await Network.pair()
         let (main, trade) = (Ledger(network, "main"), Ledger(network, "trade"))
+        let unreachable = try await network.second()
+            .run(["channel", "create", "trade", "--member", "Hospital"])
+        #expect(unreachable.exit == 3 && unreachable.stderr.contains("cannot reach this node"))
         for (server, other) in [(network.hospital, "Clinic"), (try network.second(), "Hospital")] {
             let agreed = try await server.run(["channel", "create", "trade", "--member", other])
             try #require(agreed.exit == 0, "\(agreed)")

@@ -10,6 +10,7 @@ package enum ChannelsFeature: NodeFeature {
         context.services.add(proofs)
         context.services.add(mirror)
         context.services.add(AnchorWorker(proofs: proofs, retries: anchors))
+        context.services.add(ChannelPreflight(main: context.ledgers.main))
         context.services.add(try await ChannelRunner(context))
     }
 }
