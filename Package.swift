@@ -210,6 +210,7 @@ let features = [
         .pharmacy, "CrossBorder",
         uses: [
             "Bridges", "BridgesContract", "Insurance", "Prescriptions", "PrescriptionsContract",
+            "SupplyChainContract",
         ],
         [.contract, .tests], settings: unoptimised),
     Feature(.pharmacy, "EPCIS", [.tests]),

@@ -91,7 +91,7 @@ let package = Package(
             "CrossBorderContract",
             [
                 "BridgesContract", "CivilTime", "LedgerCore", "Contracts", "PrescriptionsContract",
-                protobuf,
+                "SupplyChainContract", protobuf,
             ], path: "Features/Pharmacy/CrossBorder/Contract"),
         shared(
             "StandardContracts",

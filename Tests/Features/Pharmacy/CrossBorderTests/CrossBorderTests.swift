@@ -19,7 +19,7 @@ struct CrossBorderTests {
             let dispense = try await trip.dispensing()
             try await trip.claiming(dispense)
             try await trip.undoingInTheConsole()
-            try await trip.releasing()
+            try await trip.releasing(pack: trip.recalling())
             try await trip.objectingAndErasing(dispense)
         }
     }
@@ -124,7 +124,8 @@ private struct Trip {
             200, "Olivo@abroad", "Roig")
 
         let id = try await required(
-            dispense(token, "20", key: "a").has(200, "dispensed").json.at("id"))
+            dispense(token, "20", key: "a").has(200, "dispensed", "no recall can reach").json.at(
+                "id"))
         try await dispense(token, "20", key: "a").has(200, id, #""replay":true"#)
         try await dispense(token, "10", key: "a").has(422)
         try await ada.wait("/fhir/MedicationDispense/abroad-\(id)", for: "completed", "Roig")
@@ -234,10 +235,63 @@ private struct Trip {
         try await home.vote(BridgeCommand.bytes(.add(terms)))
     }
 
-    func releasing() async throws {
+    private func verdict(_ pack: String) async throws -> String? {
+        try await foreign.ask("/api/v1/packs/verify", ["code": pack]).json.at("result")
+    }
+
+    /// Returns a pack of another lot.
+    func recalling() async throws -> String {
+        let (maker, gtin) = (abroad[0].administrator, "09521234543213")
+        func commission(_ lot: String) async throws -> [String] {
+            try await maker.ask(
+                "/api/v1/packs/commission",
+                ["gtin": gtin, "lot": lot, "expiry": "2099-01", "count": 2]
+            ).has(200).json.strings("codes")
+        }
+        try await maker.ask("/api/v1/packs/products", ["gtin": gtin, "name": Self.medicine])
+            .has(200)
+        let (packs, spare) = try await (commission("L7"), commission("L8")[0])
+        let token = try await prescribe("packed")
+        func scan(_ pack: String) async throws -> TestReply {
+            try await foreign.ask(dispenses, ["token": token, "quantity": "10", "pack": pack])
+        }
+        try await foreign.ask(dispenses, ["token": token, "quantity": "1"]).has(400, "scan the")
+        try await scan("(01)\(gtin)(21)FAKE(10)L7").has(409, "unknown serial")
+        let mistake = try await required(scan(packs[0]).has(200, Self.medicine).json.at("id"))
+        try await scan(packs[0]).has(409, "already dispensed")
+        try await foreign.send("POST", "\(dispenses)/\(mistake)/undo").has(200)
+        #expect(try await verdict(packs[0]) == "genuine")
+        try await home.relayed()
+        let form = ["token": token, "bridge": "home", "step": "dispense", "quantity": "10"]
+        let page = try await foreign.save("/cross-border", form.merging(["pack": packs[1]]) { $1 })
+        try await ada.wait("/fhir/MedicationDispense/abroad-\(page.suffix(32))", for: "completed")
+        #expect(try await !ada.get("/api/v1/inbox").shows("recalled"))
+
+        // The recall outlasts an outage at home and a restart abroad.
+        try await home.stop(home[1])
+        try await maker.ask("/api/v1/packs/recall", ["gtin": gtin, "lot": "L7", "reason": "Glass"])
+            .has(200)
+        try await foreign.get(page).has(200, "was recalled", "has not confirmed")
+        try await abroad.restart(abroad[0])
+        try await home.start(home[1])
+        try await ada.wait("/prescriptions", for: "(lot L7) has been recalled", "your pharmacy")
+        try await doctor.get("/prescriptions/packed").has(200, "Recalled")
+        try await foreign.wait(page, for: "has recorded it")
+        for (person, kind) in [
+            (ada, "medicine-recalled"), (doctor, "dispense-recalled-abroad"),
+            (foreign, "visitor-dispense-recalled"),
+        ] {
+            let inbox = try await person.page("/api/v1/inbox")
+            #expect(inbox.ranges(of: #""\#(kind)""#).count == 1, "\(inbox)")
+        }
+        try await scan(packs[0]).has(409, "recalled")
+        return spare
+    }
+
+    func releasing(pack: String) async throws {
         let token = try await prescribe("stuck")
         try await misdirectRelay()
-        try await dispense(token, "30", ["wait": 1]).has(409, "did not arrive")
+        try await dispense(token, "30", ["wait": 1, "pack": pack]).has(409, "did not arrive")
         try await dispenseAtHome(token, 1).has(409, "locked abroad")
         for person in [ada, doctor] {
             try await person.get("/prescriptions/stuck")
@@ -246,6 +300,7 @@ private struct Trip {
         try await home.bridge(to: abroad, named: "abroad")
         try await ada.wait("/fhir/MedicationDispense?prescription=stuck", for: "cancelled")
         try await dispenseAtHome(token, 30).has(201)
+        #expect(try await verdict(pack) == "genuine")
     }
 
     func objectingAndErasing(_ path: String) async throws {

@@ -1,3 +1,4 @@
+import ChannelsContract
 import Contracts
 import FHIR
 import FeatureKit
@@ -17,7 +18,16 @@ extension Trade {
         let pack = hidden[2]
         try await counter.dispense(hidden[0], key: "a", fails: "already dispensed")
         try await counter.dispense(hidden[3], key: "a", fails: "another member holds it")
-        try await counter.dispense(pack, key: "a", quantity: 31, fails: "30")
+        // Main cannot tell a fill with the channel's pack from one without a pack.
+        for (code, key) in [(nil, "plain"), (pack, "packed")] {
+            let refused = try await growth {
+                try await counter.dispense(code, key: key, quantity: 31, fails: "30")
+            }
+            let filled = try await growth { try await counter.dispense(code, key: key) }
+            let undone = try await growth(counter.undo)
+            #expect([refused, filled, undone].map(\.count) == [2, 1, 1], "\(key)")
+            #expect(filled.isAnchored, "\(key)")
+        }
         try await counter.dispense(pack, key: "a")
         try await counter.dispense(pack, key: "a")
         try await counter.dispense(hidden[0], key: "a", fails: "another request")
@@ -46,6 +56,23 @@ extension Trade {
         return counter
     }
 
+    /// How many of the supply chain's transactions a step adds to the channel, and whether main has
+    /// anchored them by its end.
+    private func growth(_ step: () async throws -> Void) async throws
+        -> (count: Int, isAnchored: Bool)
+    {
+        let ledgers = net[2].node.ledgers
+        let channel = try ledgers.require("trade")
+        let before = channel.engine.heads.height
+        try await step()
+        let heights = try (before...channel.engine.heads.height).dropFirst().flatMap { height in
+            try channel.reader.transactions(of: channel.reader.whole(height))
+                .filter { $0.intent.contract == Packs.name.rawValue }.map { _ in height }
+        }
+        let anchor = try #require(try ledgers.main.engine.state.overlay.lastAnchor(of: "trade"))
+        return (heights.count, heights.allSatisfy { $0 <= anchor.height })
+    }
+
     /// A prescription of 30 at the pharmacy.
     struct Counter {
         let trade: Trade
@@ -71,13 +98,14 @@ extension Trade {
             token = try #require(try reply.json.at("token"))
         }
 
-        func dispense(_ pack: String, key: String, quantity: Int = 10, fails: String? = nil)
+        func dispense(_ pack: String?, key: String, quantity: Int = 10, fails: String? = nil)
             async throws
         {
+            let scan = pack.map { #","pack":"\#($0)""# } ?? ""
             let reply = try await trade.net.value("an answer to a dispense") {
                 let reply = try await trade.pharmacist.post(
                     "/api/v1/prescriptions/dispense",
-                    json: #"{"token":"\#(token)","quantity":\#(quantity),"pack":"\#(pack)"}"#,
+                    json: #"{"token":"\#(token)","quantity":\#(quantity)\#(scan)}"#,
                     headers: ["Idempotency-Key": key])
                 return reply.status == 503 ? nil : reply
             }

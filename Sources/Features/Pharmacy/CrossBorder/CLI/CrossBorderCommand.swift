@@ -65,11 +65,13 @@ struct CrossBorderCommand: ParsableCommand {
     struct Dispense: AsyncParsableCommand {
         static let configuration = about(
             "dispense", "Lock a quantity at the patient's home, and dispense it.",
-            "RX19C2E… --quantity 30 --product \"$LABEL\"")
+            "RX19C2E… --quantity 30 --pack \"$CODE\"")
 
         @Option(help: "How much, in the prescription's unit.") var quantity: String
-        @Option(help: .init("The pack's ingredient, strength and form.", valueName: "text"))
-        var product: String
+        @Option(help: .init("The pack's code, so that a recall follows it.", valueName: "code"))
+        var pack: String?
+        @Option(help: .init("Without a code: ingredient, strength and form.", valueName: "text"))
+        var product: String?
         @Option(help: .init("Why you hand over another strength or form.", valueName: "reason"))
         var substitution: String?
         @Option(help: .init("Why you go ahead despite severe alerts.", valueName: "reason"))
@@ -91,7 +93,8 @@ struct CrossBorderCommand: ParsableCommand {
 
         func run() async throws {
             let order = ForeignOrder(
-                token: options.token, quantity: quantity, product: product, bridge: options.bridge,
+                token: options.token, quantity: quantity, pack: pack, product: product,
+                bridge: options.bridge,
                 substitution: substitution, override: override, alerts: alerts, wait: wait)
             let key = idempotencyKey ?? "\(Identifier.random())"
             let call = try CrossBorderRoutes.dispense.call(body: order, idempotencyKey: key)
@@ -114,7 +117,7 @@ struct CrossBorderCommand: ParsableCommand {
 
         func run() async throws {
             try await server.show(CrossBorderRoutes.list.call(), output) { list in
-                list.dispenses.map { "\($0.id)  \($0.time)  \($0.state.rawValue)  \($0.issuer)" }
+                list.dispenses.map { "\($0.id)  \($0.time)  \($0.badge)  \($0.issuer)" }
             }
         }
     }

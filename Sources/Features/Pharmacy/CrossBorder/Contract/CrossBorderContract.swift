@@ -3,6 +3,7 @@ import CivilTime
 package import Contracts
 package import LedgerCore
 import PrescriptionsContract
+import SupplyChainContract
 import SwiftProtobuf
 
 /// Dispenses in another network (docs/guides/cross-border.md).
@@ -40,7 +41,8 @@ package enum CrossBorderContract: BridgePort {
         switch (step, try state.value(key, as: WireForeignFill.self)) {
         case (.request(let new), nil), (.lock(let new), nil):
             guard new.stage == .pending, Identifier(new.partner) != nil,
-                new.terms.count <= Identifier.size, new.prescription.count <= Digest.size
+                new.terms.count <= Identifier.size, new.prescription.count <= Digest.size,
+                new.pack.isEmpty || side == .request && Identifier(new.pack) != nil
             else { throw Refusal(.malformed) }
             guard try state.bridge(new.otherNetwork)?.isOpen == true else {
                 throw Refusal(.bridgeClosed)
@@ -48,6 +50,9 @@ package enum CrossBorderContract: BridgePort {
             fill = new
             fill.atMs = context.timeMs
             if side == .lock { try lock(fill, by: member, &state) }
+            // The pack leaves the stock only with the lock's arrival.
+            var trial = state
+            try dispense(fill.pack, id, by: member, context, &trial)
         case (.withdraw, let known?) where known.stage == .pending:
             fill = known
             fill.stage = .released
@@ -57,6 +62,11 @@ package enum CrossBorderContract: BridgePort {
             }
             fill = known
             fill.stage = .undoing
+            if let pack = Identifier(known.pack) {
+                try Packs.undoDispense(
+                    pack: pack, fill: id.bytes, by: member, atMs: context.timeMs, state: &state)
+                fill.pack.removeAll()
+            }
         case (_, let known): throw Refusal(known == nil ? .unknownFill : .fillExists)
         }
         state.save(fill, as: fill.stage, key, context)
@@ -66,6 +76,15 @@ package enum CrossBorderContract: BridgePort {
         try state.send(
             Wire.encode(body), from: Self.self, by: member, to: fill.otherNetwork,
             deadlineMs: context.timeMs + (body.isUndo ? undoDeadlineMs : lockMs), context)
+    }
+
+    private static func dispense(
+        _ pack: some Sequence<UInt8>, _ id: Identifier?, by member: Identifier?,
+        _ context: BlockContext, _ state: inout StateOverlay
+    ) throws {
+        guard let pack = Identifier(pack), let id, let member else { return }
+        try Packs.dispense(
+            pack: pack, fill: id.bytes, by: member, atMs: context.timeMs, state: &state)
     }
 
     private static func lock(
@@ -102,6 +121,8 @@ package enum CrossBorderContract: BridgePort {
             guard fill.stage == .pending, context.timeMs <= fill.untilMs else {
                 throw Refusal(.notDispensable)
             }
+            try dispense(
+                fill.pack, Identifier(body.id), by: Identifier(body.recipient), context, &state)
             state.save(fill, as: .dispensed, key, context)
         }
         return []

@@ -7,6 +7,7 @@ import LedgerRuntime
 import NodeSupport
 import Ordering
 import RecordStore
+import SupplyChainContract
 
 /// This member's requests, or its locks.
 struct FillLedger: Sendable {
@@ -40,6 +41,15 @@ struct FillLedger: Sendable {
             all.append((id, try Contracts.command(value)))
         }
         return all
+    }
+
+    /// The lot of a pack that was handed over, if that was recalled.
+    func recall(of fill: WireForeignFill) throws -> (lot: Identifier, atMs: UInt64)? {
+        let state = records.state.overlay
+        guard fill.stage == .dispensed, let pack = try Identifier(fill.pack).flatMap(state.pack),
+            let lot = Identifier(pack.lot), let atMs = try state.lot(pack.lot)?.recalledMs, atMs > 0
+        else { return nil }
+        return (lot, atMs)
     }
 
     /// An entry once it is no longer pending, or the time is up.

@@ -47,7 +47,13 @@ final class IssuerService: BridgeCallHandler {
         ForwardedClaim.dispensePrefix + "\(id)"
     }
 
+    func outlastsBridge(_ name: String) -> Bool { name == RecallCall.name }
+
     func answer(_ call: BridgeCall) async throws -> (any Encodable)? {
+        if call.name == RecallCall.name {
+            try await note(call.question(as: RecallCall.self), from: call)
+            return true
+        }
         guard call.name == PharmacyCall.name else { return nil }
         try locks.requireActive()
         let question = try call.question(as: PharmacyCall.self)
@@ -168,7 +174,21 @@ final class IssuerService: BridgeCallHandler {
             quantity: [quantity?.digits, quantity?.unitText].compactMap(\.self)
                 .joined(separator: " "),
             notes: json.items("note").compactMap { $0["text"]?.string },
-            claim: try await claim.decision())
+            claim: try await claim.decision(), isRecalled: ForeignRecall.marks(try stored.parsed()))
+    }
+
+    /// Marks the MedicationDispense, which notifies the patient and the doctors.
+    private func note(_ recall: RecallCall, from call: BridgeCall) async throws {
+        guard try locks.fill(recall.id)?.isFor(call) == true else { throw FillLedger.unknown }
+        let turn = await turns.take(["\(recall.id)"])
+        defer { turn.end() }
+        guard let stored = try await synchronize(recall.id), case let json = try stored.parsed(),
+            !ForeignRecall.marks(json)
+        else { return }
+        _ = try await records.update(
+            type: Self.type, id: stored.row.fhirID,
+            body: ForeignRecall.marking(json, lot: recall.lot).bytes, ifMatch: stored.row.etag,
+            WriteRequest(caller: author(preferring: stored.sidecar.author)))
     }
 
     /// Gives a lock's MedicationDispense its status. The caller has the lock's turn.

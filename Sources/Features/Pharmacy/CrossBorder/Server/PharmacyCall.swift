@@ -33,6 +33,13 @@ struct PharmacyCall: Codable {
     let request: Request
 }
 
+/// Tells an issuer that the pack of a dispense was recalled. Answered with `true`.
+struct RecallCall: Codable {
+    static let name = "crossborder.recall"
+
+    let id, lot: Identifier
+}
+
 extension ForeignToken {
     /// Shows that one member has the token. It is of no use to any other.
     func proof(of member: Identifier, in network: Digest) -> Identifier {
@@ -45,4 +52,6 @@ struct DispenseDetails: Codable, Sendable {
     let product, quantity: String
     let notes: [String]
     let claim: ForwardedDecision?
+    /// Whether it has the recall of the pack.
+    let isRecalled: Bool
 }

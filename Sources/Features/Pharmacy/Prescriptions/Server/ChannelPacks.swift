@@ -6,6 +6,7 @@ import FoundationEssentials
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import Ordering
 import PrescriptionsContract
 import RecordStore
 import SupplyChain
@@ -17,6 +18,9 @@ import SwiftProtobuf
 ///
 /// The pack goes first, bound to its fill and a deadline. It returns to the stock once main shows
 /// that the fill was undone, or can no longer be made. The two ledgers hold all state.
+///
+/// Main sees when a channel is anchored and how much it grew. So that this tells nobody which
+/// channel supplied a fill, or whether any did, the others get a decoy.
 struct ChannelPacks: Sendable {
     /// One attempt to dispense a pack.
     struct Binding {
@@ -44,11 +48,17 @@ struct ChannelPacks: Sendable {
     private static let orderingMs = Duration.minutes(3).ms
     /// That, and time to anchor the channel.
     private static let bindingMs = Duration.minutes(5).ms
+    /// Nonce, fill, deadline and tag.
+    private static let bindingBytes = 12 + Identifier.size + 8 + 16
+    /// A dispense does not wait longer for a channel that it does not need.
+    private static let decoyTime = Duration.seconds(15)
 
     private let ledger: PrescriptionLedger
     private let packs: SupplyChain
     private let ledgers: Ledgers
     private let jobs: RetryQueue<Job>
+    /// A request and the worker must not both release a pack: main would count two transactions.
+    private let turns = KeyedMutex()
 
     init(_ ledger: PrescriptionLedger, _ context: NodeContext) {
         (self.ledger, ledgers) = (ledger, context.ledgers)
@@ -90,8 +100,38 @@ struct ChannelPacks: Sendable {
         let deadlineMs = max(ledger.nowMs + Self.bindingMs, earlier?.deadlineMs ?? 0)
         let box = try FillCipher(pack, records)
             .encrypt(fill.bytes + withUnsafeBytes(of: deadlineMs.bigEndian) { [UInt8]($0) })
+        async let decoys: Void = submitDecoys(isAnchored: true) { $0.name != channel.name }
         try await BoundPacks(packs, on: channel).bind(pack, to: box, replacing: earlier?.encrypted)
+        await decoys
         return Binding(fill: fill, deadlineMs: deadlineMs, encrypted: box)
+    }
+
+    /// Does to the channels what `bind` would, for a fill without a pack.
+    func bindNothing() async { await submitDecoys(isAnchored: true) { _ in true } }
+
+    /// Follows the refusal or the undoing of a fill that names no pack on main.
+    func release(_ pack: Identifier?, refused: Binding? = nil) async {
+        async let decoys: Void = submitDecoys(isAnchored: false) { channel in
+            pack.flatMap { try? BoundPacks(packs, on: channel).has($0) } != true
+        }
+        if let pack { await settleSoon(pack, refused: refused) }
+        await decoys
+    }
+
+    private func submitDecoys(isAnchored: Bool, where isWanted: (ChannelLedger) -> Bool) async {
+        await withDiscardingTaskGroup { group in
+            for channel in ledgers.channels where isWanted(channel) {
+                let bound = BoundPacks(packs, on: channel)
+                group.addTask {
+                    await FailureLog.attempt("submitting a decoy to a channel") {
+                        try await withTimeout(Self.decoyTime) {
+                            try await bound.submitDecoy(
+                                bindingBytes: Self.bindingBytes, isAnchored: isAnchored)
+                        }
+                    }
+                }
+            }
+        }
     }
 
     /// Returns a pack to the stock if that is due, now or else in the background.
@@ -102,6 +142,8 @@ struct ChannelPacks: Sendable {
     }
 
     private func settle(_ pack: Identifier, refused: Binding? = nil) async throws {
+        let turn = await turns.take(["\(pack)"])
+        defer { turn.end() }
         for channel in ledgers.channels {
             guard let binding = try binding(of: pack, on: channel) else { continue }
             // Read before the fill, which a block in between could bring.

@@ -27,6 +27,20 @@ enum DispenseRecord {
         return id.hasPrefix(prefix) ? Identifier(hex: String(id.dropFirst(prefix.count))) : nil
     }
 
+    /// The extensions that say what is printed on the pack.
+    static func extensions(gtin: String, serial: String, lot: String, expiry: String)
+        -> [JSONObject]?
+    {
+        let parts = [("gtin", gtin), ("serial", serial), ("lot", lot), ("expiry", expiry)]
+            .filter { !$0.1.isEmpty }.map { JSONObject(["url": $0.0, "valueString": $0.1]) }
+        return parts.isEmpty ? nil : [JSONObject(["url": "urn:cairn:pack", "extension": parts])]
+    }
+
+    static func identifiers(prescription: Digest, lot: Identifier?) -> [JSONObject] {
+        [JSONObject.identifier(prescriptionSystem, "\(prescription)")]
+            + (lot.map { [JSONObject.identifier(lotSystem, "\($0)")] } ?? [])
+    }
+
     /// The newest that have one of these identifiers.
     static func query(_ system: String, _ values: [String], limit: Int) -> IndexQuery {
         IndexQuery(
@@ -149,17 +163,12 @@ extension Pharmacy {
                 .reference(try records.index.current(record: $0)?.reference ?? "\(type)/\($0)")
             }
         }
-        let identifier = JSONObject.identifier
         func actor(_ system: String, _ id: Identifier, _ name: String?) -> JSONObject {
-            JSONObject(["identifier": identifier(system, "\(id)"), "display": name])
+            JSONObject(["identifier": JSONObject.identifier(system, "\(id)"), "display": name])
         }
         let view = redeemed.view
         // Only packs that main knows can be dispensed without their lot number.
         let lot = try memo.lot.isEmpty ? lot(of: memo.pack) : PackToken.lot(memo.gtin, memo.lot)
-        let pack = [
-            ("gtin", memo.gtin), ("serial", memo.serial), ("lot", memo.lot),
-            ("expiry", memo.expiry),
-        ].filter { !$0.1.isEmpty }.map { JSONObject(["url": $0.0, "valueString": $0.1]) }
         // An inhaler is not counted in the pens that were prescribed.
         let unit = supply.differences.contains("form") ? nil : view.order.quantity
         let performers = [
@@ -171,10 +180,9 @@ extension Pharmacy {
         let dispense = JSONObject([
             "resourceType": DispenseRecord.type, "id": DispenseRecord.id(of: id),
             "meta": AlertOverride.meta(redeemed.answer.sensitivity + supply.sensitivity),
-            "extension": pack.isEmpty
-                ? nil : [JSONObject(["url": "urn:cairn:pack", "extension": pack])],
-            "identifier": [identifier(DispenseRecord.prescriptionSystem, "\(view.id)")]
-                + (lot.map { [identifier(DispenseRecord.lotSystem, "\($0)")] } ?? []),
+            "extension": DispenseRecord.extensions(
+                gtin: memo.gtin, serial: memo.serial, lot: memo.lot, expiry: memo.expiry),
+            "identifier": DispenseRecord.identifiers(prescription: view.id, lot: lot),
             "status": fill.undoneMs == 0 ? "completed" : "entered-in-error",
             "medicationCodeableConcept": supply.concept(for: view),
             "subject": try reference("Patient", Identifier(hex: redeemed.answer.patient)),

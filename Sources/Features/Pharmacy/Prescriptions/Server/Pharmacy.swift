@@ -192,7 +192,10 @@ final class Pharmacy: Sendable {
         guard case (var check, let channel)? = scan, !channel.isMain else {
             let fill = try command(id, token, quantity, scan?.check, redeemed, pharmacist)
             let supply = try await approve()
-            return (supply, try await submit(fill, id, token, redeemed, supply, pharmacist, nil))
+            if scan == nil { await channelPacks.bindNothing() }
+            let refusal = try await submit(fill, id, token, redeemed, supply, pharmacist, nil)
+            if scan == nil, refusal != nil { await channelPacks.release(nil) }
+            return (supply, refusal)
         }
         let earlier = try channelPacks.resume(&check, on: channel, for: id)
         let fill = try command(id, token, quantity, check, redeemed, pharmacist, namesPack: false)
@@ -200,7 +203,7 @@ final class Pharmacy: Sendable {
         let binding = try await channelPacks.bind(pack, on: channel, to: id, after: earlier)
         let refusal = try await submit(fill, id, token, redeemed, supply, pharmacist, binding)
         // An earlier attempt's fill may still be on its way.
-        if refusal != nil, earlier == nil { await channelPacks.settleSoon(pack, refused: binding) }
+        if refusal != nil, earlier == nil { await channelPacks.release(pack, refused: binding) }
         return (supply, refusal)
     }
 
@@ -230,6 +233,7 @@ final class Pharmacy: Sendable {
                 if let refusal = try await ledger.submit(.undo(undo)), refusal != .fillUndone {
                     throw Self.error(refusal)
                 }
+                if fill.pack.isEmpty { await channelPacks.release(memo.pack) }
                 try refresh(&redeemed.view)
             }
             await finish(id, redeemed, nil, as: pharmacist)
@@ -277,7 +281,7 @@ final class Pharmacy: Sendable {
             hint: "sign the request with your wallet")
     }
 
-    private func locate(pack code: String) throws -> (check: PackCheck, ledger: ChannelLedger) {
+    func locate(pack code: String) throws -> (check: PackCheck, ledger: ChannelLedger) {
         do {
             return try packs.locate(code)
         } catch let error as NodeError where error.code == .badRequest {
@@ -298,12 +302,7 @@ final class Pharmacy: Sendable {
         memo.name(pharmacist)
         var fill = WireFillPrescription()
         if let check {
-            guard check.verdict == .genuine else {
-                throw NodeError(
-                    .conflict,
-                    "nothing was dispensed; the pack's verdict is \(check.verdict.words)",
-                    hint: check.advice)
-            }
+            try check.requireGenuine()
             if namesPack { fill.pack = check.code.token.bytes.field }
             (memo.gtin, memo.serial) = (check.code.gtin, check.code.serial)
             (memo.lot, memo.expiry) = (check.code.lot ?? "", check.code.expiry?.description ?? "")
@@ -329,5 +328,14 @@ final class Pharmacy: Sendable {
         return NodeError(
             .conflict, "a dispense can be undone for 10 days, and this one is older",
             hint: "the patient needs a new prescription")
+    }
+}
+
+extension PackCheck {
+    func requireGenuine() throws {
+        guard verdict != .genuine else { return }
+        throw NodeError(
+            .conflict, "nothing was dispensed; the pack's verdict is \(verdict.words)", hint: advice
+        )
     }
 }

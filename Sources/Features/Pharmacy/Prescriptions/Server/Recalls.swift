@@ -36,7 +36,7 @@ struct Recalls: RecordNoticeSource {
     }
 
     /// How long a recall stays in inboxes and on home pages.
-    private static let shownMs = Duration.days(180).ms
+    static let shownMs = Duration.days(180).ms
     /// Dispenses of one lot at one member.
     private static let dispensesMax = 2_000
 
@@ -50,7 +50,7 @@ struct Recalls: RecordNoticeSource {
                 WireLotRecall.self, from: value, what: "recall", limitBytes: value.count)
             if recall.atMs + shownMs >= nowMs { recalls.append(recall) }
         }
-        return try recalls.flatMap { recall -> [Affected] in
+        let here = try recalls.flatMap { recall -> [Affected] in
             var query = DispenseRecord.query(
                 DispenseRecord.lotSystem, [Hex.encode(recall.lot)], limit: dispensesMax)
             query.clauses.append(
@@ -62,6 +62,12 @@ struct Recalls: RecordNoticeSource {
                 return Affected(found: found, atMs: recall.atMs, isOwn: isOwn)
             }
         }
+        guard !reader.request.own.isEmpty else { return here }
+        let own = IndexClause.subject(anyOf: reader.request.own.sorted())
+        return try here
+            + ForeignRecall.current([own], reader, nowMs: nowMs)
+            .filter { found in !here.contains { $0.found.row == found.row } }
+            .map { Affected(found: $0, atMs: UInt64(clamping: $0.row.lastUpdatedMs), isOwn: true) }
     }
 
     func notices(for reader: RecordReader, upTo nowMs: UInt64) throws -> [Notice] {

@@ -151,6 +151,7 @@ extension PackChange {
 
     mutating func bind(_ pack: WireBindPack, _ state: inout StateOverlay) throws {
         let token = try token(pack.pack)
+        if token.bytes.allSatisfy({ $0 == 0 }) { return }
         if !pack.previous.isEmpty { try undoDispense(token, fill: [UInt8](pack.previous), &state) }
         if !pack.binding.isEmpty { try dispense(token, fill: [UInt8](pack.binding), &state) }
     }

@@ -57,6 +57,9 @@ package nonisolated struct WireForeignFill: Sendable {
   /// lock
   package var quantity: UInt64 = 0
 
+  /// request: its token in the contract packs, 16 bytes; empty: none, or returned
+  package var pack: Data = Data()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum Stage: SwiftProtobuf.Enum, Swift.CaseIterable {
@@ -195,7 +198,7 @@ fileprivate nonisolated let _protobuf_package = "cairn.v1"
 
 nonisolated extension WireForeignFill: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ForeignFill"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}network\0\u{1}partner\0\u{1}stage\0\u{3}at_ms\0\u{3}changed_ms\0\u{1}terms\0\u{3}wait_ms\0\u{1}prescription\0\u{1}quantity\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}network\0\u{1}partner\0\u{1}stage\0\u{3}at_ms\0\u{3}changed_ms\0\u{1}terms\0\u{3}wait_ms\0\u{1}prescription\0\u{1}quantity\0\u{1}pack\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -212,6 +215,7 @@ nonisolated extension WireForeignFill: SwiftProtobuf.Message, SwiftProtobuf._Mes
       case 7: try { try decoder.decodeSingularUInt32Field(value: &self.waitMs) }()
       case 8: try { try decoder.decodeSingularBytesField(value: &self.prescription) }()
       case 9: try { try decoder.decodeSingularUInt64Field(value: &self.quantity) }()
+      case 10: try { try decoder.decodeSingularBytesField(value: &self.pack) }()
       default: break
       }
     }
@@ -245,6 +249,9 @@ nonisolated extension WireForeignFill: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if self.quantity != 0 {
       try visitor.visitSingularUInt64Field(value: self.quantity, fieldNumber: 9)
     }
+    if !self.pack.isEmpty {
+      try visitor.visitSingularBytesField(value: self.pack, fieldNumber: 10)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -258,6 +265,7 @@ nonisolated extension WireForeignFill: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if lhs.waitMs != rhs.waitMs {return false}
     if lhs.prescription != rhs.prescription {return false}
     if lhs.quantity != rhs.quantity {return false}
+    if lhs.pack != rhs.pack {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

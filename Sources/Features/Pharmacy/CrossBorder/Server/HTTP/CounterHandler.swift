@@ -17,6 +17,7 @@ import NodeSupport
 import Prescriptions
 import PrescriptionsContract
 import RecordStore
+import SupplyChainContract
 import Vault
 
 /// Abroad: a pharmacist's requests. The node stores nothing but the ledger's entries, and asks the
@@ -120,16 +121,19 @@ struct CounterHandler: RouteHandler {
         try requireMayWrite()
         let attempt = try key.map { "\(try caller.person)/\($0)" } ?? "\(Identifier.random())"
         let id = token.hash(for: member, "id/\(attempt)")
-        let terms = token.hash(for: member, "terms/\(attempt)/\(order.quantity)/\(order.product)")
+        let goods = [order.quantity, order.pack ?? "", order.product ?? ""].joined(separator: "/")
+        let terms = token.hash(for: member, "terms/\(attempt)/\(goods)")
         var (isNew, notes, failure) = (false, [String](), NodeError?.none)
         if try requests.fill(id) == nil {
             let (counter, issuer, network) = try await open(order.token, over: order.bridge)
             let (supply, check) = try await counter.approve(
-                order.quantity, of: order.product, substitution: order.substitution,
+                order.quantity, of: order.product, pack: order.pack,
+                substitution: order.substitution,
                 override: order.override, alerts: order.alerts)
             var fill = WireForeignFill()
             (fill.network, fill.partner) = (network.bytes.field, issuer.bytes.field)
             (fill.terms, fill.waitMs) = (terms.bytes.field, UInt32(Duration.seconds(seconds).ms))
+            if let pack = try supply.pack { fill.pack = pack.token.bytes.field }
             (isNew, notes) = (try await submit(.request(fill), id), check)
             let lock = PharmacyCall.Request.lock(
                 record: token.record, proof: proof(token), id: id, supply: supply)
@@ -182,6 +186,11 @@ struct CounterHandler: RouteHandler {
         let refusal = try await requests.engine
             .act(CrossBorderContract.name, command.encoded(for: id), nowMs: clock()).refusal
         guard let refusal, refusal != .fillExists else { return refusal == nil }
+        if let words = Packs.explain(refusal) {
+            throw NodeError(
+                .conflict, "nothing changed; the pack was refused: \(words)",
+                hint: "`cairn pack journey` shows where it is")
+        }
         throw NodeError(
             .conflict,
             refusal == .fillTooOld
@@ -249,6 +258,7 @@ struct CounterHandler: RouteHandler {
         return ForeignDispense(
             id: id, state: state,
             issuer: try requests.name(of: Identifier(fill.partner), in: fill.otherNetwork),
-            timeMs: Int64(clamping: fill.atMs))
+            timeMs: Int64(clamping: fill.atMs),
+            recalledMs: try requests.recall(of: fill).map { Int64(clamping: $0.atMs) })
     }
 }

@@ -39,7 +39,8 @@ extension CounterHandler {
         guard call.head.method != .post else { return try await answer(form: scan, submit: serve) }
         let items = try list().dispenses.map {
             WorkItem(
-                $0.issuer, path: "\(Self.path)/\($0.id)", detail: $0.time, badge: $0.state.rawValue)
+                $0.issuer, path: "\(Self.path)/\($0.id)", detail: $0.time, badge: $0.badge,
+                isUrgent: $0.recalledMs != nil)
         }
         return await page(title: Self.title, kind: "form") { html in
             scan.write(&html)
@@ -49,15 +50,15 @@ extension CounterHandler {
 
     private func serve(_ values: FormValues) async throws -> Response {
         let (token, bridge) = (values["token"] ?? "", values["bridge"] ?? "")
+        let named = [values["pack"], values["product"]].compactMap(\.self).joined(separator: " ")
         var problem: String?
         if values["step"] != nil {
             do {
                 // A reason is for the product that the page named, not for one entered since.
                 let order = ForeignOrder(
                     token: token, quantity: try ForeignCounter.quantity(in: values),
-                    product: values["product"] ?? "", bridge: bridge,
-                    substitution: values["named"] == values["product"]
-                        ? values["substitution"] : nil,
+                    pack: values["pack"], product: values["product"], bridge: bridge,
+                    substitution: values["named"] == named ? values["substitution"] : nil,
                     override: values["override"], alerts: values["alerts"])
                 let id = try await dispense(order, key: values.idempotencyKey).id
                 return .saved(next: "\(Self.path)/\(id)")
@@ -77,7 +78,7 @@ extension CounterHandler {
             }
         }
         let passed: KeyValuePairs = [
-            "token": token, "bridge": bridge, "step": "dispense", "named": values["product"] ?? "",
+            "token": token, "bridge": bridge, "step": "dispense", "named": named,
         ]
         form.fields += passed.map { Field($0.key, "", .hidden, initial: $0.value) }
         return await page(form: form, errors: problem.map { [FormError(nil, $0)] } ?? [])

@@ -28,7 +28,9 @@ struct ForeignOrder: Codable, Sendable {
     /// Within a client's patience.
     static let waitSeconds = (usual: 20, max: 25)
 
-    let token, quantity, product: String
+    let token, quantity: String
+    /// The pack's code, or else the name on its label.
+    let pack, product: String?
     let bridge, substitution, override, alerts: String?
     /// Seconds.
     var wait: Int?
@@ -47,6 +49,8 @@ struct ForeignDispense: Codable, Sendable {
     let state: State
     let issuer: String
     let timeMs: Int64
+    /// When the pack's lot was recalled.
+    let recalledMs: Int64?
     /// Whether an earlier request had dispensed it.
     var replay: Bool?
     var details: DispenseDetails?
@@ -66,7 +70,18 @@ struct ForeignDispense: Codable, Sendable {
         ]
     }
 
-    var warnings: [String] { (details?.notes ?? []) + notes }
+    /// For a list.
+    var badge: String { recalledMs == nil ? state.rawValue : "recalled" }
+
+    var warnings: [String] {
+        let recall = recalledMs.map {
+            "This pack's lot was recalled on \(FHIRTime.minute($0)). "
+                + (details?.isRecalled == true
+                    ? "\(issuer) has recorded it, for its doctors' and the patient's inboxes."
+                    : "\(issuer) has not confirmed that it knows: contact it.")
+        }
+        return [recall].compactMap(\.self) + (details?.notes ?? []) + notes
+    }
 
     var lines: [String] {
         [(replay == true ? "already " : "") + "\(state.rawValue): \(id)"]

@@ -1,9 +1,12 @@
 package import ConsoleKit
+import FeatureKit
 import Formulary
 package import HTTPKit
 package import LedgerCore
 import NodeSupport
 import PrescriptionsContract
+import SupplyChain
+import SupplyChainContract
 
 /// A pharmacist's checks of a prescription from another network.
 package struct ForeignCounter: Sendable {
@@ -34,8 +37,31 @@ package struct ForeignCounter: Sendable {
 
     private var view: PrescriptionView { redeemed.view }
 
-    private func supply(_ product: String) -> Supply {
-        Supply(name: product, gtin: nil, for: view.medicine, formulary)
+    /// A pack has the name that its maker registered; `product` stands in if there is none.
+    private func supply(_ product: String?, _ pack: PackCode?) async throws -> Supply {
+        if let pack {
+            let scanned = try await handler.pharmacy.supply(gtin: pack.gtin, view)
+            if scanned.name != nil { return scanned }
+        }
+        guard let product else {
+            throw NodeError(
+                .badRequest,
+                pack == nil ? "scan the pack, or name the product" : "name the pack's product too",
+                hint: "--pack takes its code, and --product its ingredient, strength and form")
+        }
+        return Supply(name: product, gtin: pack?.gtin, for: view.medicine, formulary)
+    }
+
+    /// A genuine pack on main. The contract cannot dispense one that a private channel has.
+    private func verify(_ code: String) throws -> PackCode {
+        let (check, ledger) = try handler.pharmacy.locate(pack: code)
+        try check.requireGenuine()
+        guard ledger.isMain else {
+            throw NodeError(
+                .conflict, "nothing was dispensed; move the pack from \(ledger.name) to main first",
+                hint: "cairn pack move CODE --channel \(ledger.name) --to main")
+        }
+        return check.code
     }
 
     private func check(_ supply: Supply?) async throws -> DispenseCheck {
@@ -57,25 +83,34 @@ package struct ForeignCounter: Sendable {
 
     /// Compares a product with the prescription, and runs the safety check, whose lines it returns.
     package func approve(
-        _ quantity: String, of product: String, substitution: String?, override: String?,
-        alerts: String?
+        _ quantity: String, of product: String?, pack code: String?, substitution: String?,
+        override: String?, alerts: String?
     ) async throws -> (ForeignSupply, check: [String]) {
         guard let amount = Amount(text: quantity) else {
             throw NodeError(.badRequest, "the quantity must be \(Amount.rule)")
         }
         try Reason.require(["product": product, "substitution": substitution, "override": override])
+        let pack = try code.map(verify)
         func offer(_ supply: Supply) -> ForeignSupply {
-            .init(quantity: amount.thousandths, version: redeemed.answer.version, supply: supply)
+            ForeignSupply(
+                quantity: amount.thousandths, version: redeemed.answer.version, supply: supply,
+                code: pack?.description)
         }
-        var supply = supply(product)
+        var supply = try await supply(product, pack)
         if supply.isSubstitute { supply.substitutionReason = substitution }
         try offer(supply).require(fits: view, formulary)
-        guard
-            formulary.product(product).hasStrength || !formulary.product(view.medicine).hasStrength
-        else { throw NodeError(.badRequest, "the product must include the pack's strength") }
+        if let product, supply.name == product, !formulary.product(product).hasStrength,
+            formulary.product(view.medicine).hasStrength
+        {
+            throw NodeError(.badRequest, "the product must include the pack's strength")
+        }
         let check = try await check(supply)
         let given = override.map { PrescriptionAPI.Override(reason: $0, alerts: alerts ?? "") }
-        return (offer(try handler.clearing(supply, check, by: given)), check.report.lines)
+        let unscanned =
+            pack == nil ? ["No pack was scanned, so no recall can reach the patient."] : []
+        return (
+            offer(try handler.clearing(supply, check, by: given)), check.report.lines + unscanned
+        )
     }
 
     /// The quantity in a form, as `approve` takes it.
@@ -89,7 +124,8 @@ package struct ForeignCounter: Sendable {
     /// The form whose fields are `approve`'s arguments. It has none if nothing can be dispensed.
     package func form(action: String, _ values: FormValues) async throws -> Form {
         let (view, isControlled) = (view, view.isControlled(formulary))
-        let supply = values["product"].map(supply)
+        // What is wrong with either was said by `approve`.
+        let supply = try? await supply(values["product"], values["pack"].map(verify))
         let check = try await check(supply)
         var fields = [
             Field(
@@ -98,8 +134,11 @@ package struct ForeignCounter: Sendable {
                 initial: values["quantity"]
                     ?? DecimalText.editable(Amount(view.entry.available).description)),
             Field(
-                "product", "Product", isRequired: true,
-                hint: "From the pack's label: ingredient, strength and form.",
+                "pack", "Pack code", hint: "Scan it, so that a recall reaches the patient.",
+                initial: values["pack"] ?? ""),
+            Field(
+                "product", "Product",
+                hint: "For a pack without a code: ingredient, strength and form.",
                 initial: values["product"] ?? ""),
         ]
         if supply?.isSubstitute == true, view.order.allowsSubstitution {

@@ -9,6 +9,7 @@ package import NodeSupport
 import PrescriptionsContract
 import RecordStore
 import Sharing
+import SupplyChainContract
 
 /// One of this member's prescriptions, opened for a pharmacist in another network.
 package struct ForeignIssuer: Sendable {
@@ -59,7 +60,7 @@ package struct ForeignIssuer: Sendable {
     {
         let (view, supply) = (try shown.view(issuer: issuer.access.member, named: ""), given.supply)
         try Reason.require([
-            "product": supply.name ?? "", "substitution": supply.substitutionReason,
+            "product": supply.title ?? "", "substitution": supply.substitutionReason,
             "override": supply.overrideReason,
         ])
         try given.require(fits: view, issuer.access.services[FormularyStore.self].current())
@@ -68,10 +69,17 @@ package struct ForeignIssuer: Sendable {
         }
         let unit = supply.differences.contains("form") ? nil : view.order.quantity
         let actors = performers.map { JSONObject(["display": $0]) }
+        let pack = try given.pack
+        // So that a recall of that lot in this network reaches the patient too.
+        let lot = pack.flatMap { code in code.lot.map { PackToken.lot(code.gtin, $0) } }
         let dispense = JSONObject([
             "resourceType": DispenseRecord.type, "id": fhirID,
             "meta": AlertOverride.meta(source.found.data.sensitivity.codes),
-            "identifier": [JSONObject.identifier(DispenseRecord.prescriptionSystem, "\(id)")],
+            "extension": pack.flatMap {
+                DispenseRecord.extensions(
+                    gtin: $0.gtin, serial: $0.serial, lot: $0.lot ?? "",
+                    expiry: $0.expiry?.description ?? "")
+            }, "identifier": DispenseRecord.identifiers(prescription: id, lot: lot),
             "status": "in-progress", "medicationCodeableConcept": supply.concept(for: view),
             "subject": source.patient.map { JSONObject.reference($0.reference) },
             "performer": actors.map { JSONObject(["actor": $0]) },

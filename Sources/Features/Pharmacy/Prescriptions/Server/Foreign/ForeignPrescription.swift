@@ -4,6 +4,7 @@ import FoundationEssentials
 package import LedgerCore
 package import NodeSupport
 import PrescriptionsContract
+package import SupplyChainContract
 
 /// A token in another network. Only hashes of it are sent, so a member that is not its issuer
 /// learns nothing to dispense with.
@@ -62,6 +63,10 @@ package struct ForeignSupply: Codable, Sendable {
     /// Of the MedicationRequest that the pharmacist saw.
     let version: UInt32
     let supply: Supply
+    /// The pack's code, if it was scanned.
+    let code: String?
+
+    package var pack: PackCode? { get throws { try code.map(PackCode.init) } }
 
     /// Both sides apply these rules. The comparison of the product is the pharmacy's.
     func require(fits view: PrescriptionView, _ formulary: DrugKnowledge) throws {

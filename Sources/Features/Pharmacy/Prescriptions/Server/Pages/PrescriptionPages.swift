@@ -160,7 +160,8 @@ extension PrescriptionHandler {
         return try await open(affected.map(\.found)).map { _, json in
             let medicine = json["medicationCodeableConcept"]?.concept ?? localized("a medicine")
             let pack = json.pack("lot").map { localized("\(medicine) (lot \($0))") } ?? medicine
-            let pharmacy = json.pharmacyName ?? localized("your pharmacy")
+            let named = ForeignRecall.marks(json) ? nil : json.pharmacyName
+            let pharmacy = named ?? localized("your pharmacy")
             return localized(
                 """
                 Your pack of \(pack) has been recalled. Contact \(pharmacy) today for advice and \
@@ -228,7 +229,10 @@ extension PrescriptionHandler {
             }
             html.section(
                 localized("Dispenses"), id: "dispenses",
-                listing: dispenses.map { $0.dispenseItem(path: nil) },
+                listing: dispenses.map {
+                    let badge = ForeignRecall.marks($0) ? localized("Recalled") : nil
+                    return $0.dispenseItem(path: nil, badge: badge)
+                },
                 empty: view.entry.dispensed == 0
                     ? localized("Nothing has been dispensed yet.")
                     : localized("The pharmacy's record goes to the prescriber and the patient."))

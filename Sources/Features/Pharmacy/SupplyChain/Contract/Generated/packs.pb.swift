@@ -271,7 +271,7 @@ package nonisolated struct WireCrossChannel: Sendable {
   package init() {}
 }
 
-/// Dispenses a pack for a prescription's fill on main, or takes that back.
+/// Dispenses a pack for a prescription's fill on main, or takes that back. For a token of zeros it is a decoy, and does nothing.
 package nonisolated struct WireBindPack: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for

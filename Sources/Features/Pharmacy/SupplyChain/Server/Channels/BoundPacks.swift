@@ -16,6 +16,11 @@ package struct BoundPacks: Sendable {
         bridge = service.bridge(to: channel)
     }
 
+    /// Whether the channel has a pack, in stock or not.
+    package func has(_ token: Identifier) throws -> Bool {
+        try bridge.channel.overlay.pack(token)?.away.isEmpty == true
+    }
+
     /// A pack's binding in the state that counts, which after an exit is the frozen one.
     package func binding(of token: Identifier) throws -> Data? {
         guard var pack = try bridge.channel.overlay.pack(token) else { return nil }
@@ -45,6 +50,20 @@ package struct BoundPacks: Sendable {
         if try self.binding(of: token) == binding {
             try await bridge.withdraw([token], at: exit.height)
         }
+    }
+
+    /// Changes nothing, but looks to main like `bind`, or without an anchor like `release`. It
+    /// skips a channel that main knows to have no packs, and one that is stuck.
+    ///
+    /// - Parameter bindingBytes: the size of a real binding, since etcd sees a batch's.
+    package func submitDecoy(bindingBytes: Int, isAnchored: Bool) async throws {
+        guard try bridge.link(on: bridge.main).received > 0, try !bridge.isFrozen,
+            try !bridge.isClosed, bridge.channel.problem == nil
+        else { return }
+        var decoy = WireBindPack()
+        (decoy.pack, decoy.binding) = (Data(count: Identifier.size), Data(count: bindingBytes))
+        try await bridge.submit(.bind(decoy), to: bridge.channel)
+        if isAnchored { try await bridge.confirm() }
     }
 
     private func submit(_ token: Identifier, _ previous: Data, _ binding: Data) async throws {
