@@ -2,6 +2,7 @@ extension FeatureRoutes {
     static let abroad = FeatureRoutes(
         permissions: [
             ("GET /api/v1/travel-passes", "Go"), ("POST /api/v1/travel-passes/{id}", "Gk"),
+            ("POST /api/v1/travel-passes/{id}/identity", "Gk"),
             ("DELETE /api/v1/travel-passes/{id}", "Go"),
             ("GET /api/v1/travel-passes/{id}/receipt", "Go"), ("GET /travel", "G"),
             ("POST /travel", "G"), ("POST /api/v1/visitors", "DN"),
@@ -14,6 +15,6 @@ extension FeatureRoutes {
             "listTravelPasses", "issueTravelPass", "withdrawTravelPass", "travelPassReceipt",
             "admitVisitor", "readVisitor", "proveVisitorRecord", "sendVisitNote", "travelPage",
             "travelPageSubmit", "visitorsPage", "visitorsPageSubmit", "visitorPage",
-            "visitorPageSubmit",
+            "visitorPageSubmit", "confirmTravelIdentity",
         ])
 }

@@ -20,7 +20,7 @@ import Testing
 /// A pass keeps the promises of a share.
 extension Trip {
     /// Waits until the copy is gone, and the member has its receipt.
-    private func requireErased(at member: TestMember) async throws {
+    func requireErased(at member: TestMember) async throws {
         let copies = member.node.services[PassService.self].copies
         try await home.eventually("\(member.name) has its receipt") { try copies.names().isEmpty }
         #expect(try await visitors.visitors.all().isEmpty)

@@ -51,10 +51,14 @@ struct Trip {
                     + #""clinicalStatus":{"coding":[{"code":"active","system":"#
                     + #""http://terminology.hl7.org/CodeSystem/allergyintolerance-clinical"}]}"#)
         }
+        let warfarin = #","medicationCodeableConcept":{"text":"Warfarin"},"status":"#
+        let prescribed = try await home[1].put(
+            "MedicationRequest", "rx",
+            warfarin + #""active","intent":"order","subject":{"reference":"Patient/far"}"#)
         try await home[0].put(
             "MedicationStatement", "stop",
-            Self.subject + #","status":"stopped","medicationCodeableConcept":{"text":"Warfarin"},"#
-                + #""derivedFrom":[{"reference":"MedicationRequest/elsewhere"}]"#)
+            Self.subject + warfarin
+                + #""stopped","derivedFrom":[{"reference":"MedicationRequest/\#(prescribed)"}]"#)
         let token = PortalConsent.token(
             subject: try required(home[0].node.records.index.subject(of: asthma)), person: ada.id)
         try await sign(PortalConsent.draft(home: home[0].id, person: ada.id, token: token))
@@ -130,7 +134,8 @@ struct Trip {
         #expect(try await doctor.save("/visitors", ["code": typed]) == page)
 
         let reply = try await summary(
-            visit, with: "Asthma", "Latex", "Warfarin", "birth dates differ")
+            visit, with: "Asthma", "Latex", "birth dates differ", "active, reported stopped",
+            "A clinician has stopped Warfarin")
         let absent = [
             "Depression", "716186003", "no-allergy-info", "\(ada.id)", "\(adaAtClinic.id)",
         ]
@@ -142,9 +147,11 @@ struct Trip {
             entries.compactMap { $0.at("resource.patient.reference") } == [entries[1].at("fullUrl")]
         )
 
-        let proof = try await doctor.get("/api/v1\(page)/proofs/\(asthma)").json.at("base64")
-        #expect(
-            try required(Data(base64Encoded: required(proof))).range(of: Data(ada.id.bytes)) == nil)
+        let request = entries.first { $0.at("resource.resourceType") == "MedicationRequest" }
+        let sources = entries.flatMap { $0["resource"]?.references("derivedFrom") ?? [] }
+        #expect(try sources.map(\.literal) == [required(request?.at("fullUrl"))])
+        #expect(document.contains("<td>active, reported stopped</td>"))
+
         let patient = try required(
             home[0].node.records.index.current(type: "Patient", fhirID: "ada"))
         for record in [depression, patient.record] {

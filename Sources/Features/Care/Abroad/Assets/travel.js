@@ -1,4 +1,4 @@
-// Makes a travel pass under the patient's own key. The signed path has the digest of the terms.
+// Makes a travel pass, and confirms whose it is, under the patient's own key. The signed path has the digest of the terms.
 
 import { attempt, byOwnKey, post } from "./stamp.js";
 import { hex, sha256, utf8 } from "./wire.js";
@@ -17,8 +17,25 @@ async function issue() {
   return "";
 }
 
-form.addEventListener("submit", (event) => {
+async function identify(pass) {
+  const path = `/api/v1/travel-passes/${pass}/identity`;
+  await post(path, "application/json", "", await byOwnKey("POST", path));
+  location.reload();
+  return "";
+}
+
+/** Shows the progress below the button's row. */
+function run(button, work) {
+  button.parentElement.after(document.getElementById("state"));
+  attempt(button, work);
+}
+
+form?.addEventListener("submit", (event) => {
   event.preventDefault();
   event.stopPropagation();
-  attempt(form.querySelector("button"), issue);
+  run(form.querySelector("button"), issue);
 });
+
+for (const button of document.querySelectorAll("[data-identify]")) {
+  button.addEventListener("click", () => run(button, () => identify(button.dataset.identify)));
+}

@@ -16,7 +16,9 @@ struct AbroadCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "abroad", "Take a patient summary to another network.",
         discussion: "See docs/guides/abroad.md.", examples: "pass Clinic@spain", "open CODE",
-        subcommands: [Pass.self, List.self, Withdraw.self, Receipt.self, Open.self, Note.self])
+        subcommands: [
+            Pass.self, List.self, Identify.self, Withdraw.self, Receipt.self, Open.self, Note.self,
+        ])
 
     private static func line(_ pass: PassReport) -> String {
         "\(pass.id)  \(pass.provider)  copy: \(pass.copy)"
@@ -78,6 +80,21 @@ struct AbroadCommand: ParsableCommand {
         }
     }
 
+    struct Identify: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            "abroad identify", "Prove to the provider that a pass is yours.", examples: "PASS")
+
+        @Argument(help: "The pass's id.") var pass: String
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            try await server.show(AbroadRoutes.identify.call(pass), output) {
+                ["\($0.provider) sees for 15 minutes that you confirmed your identity"]
+            }
+        }
+    }
+
     struct Withdraw: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             "abroad withdraw", "End a pass, and have its copy erased.", examples: "PASS")
@@ -130,7 +147,8 @@ struct AbroadCommand: ParsableCommand {
                 try FileWriting.write(Array(summary.document.utf8), to: out, isPrivate: true)
             }
             if !output.json {
-                var lines = ["From \(summary.home)"] + summary.warnings.map { "warning: " + $0 }
+                var lines = ["From \(summary.home)", summary.identity]
+                lines += summary.warnings.map { "warning: " + $0 }
                 for section in summary.sections {
                     let items = section.items.map {
                         "  \($0.name)  \($0.detail)  [\($0.source)]"

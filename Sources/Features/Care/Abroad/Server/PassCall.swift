@@ -30,6 +30,7 @@ struct PassCall: Codable {
         /// How many further members have records.
         let unconnected: Int
         let notes: [SentNote]
+        let identified: Identification?
     }
 
     let code: String

@@ -52,17 +52,19 @@ extension PassService {
         case .proofFile(let record):
             let proof = try await node.proofs.proof(
                 of: record, version: export(record).version, opening: true)
-            if mayLeave(proof) { answer.proofFile = Data(try node.trimmed(proof: proof)) }
+            let short = try node.trimmed(proof: proof)
+            if mayLeave(short) { answer.proofFile = Data(short) }
         }
         try await grant.reader.trail.settle(grant.reader.request)
         return answer
     }
 
-    /// The patient's and the signer's ids on this ledger, as text. They stay in this network.
+    /// The patient's and the signer's ids on this ledger, as text and as the bytes that name a
+    /// transaction's author. They stay in this network.
     private func personIDs(_ grant: PassGrant) async throws -> Set<Data> {
         let patient = try await access.records.open(grant.patient.row).parsed()
         let persons = patient.identifiers.compactMap(\.person) + [grant.account.person]
-        return Set(persons.map { Data("\($0)".utf8) })
+        return Set(persons.flatMap { [Data("\($0)".utf8), Data($0.bytes)] })
     }
 
     private func summary(_ grant: PassGrant, into copy: Identifier) async throws -> SummaryExtract {

@@ -85,7 +85,8 @@ final class PassService: BridgeCallHandler {
             return PassCall.Admission(
                 untilMs: pass.scope.untilMs, parts: parts,
                 unconnected: pass.holders.subtracting(connections.map(\.member)).count,
-                notes: try await sentNotes(of: pass))
+                notes: try await sentNotes(of: pass),
+                identified: pass.identification(atMs: access.clock()))
         case .note(let draft): return try await file(draft, grant)
         case .part(let part, let copy, let request):
             guard let place = parts.firstIndex(of: part) else { throw Self.refusal }

@@ -36,7 +36,7 @@ struct RecordProofs: Codable, Sendable {
     /// How many of the requested records it has dealt with, some perhaps without an opening.
     private(set) var count = 0
 
-    /// - Parameter mayOpen: whether a record's original content may leave.
+    /// - Parameter mayOpen: whether a record's original content, or its intent, may leave.
     init(of rows: [VersionRow], at node: CairnNode, mayOpen: ([UInt8]) -> Bool) async throws {
         let (main, records) = (node.main, node.records)
         let current = try? await withTimeout(Self.patience) {
@@ -60,7 +60,7 @@ struct RecordProofs: Codable, Sendable {
                     ?? records.reader.accepted(id).map({ Data($0.transaction.intentBytes) })
             else { continue }
             let opened = try await records.vault.open(row.locator)
-            guard mayOpen(opened.content) else { continue }
+            guard mayOpen(opened.content), mayOpen([UInt8](intent)) else { continue }
             let path = Data(Wire.encode(entry))
             room -= path.count + opened.content.count + (known[id] == nil ? intent.count : 0)
             guard room >= 0 else {

@@ -1,4 +1,5 @@
 import BridgesContract
+import CivilTime
 import Contracts
 import FeatureKit
 import FoundationEssentials
@@ -39,6 +40,16 @@ struct PassScope: Codable, Sendable {
     let untilMs: UInt64
 }
 
+/// That somebody who decides for the patient has signed at the provider's desk. Anybody can show a
+/// code, but only they can make this appear when asked.
+struct Identification: Codable, Sendable {
+    /// From the desk to the consulting room.
+    static let validMs = Duration.minutes(15).ms
+
+    let atMs: Int64
+    let isGuardian: Bool
+}
+
 /// A patient's consent that one foreign member reads their summary and sends notes.
 struct TravelPass: PatientRecordValue {
     static let kind = "travel-pass"
@@ -60,11 +71,16 @@ struct TravelPass: PatientRecordValue {
     var shown: UInt32 = 0
     var notes: [Note] = []
     var isWithdrawn = false
+    var identified: Identification?
 
     var id: Identifier { scope.id }
     var filing: PatientFiling { PatientFiling(name: "\(id)", patient: patient, keys: [code]) }
 
     func isInForce(atMs now: UInt64) -> Bool { !isWithdrawn && now < scope.untilMs }
+
+    func identification(atMs now: UInt64) -> Identification? {
+        identified.flatMap { now < UInt64(clamping: $0.atMs) + Identification.validMs ? $0 : nil }
+    }
 }
 
 /// A pass as its home member presents it to a member that the patient has connected.

@@ -34,6 +34,12 @@ extension AbroadFeature: EndpointProvider {
             problems: problems
         ) { try await PassHandler($0).issue($1) },
         .json(
+            AbroadRoutes.identify, name: "confirmTravelIdentity",
+            permission: .rolesByOwnKey([.patient, .guardian]),
+            traits: [.onRecords, .ownKeyInSession],
+            summary: "Shows the provider for 15 minutes that the pass is yours.", problems: problems
+        ) { try await PassHandler($0).identify($0.call.argument(0)) },
+        .json(
             AbroadRoutes.withdraw, name: "withdrawTravelPass", permission: overseers,
             traits: [.onRecords], summary: "Ends a pass and recalls its copy.", problems: problems
         ) { try await PassHandler($0).withdraw($0.call.argument(0)) },

@@ -6,6 +6,7 @@ enum AbroadRoutes {
     static let list = Route<NoBody, PassList>(.get, "/api/v1/travel-passes")
     static let issue = Route<PassTerms, PassReport>(.post, "/api/v1/travel-passes/{id}")
     static let withdraw = Route<NoBody, PassReport>(.delete, "/api/v1/travel-passes/{id}")
+    static let identify = Route<NoBody, PassReport>(.post, "/api/v1/travel-passes/{id}/identity")
     static let receipt = Route<NoBody, CopyReceipts>(.get, "/api/v1/travel-passes/{id}/receipt")
     static let admit = Route<PassCode, VisitorID>(.post, "/api/v1/visitors")
     static let read = Route<NoBody, VisitorSummary>(.get, "/api/v1/visitors/{id}")
@@ -38,6 +39,8 @@ struct PassReport: Codable, Sendable {
     /// While it is in force, and not for officers.
     var code: String?
     var untilMs: UInt64?
+    /// While the provider is shown that.
+    var identified: Identification?
 }
 
 struct PassList: Codable, Sendable {

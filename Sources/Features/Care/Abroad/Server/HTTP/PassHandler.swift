@@ -103,6 +103,7 @@ struct PassHandler: RouteHandler {
         // A pass that an objection blocks would work again, so it can still be withdrawn.
         if pass.isInForce(atMs: clock()) {
             (report.code, report.untilMs) = (pass.code, pass.scope.untilMs)
+            report.identified = pass.identification(atMs: clock())
         }
         return report
     }
@@ -114,6 +115,22 @@ struct PassHandler: RouteHandler {
                 .subtracting(passes.map(\.id)).sorted().compactMap { try report(ofCopies: $0) }
         }
         return PassList(passes: passes, providers: try ForeignMember.all(records.state).map(\.name))
+    }
+
+    func identify(_ id: String) async throws -> PassReport {
+        let caller = try caller
+        guard var pass = try await own().first(where: { "\($0.id)" == id }),
+            let subject = try records.index.subject(of: pass.patient),
+            let capacity = try await records.speaker(caller.person, for: subject)?.capacity
+        else { throw Self.unknown }
+        guard pass.isInForce(atMs: clock()) else {
+            throw NodeError(.conflict, "this travel pass has ended", hint: "make a new one")
+        }
+        try node.access.requireRoom(forQuestionOf: caller)
+        let made = Identification(atMs: Int64(clamping: clock()), isGuardian: capacity != .patient)
+        try await service.change(pass.id) { $0.identified = made }
+        pass.identified = made
+        return try report(pass)
     }
 
     /// An officer can do it for a patient who has lost their wallet.

@@ -82,10 +82,13 @@ extension PassHandler {
                     """
                 ), style: "lead")
             for section in sections { section(&html) }
-            guard !providers.isEmpty, !patients.isEmpty else { return }
-            html.section(localized("New travel pass"), id: "new") {
-                $0.passForm(providers, patients)
+            if !providers.isEmpty, !patients.isEmpty {
+                html.section(localized("New travel pass"), id: "new") {
+                    $0.passForm(providers, patients)
+                }
             }
+            let classes = Choice<Sensitivity>.all.codes.joined(separator: " ")
+            html.element("p", [("id", "state"), ("role", "status"), ("data-classes", classes)], "")
             stamping.write(&html)
             html.script("travel.js")
         }
@@ -130,13 +133,23 @@ extension HTML {
             }
             html.element("p") { $0.element("strong", [("dir", "ltr")], code) }
             html.element("p", localized("Valid until \(Local.minute(Int64(clamping: untilMs)))."))
-            html.postButton(
-                localized("Withdraw"), action: "/travel", values: ["pass": "\(pass.id)"])
+            html.paragraph(
+                pass.identified.map {
+                    localized("You confirmed your identity: \(Local.minute($0.atMs)).")
+                }
+                    ?? localized("When staff ask, confirm that the pass is yours."), style: "quiet")
+            html.element("div", [("class", "buttons")]) { html in
+                html.element(
+                    "button",
+                    [("type", "button"), ("class", "plain"), ("data-identify", "\(pass.id)")],
+                    localized("Confirm my identity"))
+                html.postButton(
+                    localized("Withdraw"), action: "/travel", values: ["pass": "\(pass.id)"])
+            }
         }
     }
 
     fileprivate mutating func passForm(_ providers: [String], _ patients: [Field.Option]) {
-        let classes = Choice<Sensitivity>.all.codes.joined(separator: " ")
         let fields = [
             Field(
                 "patient", localized("Patient"), .select(patients), isRequired: true,
@@ -153,6 +166,5 @@ extension HTML {
         ]
         Form("", action: "/travel", fields: fields, button: translatable("Sign and save"))
             .write(&self)
-        element("p", [("id", "state"), ("role", "status"), ("data-classes", classes)], "")
     }
 }

@@ -129,9 +129,7 @@ struct VisitorHandler: RouteHandler {
 extension HTML {
     fileprivate mutating func summary(_ summary: VisitorSummary) {
         for warning in summary.warnings.dropLast() { paragraph(warning, style: "alert") }
-        paragraph(
-            "From \(summary.home). Compare the name and birth date with an identity document.",
-            style: "lead")
+        paragraph("From \(summary.home). \(summary.identity)", style: "lead")
         element("p", PassService.caveat)
         for (place, part) in summary.sections.enumerated() {
             let items = part.items.map {

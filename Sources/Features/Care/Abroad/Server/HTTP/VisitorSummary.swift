@@ -22,6 +22,8 @@ struct VisitorSummary: Codable, Sendable {
     static let empty = "No information. That does not mean that there are none."
 
     let home: String
+    /// When the patient or a guardian confirmed with their key that they are here, if just now.
+    let identified: Identification?
     /// The last one is in every summary.
     let warnings: [String]
     /// The first is the patient, as each member has them.
@@ -30,11 +32,23 @@ struct VisitorSummary: Codable, Sendable {
     /// The International Patient Summary, as FHIR JSON.
     let document: String
 
+    /// What is known of who showed the code.
+    var identity: String {
+        guard let identified else {
+            return "Identity not confirmed. Ask the patient to choose “Confirm my identity” under "
+                + "Travel, and open this again; or compare an identity document."
+        }
+        let whose = identified.isGuardian ? "a guardian's" : "the patient's own"
+        return "Identity confirmed with \(whose) key at \(FHIRTime.minute(identified.atMs))."
+    }
+
     init(_ reading: VisitorService.Reading, home: String) throws {
         var items: [String: [SummaryItem]] = [:]
         var (births, unproven) = (Set<String>(), 0)
-        for (source, part) in reading.parts {
-            let entries = part.summary.entries
+        var stopped: [String] = []
+        let extracts = try SummaryExtract.markingStops(in: reading.parts.map(\.part.summary))
+        for ((source, part), extract) in zip(reading.parts, extracts) {
+            let entries = extract.entries
             func item(_ reference: String, _ cells: [String]) -> SummaryItem {
                 let entry = entries.first { $0.reference == reference }
                 return SummaryItem(
@@ -44,19 +58,24 @@ struct VisitorSummary: Codable, Sendable {
                     proven: entry?.isPatient == true ? nil : part.proven.contains(reference))
             }
             let subject = entries.first?.reference ?? ""
-            let patient = try part.summary.resources()[subject]
+            let patient = try extract.resources()[subject]
             let details = ["birthDate", "gender"].compactMap { patient?[$0]?.string }
             if let birth = patient?["birthDate"]?.string { births.insert(birth) }
             items["Patient", default: []]
                 .append(item(subject, [patient?.displayName ?? "No name"] + details))
-            for table in try part.summary.tables() {
+            let stops = entries.filter(\.isReportedStopped).map(\.reference)
+            for table in try extract.tables() {
                 items[table.title, default: []] += table.rows.map(item)
+                stopped += table.rows.filter { stops.contains($0.reference) }.map { $0.cells[0] }
             }
             unproven += entries.count { !$0.isPatient && !part.proven.contains($0.reference) }
         }
         var gaps = reading.silent.map {
             "\($0) did not answer. Its allergies, medicines and other records are missing here. "
                 + "Try again in a moment."
+        }
+        gaps += stopped.map {
+            "A clinician has stopped \($0), although its record is still current. Ask the patient."
         }
         if births.count > 1 {
             gaps.append("The birth dates differ. Some records may be another person's.")
@@ -68,12 +87,13 @@ struct VisitorSummary: Codable, Sendable {
         }
         if unproven > 0 { gaps.append("Not proven: \(unproven) of these records.") }
         (self.home, warnings, notes) = (home, gaps + [PassService.caveat], reading.admission.notes)
+        identified = reading.admission.identified
         let known = ["Patient"] + SummaryExtract.sectionTitles
         sections = (known + Set(items.keys).subtracting(known).sorted()).compactMap { title in
             items[title].map { SummaryPart(title: title, items: $0) }
         }
         let merged = try SummaryExtract.document(
-            of: reading.parts.map { ($0.name, $0.part.summary) }, gaps: warnings)
+            of: zip(reading.parts, extracts).map { ($0.name, $1) }, gaps: warnings)
         document = String(decoding: merged, as: UTF8.self)
     }
 }
