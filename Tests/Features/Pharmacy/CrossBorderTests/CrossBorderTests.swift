@@ -20,6 +20,7 @@ struct CrossBorderTests {
             try await trip.claiming(dispense)
             try await trip.undoingInTheConsole()
             try await trip.releasing(pack: trip.recalling())
+            try await trip.recallingAtHomeAndWithoutABridge()
             try await trip.objectingAndErasing(dispense)
         }
     }
@@ -52,6 +53,7 @@ private struct Trip {
 
     static let medicine = "Amoxicillin 500 mg capsule"
     let dispenses = "/api/v1/cross-border/dispenses"
+    let gtin = "09521234543213"
 
     init(_ home: TestNetwork, _ abroad: TestNetwork) async throws {
         (self.home, self.abroad) = (home, abroad)
@@ -239,18 +241,42 @@ private struct Trip {
         try await foreign.ask("/api/v1/packs/verify", ["code": pack]).json.at("result")
     }
 
+    private func commission(_ lot: String, in network: TestNetwork) async throws -> [String] {
+        let maker = network[0].administrator
+        try await maker.ask("/api/v1/packs/products", ["gtin": gtin, "name": Self.medicine]).has(
+            200)
+        return try await maker.ask(
+            "/api/v1/packs/commission", ["gtin": gtin, "lot": lot, "expiry": "2099-01", "count": 2]
+        ).has(200).json.strings("codes")
+    }
+
+    private func recall(_ lot: String, in network: TestNetwork) async throws {
+        try await network[0].administrator
+            .ask("/api/v1/packs/recall", ["gtin": gtin, "lot": lot, "reason": "Glass"]).has(200)
+    }
+
+    func recallingAtHomeAndWithoutABridge() async throws {
+        let token = try await required(
+            doctor.ask("/api/v1/prescriptions/token", ["prescription": "packed"]).json.at("token"))
+        for lot in ["H1", "H2"] {
+            try await dispense(token, "1", ["pack": commission(lot, in: abroad)[0]]).has(200)
+            try await home.relayed()
+        }
+        _ = try await commission("H1", in: home)
+        try await recall("H1", in: home)
+        try await ada.wait("/prescriptions", for: "(lot H1) has been recalled")
+        try await abroad.vote(BridgeCommand.remove("home"))
+        try await recall("H2", in: abroad)
+        try await ada.wait("/prescriptions", for: "(lot H2) has been recalled")
+        try await abroad.bridge(to: home, named: "home")
+        for network in [home, abroad] { try await network.untilBridges("it is open") { $0.isOpen } }
+    }
+
     /// Returns a pack of another lot.
     func recalling() async throws -> String {
-        let (maker, gtin) = (abroad[0].administrator, "09521234543213")
-        func commission(_ lot: String) async throws -> [String] {
-            try await maker.ask(
-                "/api/v1/packs/commission",
-                ["gtin": gtin, "lot": lot, "expiry": "2099-01", "count": 2]
-            ).has(200).json.strings("codes")
-        }
-        try await maker.ask("/api/v1/packs/products", ["gtin": gtin, "name": Self.medicine])
-            .has(200)
-        let (packs, spare) = try await (commission("L7"), commission("L8")[0])
+        let (packs, spare) = try await (
+            commission("L7", in: abroad), commission("L8", in: abroad)[0]
+        )
         let token = try await prescribe("packed")
         func scan(_ pack: String) async throws -> TestReply {
             try await foreign.ask(dispenses, ["token": token, "quantity": "10", "pack": pack])
@@ -269,8 +295,7 @@ private struct Trip {
 
         // The recall outlasts an outage at home and a restart abroad.
         try await home.stop(home[1])
-        try await maker.ask("/api/v1/packs/recall", ["gtin": gtin, "lot": "L7", "reason": "Glass"])
-            .has(200)
+        try await recall("L7", in: abroad)
         try await foreign.get(page).has(200, "was recalled", "has not confirmed")
         try await abroad.restart(abroad[0])
         try await home.start(home[1])

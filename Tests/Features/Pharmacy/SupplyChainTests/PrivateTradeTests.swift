@@ -100,7 +100,8 @@ struct Trade {
         let received = try await pharmacist.post(
             "/packs/receive?channel=trade", form: ["shipment": id])
         #expect(received.shows("Received 3 packs"), "\(received.text)")
-        try await act(pharmacist, "dispense?", [hidden[0]])
+        let sale = try await act(pharmacist, "dispense?", [hidden[0]])
+        #expect(sale.at("summary")?.contains("outside trade can count") == true)
         try await act(pharmacist, "dispense?", [hidden[0]], fails: "already dispensed")
         #expect(
             try await pharmacist.get("/packs/stock?channel=trade").shows("lot Q", "Stock on main"))
@@ -243,10 +244,12 @@ struct Trade {
     @discardableResult
     func act(
         _ person: TestPerson, _ action: String, _ codes: [String], _ more: String = "",
-        fails: String? = nil
+        on channel: String? = nil, fails: String? = nil
     ) async throws -> JSONView {
         try await net.agree()
-        let path = "/api/v1/packs/" + action.replacing("?", with: "?channel=trade")
+        let path =
+            "/api/v1/packs/" + action.replacing("?", with: "?channel=trade")
+            + (channel.map { "?channel=\($0)" } ?? "")
         let fields = [codes.isEmpty ? "" : #""codes":\#(codes)"#, more].filter { !$0.isEmpty }
         let headers = ["Idempotency-Key": "\(UUID())"]
         let reply = try await net.value("an answer to \(action)") {

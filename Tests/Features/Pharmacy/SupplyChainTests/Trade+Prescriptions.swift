@@ -18,6 +18,12 @@ extension Trade {
         let pack = hidden[2]
         try await counter.dispense(hidden[0], key: "a", fails: "already dispensed")
         try await counter.dispense(hidden[3], key: "a", fails: "another member holds it")
+        _ = try await net.channel("side", [net[1], net[2]])
+        try await act(
+            maker, "commission", [], #"\#(gtin),"expiry":"2099-01","count":1,"lot":"Z""#, on: "side"
+        )
+        try await net.agree()
+        try await net.settle("side", [net[1], net[2]])
         // Main cannot tell a fill with the channel's pack from one without a pack.
         for (code, key) in [(nil, "plain"), (pack, "packed")] {
             let refused = try await growth {
@@ -25,8 +31,9 @@ extension Trade {
             }
             let filled = try await growth { try await counter.dispense(code, key: key) }
             let undone = try await growth(counter.undo)
-            #expect([refused, filled, undone].map(\.count) == [2, 1, 1], "\(key)")
-            #expect(filled.isAnchored, "\(key)")
+            let counts = [refused, filled, undone].map { $0.map(\.count) }
+            #expect(counts == [[2, 2], [1, 1], [1, 1]], "\(key)")
+            #expect(filled.map(\.isAnchored) == [true, true], "\(key)")
         }
         try await counter.dispense(pack, key: "a")
         try await counter.dispense(pack, key: "a")
@@ -56,21 +63,23 @@ extension Trade {
         return counter
     }
 
-    /// How many of the supply chain's transactions a step adds to the channel, and whether main has
-    /// anchored them by its end.
+    /// How many of the supply chain's transactions a step adds to each channel, and whether main
+    /// has anchored them by its end.
     private func growth(_ step: () async throws -> Void) async throws
-        -> (count: Int, isAnchored: Bool)
+        -> [(count: Int, isAnchored: Bool)]
     {
         let ledgers = net[2].node.ledgers
-        let channel = try ledgers.require("trade")
-        let before = channel.engine.heads.height
+        let channels = try ["trade", "side"].map(ledgers.require)
+        let starts = channels.map(\.engine.heads.height)
         try await step()
-        let heights = try (before...channel.engine.heads.height).dropFirst().flatMap { height in
-            try channel.reader.transactions(of: channel.reader.whole(height))
-                .filter { $0.intent.contract == Packs.name.rawValue }.map { _ in height }
+        return try zip(channels, starts).map { channel, start in
+            let heights = try (start...channel.engine.heads.height).dropFirst().flatMap { height in
+                try channel.reader.transactions(of: channel.reader.whole(height))
+                    .filter { $0.intent.contract == Packs.name.rawValue }.map { _ in height }
+            }
+            let anchor = try ledgers.main.engine.state.overlay.lastAnchor(of: channel.name)
+            return (heights.count, heights.allSatisfy { $0 <= anchor?.height ?? 0 })
         }
-        let anchor = try #require(try ledgers.main.engine.state.overlay.lastAnchor(of: "trade"))
-        return (heights.count, heights.allSatisfy { $0 <= anchor.height })
     }
 
     /// A prescription of 30 at the pharmacy.

@@ -66,7 +66,7 @@ private struct ActionRun {
         case .cancel:
             try await settle("cancelled shipping of", step: "void_shipping", "in_progress")
         case .temperature: try await measure()
-        case .dispense: try await observe(units(), "dispensed", step: "dispensing", "dispensed")
+        case .dispense: try await dispense()
         case .undo:
             try await observe(units(), "returned to stock", step: EventPlan.undoStep, "active")
         case .destroy:
@@ -76,6 +76,15 @@ private struct ActionRun {
         case .move: try await move()
         case .exit: try await service.exit()
         }
+    }
+
+    /// A checkpoint has a size, so no channel can hide how many commands it ran.
+    private func dispense() async throws -> PackOutcome {
+        var outcome = try await observe(units(), "dispensed", step: "dispensing", "dispensed")
+        if let name = service.channelName {
+            outcome.summary += "; members outside \(name) can count its commands, and so such sales"
+        }
+        return outcome
     }
 
     private func move() async throws -> PackOutcome {
