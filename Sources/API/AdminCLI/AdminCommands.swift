@@ -5,7 +5,7 @@ package import CLIKit
 /// Commands about people, the network and a node's folder.
 package enum AdminCommands: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .auditors: [HeadCommand.self, TransactionCommand.self, AuditCommand.self],
+        .auditors: [HeadCommand.command, TransactionCommand.self, AuditCommand.self],
         .administrators: [
             LinkCommand.self, TokenCommand.self, WalletCommand.self, PersonCommand.self,
             ClientCommand.self,

@@ -2,16 +2,12 @@ import ArgumentParser
 import CLIKit
 
 /// `cairn head`
-struct HeadCommand: AsyncParsableCommand {
+struct HeadCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "head", "Show a ledger's height, log and latest checkpoint.", examples: "",
         "--channel main --json")
 
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var channel: ChannelOptions
 
-    func run() async throws {
-        try await server.show(channel.target("head"), output)
-    }
+    func call() throws -> PrintedCall { APICall.get(channel.target("head")).printingFields() }
 }

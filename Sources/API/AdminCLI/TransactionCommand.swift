@@ -29,7 +29,7 @@ struct TransactionCommand: AsyncParsableCommand {
         let target = channel.target("transactions/\(id)")
         guard let out else {
             let request = ClientRequest(.get, target, headers: [("Accept", "application/json")])
-            return try await server.show(.untyped(request), output)
+            return try await server.show(APICall.untyped(request).printingFields(), output)
         }
         try await server.withClient { client, _ in
             let answer = try await client.send(

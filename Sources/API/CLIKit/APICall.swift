@@ -15,6 +15,11 @@ extension APICall where Answer == JSONView {
     package static func untyped(_ request: ClientRequest) -> APICall<JSONView> {
         APICall(request: request) { try JSONDocument(parsing: $0).root }
     }
+
+    /// A GET whose response has no Swift type.
+    package static func get(_ target: String) -> APICall<JSONView> {
+        untyped(ClientRequest(.get, target))
+    }
 }
 
 extension Route {
@@ -121,10 +126,8 @@ extension ServerOptions {
         }
     }
 
-    /// Prints the response's fields as `name: value` lines, or the server's bytes for `--json`.
-    package func show<Answer>(_ call: APICall<Answer>, _ output: OutputOptions) async throws {
-        try await show(.untyped(call.request), output) {
-            AnswerPrinting.lines($0, indent: 0)
-        }
+    /// Connects, sends the request and returns the body of the response.
+    package func send(_ request: ClientRequest) async throws -> [UInt8] {
+        try await withClient { client, _ in try await client.send(request).body }
     }
 }

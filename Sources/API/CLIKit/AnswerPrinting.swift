@@ -1,5 +1,4 @@
-import CairnClient
-package import FHIR
+import FHIR
 
 /// A JSON answer as `name: value` lines.
 enum AnswerPrinting {
@@ -47,26 +46,5 @@ enum AnswerPrinting {
                 guard let first = inner.first else { return [String]() }
                 return ["\(space)  - \(first.drop { $0 == " " })"] + inner.dropFirst()
             }
-    }
-}
-
-extension ServerOptions {
-    /// Asks the node for something and prints the answer.
-    package func show(_ target: String, _ output: OutputOptions) async throws {
-        try await show(.untyped(ClientRequest(.get, target)), output)
-    }
-
-    /// Asks the node for a list and prints a line for each of its elements.
-    ///
-    /// - Parameters:
-    ///   - name: of the list in the answer.
-    ///   - nothing: what to say where it is empty.
-    package func list(
-        _ name: String, at target: String, _ output: OutputOptions, nothing: String,
-        _ line: @Sendable (JSONView) -> String
-    ) async throws {
-        try await show(.untyped(ClientRequest(.get, target)), output, nothing: nothing) {
-            $0[name]?.elements.map(line) ?? []
-        }
     }
 }

@@ -13,11 +13,11 @@ struct LabelCommand: ParsableCommand {
             officer who may also write records. See docs/guides/sensitivity.md for the effect of \
             labels.
             """, examples: "set Observation/7f3a hiv", "show Observation/7f3a", "renew",
-        subcommands: [LabelSetCommand.self, LabelShowCommand.self, LabelRenewCommand.self])
+        subcommands: [LabelSetCommand.command, LabelShowCommand.command, LabelRenewCommand.self])
 }
 
 /// `cairn label set`
-struct LabelSetCommand: AsyncParsableCommand {
+struct LabelSetCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "label set", "Set the sensitivity label of a record and of records derived from it.",
         examples: "Observation/7f3a hiv,psy", "Observation/7f3a none")
@@ -32,15 +32,11 @@ struct LabelSetCommand: AsyncParsableCommand {
             """)
     var classes: String
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
     func validate() throws { _ = try choice() }
 
-    func run() async throws {
+    func call() throws -> PrintedCall {
         let call = Relabelling.call(.report(["record": record, "classes": try choice().codes]))
-        try await server.show(
-            call, output, nothing: "the record already has that label", Relabelling.lines)
+        return call.printing(nothing: "the record already has that label", Relabelling.lines)
     }
 
     private func choice() throws -> Choice<Sensitivity> {
@@ -49,7 +45,7 @@ struct LabelSetCommand: AsyncParsableCommand {
 }
 
 /// `cairn label show`
-struct LabelShowCommand: AsyncParsableCommand {
+struct LabelShowCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "label show", "Show a record's sensitivity labels, who set them and when.",
         examples: "Observation/7f3a")
@@ -57,18 +53,13 @@ struct LabelShowCommand: AsyncParsableCommand {
     @Argument(help: "Type/ID.")
     var record: String
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
     func validate() throws {
         guard case .relative(_, _, nil) = ReferenceTarget(record) else {
             throw ValidationError("\(record) is not a valid record reference; expected Type/ID")
         }
     }
 
-    func run() async throws {
-        try await server.show("/api/v1/labels/\(record)", output)
-    }
+    func call() throws -> PrintedCall { APICall.get("/api/v1/labels/\(record)").printingFields() }
 }
 
 /// `cairn label renew`

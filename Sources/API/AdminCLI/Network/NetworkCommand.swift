@@ -25,16 +25,14 @@ struct NetworkCommand: ParsableCommand {
               cairn network approve 9ac1…
             """,
         subcommands: [
-            NetworkStatusCommand.self, NetworkUsageCommand.self,
-            NetworkInviteCommand.self, NetworkRequestsCommand.self, NetworkAdmitCommand.self,
-            NetworkContractsCommand.self, NetworkActivateCommand.self, NetworkCancelCommand.self,
-            NetworkPauseCommand.self, NetworkResumeCommand.self, NetworkProposalsCommand.self,
-            NetworkApproveCommand.self, NetworkRefuseCommand.self, NetworkStampCommand.self,
-            NetworkSubmitCommand.self, NetworkKeysCommand.self, NetworkAuthoritiesCommand.self,
-            NetworkStrikeCommand.self, NetworkRoleCommand.self, NetworkOrderingCommand.self,
-            NetworkQuorumCommand.self,
-            NetworkAddNodeCommand.self,
-            NetworkRetireNodeCommand.self,
+            NetworkStatusCommand.command, NetworkUsageCommand.self, NetworkInviteCommand.self,
+            NetworkRequestsCommand.self, NetworkAdmitCommand.self, NetworkContractsCommand.self,
+            NetworkActivateCommand.self, NetworkCancelCommand.self, NetworkPauseCommand.self,
+            NetworkResumeCommand.self, NetworkProposalsCommand.self, NetworkApproveCommand.self,
+            NetworkRefuseCommand.self, NetworkStampCommand.self, NetworkSubmitCommand.self,
+            NetworkKeysCommand.self, NetworkAuthoritiesCommand.self, NetworkStrikeCommand.self,
+            NetworkRoleCommand.self, NetworkOrderingCommand.self, NetworkQuorumCommand.self,
+            NetworkAddNodeCommand.self, NetworkRetireNodeCommand.self,
         ])
 }
 

@@ -4,7 +4,7 @@ import CairnClient
 import FHIR
 
 /// `cairn network status`
-struct NetworkStatusCommand: AsyncParsableCommand {
+struct NetworkStatusCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "network status", "Show ordering health, and each node's lag, CPU, memory and storage.",
         discussion: """
@@ -12,13 +12,7 @@ struct NetworkStatusCommand: AsyncParsableCommand {
             has had no report from it for ten seconds. CPU is in percent of one core.
             """, examples: "", "--json")
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    func run() async throws {
-        let request = ClientRequest(.get, "/api/v1/network/status")
-        try await server.show(.untyped(request), output, Self.lines)
-    }
+    func call() throws -> PrintedCall { APICall.get("/api/v1/network/status").printing(Self.lines) }
 
     private static func lines(_ report: JSONView) -> [String] {
         let health = ["ordering", "finality"].compactMap { report[$0] }.flatMap { part in

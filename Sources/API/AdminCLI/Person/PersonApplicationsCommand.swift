@@ -45,7 +45,7 @@ struct PersonApplicationsCommand: AsyncParsableCommand {
                 _ = try await client.send(ClientRequest(.delete, "\(path)/\(end)"))
                 return output.tell("ended \(end)", [("application", end)])
             }
-            try await client.show(.untyped(ClientRequest(.get, path)), output, nothing: "none") {
+            try await client.show(.get(path), output, nothing: "none") {
                 $0.items("applications").map(PersonApplicationsCommand.line)
             }
         }

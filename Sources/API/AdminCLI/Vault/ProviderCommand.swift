@@ -21,23 +21,18 @@ struct ProviderCommand: ParsableCommand {
               cairn vault provider remove 2
             """,
         subcommands: [
-            ProviderListCommand.self, ProviderAddCommand.self, ProviderDrainCommand.self,
+            ProviderListCommand.command, ProviderAddCommand.self, ProviderDrainCommand.self,
             ProviderRemoveCommand.self,
         ])
 }
 
 /// `cairn vault provider list`
-struct ProviderListCommand: AsyncParsableCommand {
+struct ProviderListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "vault provider list", "List a node's storage backends, their health and the last scrub.",
         examples: "")
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    func run() async throws {
-        try await server.show("/api/v1/storage", output)
-    }
+    func call() throws -> PrintedCall { APICall.get("/api/v1/storage").printingFields() }
 }
 
 /// Options of the commands that change a node's providers.

@@ -10,13 +10,13 @@ struct VaultCommand: ParsableCommand {
         examples: "scrub", "where 41", "provider add 7 --directory /disk7/cairn --jurisdiction DE",
         "provider drain 2",
         subcommands: [
-            VaultScrubCommand.self, VaultWhereCommand.self, ProviderCommand.self,
+            VaultScrubCommand.self, VaultWhereCommand.command, ProviderCommand.self,
             VaultRebuildCommand.self,
         ])
 }
 
 /// `cairn vault where SUBJECT`
-struct VaultWhereCommand: AsyncParsableCommand {
+struct VaultWhereCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "vault where", "Show where a patient's records are stored, and in which jurisdictions.",
         discussion: """
@@ -30,19 +30,15 @@ struct VaultWhereCommand: AsyncParsableCommand {
     @Option(help: "Type/ID, or a record's 32 hexadecimal digits.")
     var record: String?
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
     func validate() throws {
         guard (record == nil) != (subject == nil) else {
             throw ValidationError("specify either a patient id or --record")
         }
     }
 
-    func run() async throws {
+    func call() throws -> PrintedCall {
         let query = RequestTarget.query(["subject": subject, "record": record])
-        let request = ClientRequest(.get, "/api/v1/storage/places" + query)
-        try await server.show(.untyped(request), output, Self.lines)
+        return APICall.get("/api/v1/storage/places" + query).printing(Self.lines)
     }
 
     private static func lines(_ places: JSONView) -> [String] {

@@ -59,7 +59,7 @@ extension InboxFeature: NoticeKindProvider {
 
 extension InboxFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .clinicians: [InboxCommand.self]
+        .clinicians: [InboxCommand.command]
     ]
 }
 

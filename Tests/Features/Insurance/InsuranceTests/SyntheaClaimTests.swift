@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIKit
 import FHIR
 import FHIRAPI
 import Foundation
@@ -54,7 +55,7 @@ struct SyntheaClaimTests {
             let officer = try await network[1].enrol(.insurerOfficer)
             try await network.agree()
             let (doctor, path) = (network[0].administrator, "/fhir/Claim/$submit?insurer=Meridian")
-            try await ClaimCommand.Submit.parse([
+            try await RouteRunner<ClaimCommand.Submit>.parse([
                 file.path, "--insurer", "Meridian", "--server", network[0].url, "--wallet",
                 network[0].directory.administratorWallet,
             ]).run()

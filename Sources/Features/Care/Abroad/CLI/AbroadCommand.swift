@@ -17,7 +17,8 @@ struct AbroadCommand: ParsableCommand {
         "abroad", "Take a patient summary to another network.",
         discussion: "See docs/guides/abroad.md.", examples: "pass Clinic@spain", "open CODE",
         subcommands: [
-            Pass.self, List.self, Identify.self, Withdraw.self, Receipt.self, Open.self, Note.self,
+            Pass.command, List.command, Identify.command, Withdraw.command, Receipt.self, Open.self,
+            Note.self,
         ])
 
     private static func line(_ pass: PassReport) -> String {
@@ -35,13 +36,12 @@ struct AbroadCommand: ParsableCommand {
     private static func fetch<Answer>(
         _ call: APICall<Answer>, _ server: ServerOptions, _ output: OutputOptions
     ) async throws -> Answer {
-        let request = call.request
-        let body = try await server.withClient { client, _ in try await client.send(request).body }
+        let body = try await server.send(call.request)
         if output.json { Output.json(body) }
         return try call.decode(body)
     }
 
-    struct Pass: AsyncParsableCommand {
+    struct Pass: RouteCommand {
         static let configuration = CommandConfiguration(
             "abroad pass", "Let one provider abroad read your summary.",
             examples: "Clinic@spain --days 30 --sensitivity psy")
@@ -50,61 +50,50 @@ struct AbroadCommand: ParsableCommand {
         @Option(help: "How long the pass lasts.") var days = 14
         @Option(help: "Sensitivity classes to include, with commas.") var sensitivity: String?
         @Option(help: "For a guardian: the Patient's id.") var patient: String?
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let classes = Choice<Sensitivity>(
                 bits: try sensitivity.map(SensitivityOption.bits) ?? 0)
             let terms = PassTerms(
                 nonce: Fresh.identifier(), provider: provider, days: days,
                 sensitivity: classes.codes, patient: patient)
-            try await server.show(AbroadRoutes.issue.call("\(terms.id)", body: terms), output) {
-                [line($0)]
-            }
+            return try AbroadRoutes.issue.call("\(terms.id)", body: terms).printing { [line($0)] }
         }
     }
 
-    struct List: AsyncParsableCommand {
+    struct List: RouteCommand {
         static let configuration = CommandConfiguration(
             "abroad list", "List travel passes and providers abroad.", examples: "--json")
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func run() async throws {
-            try await server.show(AbroadRoutes.list.call(), output) { list in
+        func call() throws -> PrintedCall {
+            try AbroadRoutes.list.call().printing { list in
                 let names = list.providers.isEmpty ? ["none"] : list.providers
                 return list.passes.map(line) + ["providers: \(names.joined(separator: ", "))"]
             }
         }
     }
 
-    struct Identify: AsyncParsableCommand {
+    struct Identify: RouteCommand {
         static let configuration = CommandConfiguration(
             "abroad identify", "Prove to the provider that a pass is yours.", examples: "PASS")
 
         @Argument(help: "The pass's id.") var pass: String
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
-            try await server.show(AbroadRoutes.identify.call(pass), output) {
+        func call() throws -> PrintedCall {
+            try AbroadRoutes.identify.call(pass).printing {
                 ["\($0.provider) sees for 15 minutes that you confirmed your identity"]
             }
         }
     }
 
-    struct Withdraw: AsyncParsableCommand {
+    struct Withdraw: RouteCommand {
         static let configuration = CommandConfiguration(
             "abroad withdraw", "End a pass, and have its copy erased.", examples: "PASS")
 
         @Argument(help: "The pass's id.") var pass: String
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
-            try await server.show(AbroadRoutes.withdraw.call(pass), output) {
+        func call() throws -> PrintedCall {
+            try AbroadRoutes.withdraw.call(pass).printing {
                 ["withdrew the pass for \($0.provider)"]
             }
         }

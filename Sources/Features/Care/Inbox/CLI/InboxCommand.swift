@@ -7,7 +7,7 @@ import FeatureKit
 import NodeSupport
 
 /// `cairn inbox`
-struct InboxCommand: AsyncParsableCommand {
+struct InboxCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         commandName: "inbox",
         abstract: "List your pending tasks and recent notifications.",
@@ -22,19 +22,16 @@ struct InboxCommand: AsyncParsableCommand {
     @Option(help: "Number of days to show, 1 to 365.")
     var days: UInt64 = 30
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
     func validate() throws {
         guard (1...365).contains(days) else {
             throw ValidationError("--days must be from 1 to 365")
         }
     }
 
-    func run() async throws {
+    func call() throws -> PrintedCall {
         let sinceMs = WallClock.nowMs() - Duration.days(days).ms
         let call = try NoticeList.route.call(query: ["since": "\(sinceMs)"])
-        try await server.show(call, output, nothing: "nothing") { $0.notices.map(Self.line) }
+        return call.printing(nothing: "nothing") { $0.notices.map(Self.line) }
     }
 
     private static func line(_ notice: NoticeList.Item) -> String {

@@ -18,7 +18,7 @@ struct PatientCommand: ParsableCommand {
               cairn patient queue
               cairn patient merge 52 41
             """,
-        subcommands: [Queue.self, Links.self, Link.self, Merge.self, Unlink.self])
+        subcommands: [Queue.self, Links.command, Link.command, Merge.command, Unlink.command])
 
     private static func configuration(_ name: String, _ abstract: String, example: String)
         -> CommandConfiguration
@@ -42,13 +42,12 @@ struct PatientCommand: ParsableCommand {
         return id
     }
 
-    private static func decide(
-        _ action: LinkAction, _ patient: String, _ other: String, _ server: ServerOptions,
-        _ output: OutputOptions
-    ) async throws {
+    private static func decide(_ action: LinkAction, _ patient: String, _ other: String) throws
+        -> PrintedCall
+    {
         let (patient, other) = (try id(patient), try id(other))
         let decision = LinkAPI.Decision(action: action, patient: patient, other: other)
-        try await server.show(LinkAPI.decide.call(body: decision), output) { _ in
+        return try LinkAPI.decide.call(body: decision).printing { _ in
             switch action {
             case .link: ["Linked Patient/\(patient) and Patient/\(other)."]
             case .merge: ["Merged Patient/\(patient) into Patient/\(other)."]
@@ -85,55 +84,47 @@ struct PatientCommand: ParsableCommand {
         }
     }
 
-    struct Links: AsyncParsableCommand {
+    struct Links: RouteCommand {
         static let configuration = PatientCommand.configuration(
             "links", "List the Patients that are linked to one, and why.", example: "41")
 
         @Argument(help: "The Patient's id.") var patient: String
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
-            try await server.show(
-                LinkAPI.links.call(id(patient)), output, nothing: "no linked Patients"
-            ) { $0.links.map { line($0.patient) + "  " + $0.basis } }
+        func call() throws -> PrintedCall {
+            try LinkAPI.links.call(id(patient)).printing(nothing: "no linked Patients") {
+                $0.links.map { line($0.patient) + "  " + $0.basis }
+            }
         }
     }
 
-    struct Link: AsyncParsableCommand {
+    struct Link: RouteCommand {
         static let configuration = PatientCommand.configuration(
             "link", "Confirm that two Patients are one person.", example: "41 9c2e…")
 
         @Argument(help: "A Patient's id.") var patient: String
         @Argument(help: "The other's id, such as that of a shared copy.") var other: String
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws { try await decide(.link, patient, other, server, output) }
+        func call() throws -> PrintedCall { try decide(.link, patient, other) }
     }
 
-    struct Merge: AsyncParsableCommand {
+    struct Merge: RouteCommand {
         static let configuration = PatientCommand.configuration(
             "merge", "Replace a duplicate with another Patient of this member.", example: "52 41")
 
         @Argument(help: "The id of the Patient to retire.") var duplicate: String
         @Argument(help: "The id of the Patient to keep.") var survivor: String
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws { try await decide(.merge, duplicate, survivor, server, output) }
+        func call() throws -> PrintedCall { try decide(.merge, duplicate, survivor) }
     }
 
-    struct Unlink: AsyncParsableCommand {
+    struct Unlink: RouteCommand {
         static let configuration = PatientCommand.configuration(
             "unlink", "Record that two Patients are different people, or undo a merge.",
             example: "41 52")
 
         @Argument(help: "A Patient's id.") var patient: String
         @Argument(help: "The id of the Patient to take out of its links.") var other: String
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws { try await decide(.unlink, patient, other, server, output) }
+        func call() throws -> PrintedCall { try decide(.unlink, patient, other) }
     }
 }

@@ -18,8 +18,8 @@ struct DeviceCommand: ParsableCommand {
         examples: "key watch.pem > watch.pub", "enrol Watch --patient 41 --public-key watch.pub",
         "send pack.json --key watch.pem",
         subcommands: [
-            Key.self, Enrol.self, List.self, Policy.self, Revoke.self, Sign.self, Send.self,
-            Alerts.self, Acknowledge.self,
+            Key.self, Enrol.command, List.command, Policy.command, Revoke.command, Sign.self,
+            Send.self, Alerts.command, Acknowledge.command,
         ])
 
     /// A key in PEM has a few hundred bytes.
@@ -34,7 +34,7 @@ struct DeviceCommand: ParsableCommand {
         }
     }
 
-    struct Enrol: AsyncParsableCommand {
+    struct Enrol: RouteCommand {
         static let configuration = CommandConfiguration(
             "device enrol", "Enrol a device for a patient; its readings are written in your name.",
             examples: "Watch --patient 41 --public-key watch.pub")
@@ -44,10 +44,8 @@ struct DeviceCommand: ParsableCommand {
         @Option(help: "A PEM file with the device's public key.") var publicKey: String
         @Option(help: "A JSON file with the filter policy (default: store everything).")
         var policy: String?
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let key = try pem(publicKey)
             guard DeviceKey.publicKey(pem: key) != nil else {
                 throw CommandFailure.usage(
@@ -60,27 +58,25 @@ struct DeviceCommand: ParsableCommand {
             ])
             var call = try DeviceRoutes.enrol.call()
             call.request = .json(.post, call.request.target, body.bytes)
-            try await server.show(call, output) { [$0.line] }
+            return call.printing { [$0.line] }
         }
     }
 
-    struct List: AsyncParsableCommand {
+    struct List: RouteCommand {
         static let configuration = CommandConfiguration(
             "device list", "List enrolled devices; --json shows their policies.",
             examples: "--patient 41")
 
         @Option(help: "The id of a Patient.") var patient: String?
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let id = patient.map { String($0.trimmingPrefix("Patient/")) }
             let call = try DeviceRoutes.list.call(query: ["patient": id])
-            try await server.show(call, output, nothing: "no devices") { $0.devices.map(\.line) }
+            return call.printing(nothing: "no devices") { $0.devices.map(\.line) }
         }
     }
 
-    struct Policy: AsyncParsableCommand {
+    struct Policy: RouteCommand {
         static let configuration = CommandConfiguration(
             "device policy",
             "Replace a device's filter policy, and take over responsibility for it.",
@@ -88,53 +84,44 @@ struct DeviceCommand: ParsableCommand {
 
         @Argument(help: "The device's id.") var id: String
         @Argument(help: "A JSON file with the policy.") var file: String
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             var call = try DeviceRoutes.setPolicy.call(id)
             call.request = .json(.put, call.request.target, Array(try policy(file).rawBytes))
-            try await server.show(call, output) { [$0.line] }
+            return call.printing { [$0.line] }
         }
     }
 
-    struct Revoke: AsyncParsableCommand {
+    struct Revoke: RouteCommand {
         static let configuration = CommandConfiguration(
             "device revoke", "Refuse a device's readings from now on.", examples: "device-9c2e…")
 
         @Argument(help: "The device's id.") var id: String
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
-            try await server.show(DeviceRoutes.revoke.call(id), output) { [$0.line] }
+        func call() throws -> PrintedCall {
+            try DeviceRoutes.revoke.call(id).printing { [$0.line] }
         }
     }
 
-    struct Alerts: AsyncParsableCommand {
+    struct Alerts: RouteCommand {
         static let configuration = CommandConfiguration(
             "device alerts", "List the open alerts that concern you.", examples: "--json")
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func run() async throws {
-            try await server.show(DeviceRoutes.alerts.call(), output, nothing: "no open alerts") {
+        func call() throws -> PrintedCall {
+            try DeviceRoutes.alerts.call().printing(nothing: "no open alerts") {
                 $0.alerts.map(\.line)
             }
         }
     }
 
-    struct Acknowledge: AsyncParsableCommand {
+    struct Acknowledge: RouteCommand {
         static let configuration = CommandConfiguration(
             "device acknowledge", "Acknowledge an alert.", examples: "device-9c2e…-41d0…")
 
         @Argument(help: "The alert's id.") var id: String
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
-            try await server.show(DeviceRoutes.acknowledge.call(id), output) { [$0.line] }
+        func call() throws -> PrintedCall {
+            try DeviceRoutes.acknowledge.call(id).printing { [$0.line] }
         }
     }
 }

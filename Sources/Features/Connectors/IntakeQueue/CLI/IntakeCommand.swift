@@ -15,24 +15,23 @@ struct IntakeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "intake", "Review imports that could not be matched or mapped.",
         discussion: "docs/guides/loading.md explains what waits in the queue.", examples: "list",
-        "replay 9c2e… --patient 41", subcommands: [List.self, Show.self, Replay.self, Discard.self])
+        "replay 9c2e… --patient 41",
+        subcommands: [List.command, Show.self, Replay.self, Discard.self])
 
     /// The id in a `--patient` option. An empty one names nobody.
     private static func id(of patient: String?) -> String? {
         patient.map { String($0.trimmingPrefix("Patient/")) }.flatMap { $0.isEmpty ? nil : $0 }
     }
 
-    struct List: AsyncParsableCommand {
+    struct List: RouteCommand {
         static let configuration = CommandConfiguration(
             "intake list", "List the imports that wait, the oldest first.", examples: "--count 10")
 
         @Option(help: "The most items to list, up to 1000.") var count = 100
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let call = try IntakeRoutes.queue.call(query: ["count": "\(count)"])
-            try await server.show(call, output, nothing: "nothing waits") { queue in
+            return call.printing(nothing: "nothing waits") { queue in
                 if queue.more { Output.error("more items wait\n") }
                 return queue.items.map {
                     [$0.id, $0.source, $0.reason].compactMap { $0 }.joined(separator: "  ")
@@ -53,11 +52,9 @@ struct IntakeCommand: ParsableCommand {
 
         func run() async throws {
             let call = try IntakeRoutes.item.call(id)
-            guard content else { return try await server.show(call, output) }
+            guard content else { return try await server.show(call.printingFields(), output) }
             let request = ClientRequest(.get, call.request.target + "/content")
-            let bytes = try await server.withClient { client, _ in
-                try await client.send(request).body
-            }
+            let bytes = try await server.send(request)
             guard Output.isTerminal else { return Output.raw(bytes) }
             for line in String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline) {
                 Output.line(String(line))

@@ -15,14 +15,12 @@ struct SignalCommand: ParsableCommand {
         discussion: "docs/guides/signals.md explains windows and their limits.",
         examples: "show DocumentReference/9c2e…",
         "window DocumentReference/9c2e… --start 3600 --duration 30",
-        subcommands: [Show.self, Window.self, Annotations.self, Rate.self])
+        subcommands: [Show.command, Window.command, Annotations.command, Rate.command])
 
     /// What every subcommand takes.
     struct Source: ParsableArguments {
         @Argument(help: "DocumentReference/ID or Binary/ID; a bare id is a DocumentReference's.")
         var recording: String
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
         /// The arguments of the routes.
         func name() throws -> (type: String, id: String) {
@@ -50,17 +48,16 @@ struct SignalCommand: ParsableCommand {
         return "\"" + String(decoding: doubled, as: UTF8.self) + "\""
     }
 
-    struct Show: AsyncParsableCommand {
+    struct Show: RouteCommand {
         static let configuration = CommandConfiguration(
             "signal show", "Show a recording's start, length and channels.",
             examples: "DocumentReference/9c2e… --json")
 
         @OptionGroup var source: Source
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let (type, id) = try source.name()
-            try await source.server.show(SignalRoutes.describe.call(type, id), source.output) {
-                facts in
+            return try SignalRoutes.describe.call(type, id).printing { facts in
                 let start = facts.startLocal ?? "an unknown time"
                 let channels = (facts.channels ?? []).map {
                     ["\($0.number)", $0.label, $0.rateHz.text + " Hz", $0.unit].compactMap { $0 }
@@ -72,7 +69,7 @@ struct SignalCommand: ParsableCommand {
         }
     }
 
-    struct Window: AsyncParsableCommand {
+    struct Window: RouteCommand {
         static let configuration = CommandConfiguration(
             "signal window", "Print a time window as CSV or JSON, downsampled by the node.",
             examples: "DocumentReference/9c2e… --channel 'EEG Fpz-Cz'")
@@ -83,13 +80,13 @@ struct SignalCommand: ParsableCommand {
         @Option(help: "The most rows for each channel, up to 10000.") var points = 1_000
         @OptionGroup var source: Source
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let (type, id) = try source.name()
             var call = try SignalRoutes.window.call(
                 type, id,
                 query: ["start": span.start, "duration": span.duration, "points": "\(points)"])
             for name in channel { call.request.target += "&channel=" + RequestTarget.segment(name) }
-            try await source.server.show(call, source.output) { window in
+            return call.printing { window in
                 var lines = ["channel,unit,seconds,min,max"]
                 for trace in window.channels ?? [] {
                     let name = cell(trace.label ?? "") + "," + cell(trace.unit ?? "")
@@ -103,7 +100,7 @@ struct SignalCommand: ParsableCommand {
         }
     }
 
-    struct Annotations: AsyncParsableCommand {
+    struct Annotations: RouteCommand {
         static let configuration = CommandConfiguration(
             "signal annotations", "Print a recording's annotations as CSV or JSON.",
             examples: "DocumentReference/9c2e… --start 600"
@@ -112,11 +109,11 @@ struct SignalCommand: ParsableCommand {
         @OptionGroup var span: Span
         @OptionGroup var source: Source
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let (type, id) = try source.name()
             let call = try SignalRoutes.annotations.call(
                 type, id, query: ["start": span.start, "duration": span.duration])
-            try await source.server.show(call, source.output) { list in
+            return call.printing { list in
                 if list.more {
                     Output.error("there are more annotations; use --start and --duration\n")
                 }
@@ -128,7 +125,7 @@ struct SignalCommand: ParsableCommand {
         }
     }
 
-    struct Rate: AsyncParsableCommand {
+    struct Rate: RouteCommand {
         static let configuration = CommandConfiguration(
             "signal heart-rate", "Derive the mean heart rate from an ECG channel.",
             examples: "DocumentReference/9c2e… --duration 300 --save")
@@ -139,12 +136,12 @@ struct SignalCommand: ParsableCommand {
         @Flag(help: "Store it as an Observation derived from the recording.") var save = false
         @OptionGroup var source: Source
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let (type, id) = try source.name()
             let call = try (save ? SignalRoutes.storeHeartRate : SignalRoutes.heartRate).call(
                 type, id,
                 query: ["start": span.start, "duration": span.duration, "channel": channel])
-            try await source.server.show(call, source.output) { rate in
+            return call.printing { rate in
                 let span = "from second \(rate.start.text) to \(rate.end.text)"
                 let place = "in \(rate.channel.label ?? ""), \(span)"
                 guard let perMinute = rate.perMinute else {

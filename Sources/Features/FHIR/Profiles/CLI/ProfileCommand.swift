@@ -15,9 +15,9 @@ struct ProfileCommand: AsyncParsableCommand {
         "profile", "Manage FHIR packages and required profiles.",
         discussion: "`cairn load PACKAGE.tgz` installs a package. See docs/guides/profiles.md.",
         examples: "list", "require us-core-patient",
-        subcommands: [List.self, Require.self, Unrequire.self, Uninstall.self])
+        subcommands: [List.command, Require.command, Unrequire.command, Uninstall.command])
 
-    struct List: AsyncParsableCommand {
+    struct List: RouteCommand {
         static let configuration = CommandConfiguration(
             "profile list", "List installed packages and required profiles.",
             examples: "--available")
@@ -25,16 +25,13 @@ struct ProfileCommand: AsyncParsableCommand {
         @Flag(help: "List the profiles that can be required.")
         var available = false
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func run() async throws {
+        func call() throws -> PrintedCall {
             guard available else {
-                return try await server.show(ProfileRoutes.settings.call(), output) {
+                return try ProfileRoutes.settings.call().printing {
                     $0.packageLines + $0.requirementLines
                 }
             }
-            try await server.show(ProfileRoutes.available.call(), output) {
+            return try ProfileRoutes.available.call().printing {
                 TextTable.lines($0.profiles.map { [$0.type, $0.profile] })
             }
         }
@@ -47,19 +44,16 @@ struct ProfileCommand: AsyncParsableCommand {
         @Flag(help: "The profiles that each resource declares in meta.profile.")
         var declared = false
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func send(to route: Route<RequirementChange, ProfileSettings>) async throws {
+        func call(_ route: Route<RequirementChange, ProfileSettings>) throws -> PrintedCall {
             guard declared || !profiles.isEmpty else {
                 throw ValidationError("name a profile, or use --declared")
             }
             let change = RequirementChange(profiles: profiles, declared: declared)
-            try await server.show(route.call(body: change), output) { $0.requirementLines }
+            return try route.call(body: change).printing { $0.requirementLines }
         }
     }
 
-    struct Require: AsyncParsableCommand {
+    struct Require: RouteCommand {
         static let configuration = CommandConfiguration(
             "profile require", "Refuse FHIR writes that do not conform to a profile.",
             discussion: """
@@ -69,31 +63,28 @@ struct ProfileCommand: AsyncParsableCommand {
 
         @OptionGroup var selection: Selection
 
-        func run() async throws { try await selection.send(to: ProfileRoutes.require) }
+        func call() throws -> PrintedCall { try selection.call(ProfileRoutes.require) }
     }
 
-    struct Unrequire: AsyncParsableCommand {
+    struct Unrequire: RouteCommand {
         static let configuration = CommandConfiguration(
             "profile unrequire", "Stop requiring a profile.", examples: "us-core-patient")
 
         @OptionGroup var selection: Selection
 
-        func run() async throws { try await selection.send(to: ProfileRoutes.unrequire) }
+        func call() throws -> PrintedCall { try selection.call(ProfileRoutes.unrequire) }
     }
 
-    struct Uninstall: AsyncParsableCommand {
+    struct Uninstall: RouteCommand {
         static let configuration = CommandConfiguration(
             "profile uninstall", "Remove a FHIR package.", examples: "hl7.fhir.us.core")
 
         @Argument(help: "NAME, or NAME#VERSION if several versions are installed.")
         var package: String
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let call = try ProfileRoutes.uninstall.call(body: PackageName(package: package))
-            try await server.show(call, output) { _ in ["uninstalled \(package)"] }
+            return call.printing { _ in ["uninstalled \(package)"] }
         }
     }
 }

@@ -17,7 +17,7 @@ struct TerminologyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "terminology", "Import and search code systems.",
         examples: "import icd10cm-tabular-2026.xml", "search diabetes",
-        subcommands: [Import.self, List.self, Search.self])
+        subcommands: [Import.self, List.command, Search.command])
 
     struct Import: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
@@ -44,21 +44,18 @@ struct TerminologyCommand: AsyncParsableCommand {
         }
     }
 
-    struct List: AsyncParsableCommand {
+    struct List: RouteCommand {
         static let configuration = CommandConfiguration(
             "terminology list", "List the imported terminologies.", examples: "--json")
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func run() async throws {
-            try await server.show(
-                TermRoutes.list.call(), output, nothing: "no terminology is imported"
-            ) { $0.terminologies.map(\.line) }
+        func call() throws -> PrintedCall {
+            try TermRoutes.list.call().printing(nothing: "no terminology is imported") {
+                $0.terminologies.map(\.line)
+            }
         }
     }
 
-    struct Search: AsyncParsableCommand {
+    struct Search: RouteCommand {
         static let configuration = CommandConfiguration(
             "terminology search", "Find codes by name, as the console's fields do.",
             examples: "type 2 diabetes", "amoxil --kind medicine")
@@ -69,13 +66,9 @@ struct TerminologyCommand: AsyncParsableCommand {
         @Option(help: "What to look for.")
         var kind = TermKind.diagnosis
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let search = TermSearch(text: words.joined(separator: " "), kind: kind)
-            try await server.show(
-                TermRoutes.search.call(body: search), output,
+            return try TermRoutes.search.call(body: search).printing(
                 nothing: "no \(kind.rawValue) found; --kind selects other kinds"
             ) { found in
                 (found.corrected ? ["no exact match; similar spellings:"] : [])

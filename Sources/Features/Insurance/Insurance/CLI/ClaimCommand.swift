@@ -12,8 +12,8 @@ struct ClaimCommand: ParsableCommand {
         discussion: "docs/guides/insurance.md describes a claim's way.",
         examples: "submit claim.json", "list --status queue",
         subcommands: [
-            Submit.self, List.self, Show.self, Decide.self, Pay.self, Confirm.self, Cancel.self,
-            Appeal.self, Dispute.self, Proof.self,
+            Submit.command, List.command, Show.command, Decide.self, Pay.command, Confirm.command,
+            Cancel.command, Appeal.command, Dispute.command, Proof.self,
         ])
 
     private static func words(_ reasons: [AdjudicationReason]?) -> String? {
@@ -50,15 +50,13 @@ struct ClaimCommand: ParsableCommand {
     }
 
     /// Calls a route of one claim, and prints the claim.
-    private static func step<Input>(
-        _ route: Route<Input, ClaimDocument>, _ id: String, _ options: InsuranceOptions,
-        body: Input
-    ) async throws {
-        try await options.server.show(
-            route.call(InsuranceOptions.id(id), body: body), options.output, lines)
+    private static func step<Input>(_ route: Route<Input, ClaimDocument>, _ id: String, body: Input)
+        throws -> PrintedCall
+    {
+        try route.call(InsuranceInput.id(id), body: body).printing(lines)
     }
 
-    struct Submit: AsyncParsableCommand {
+    struct Submit: RouteCommand {
         static let configuration = CommandConfiguration(
             "claim submit", "Submit claims, or requests for prior authorisation, to their insurer.",
             examples: "claim.json", #"synthea-patient.json --insurer "Meridian Health""#)
@@ -69,7 +67,6 @@ struct ClaimCommand: ParsableCommand {
         var insurer: String?
         @Option(help: "Repeat a key to get the first answers again instead of new claims.")
         var idempotencyKey: String?
-        @OptionGroup var options: InsuranceOptions
 
         func validate() throws {
             guard idempotencyKey?.utf8.allSatisfy({ (0x21...0x7e).contains($0) }) != false else {
@@ -77,10 +74,10 @@ struct ClaimCommand: ParsableCommand {
             }
         }
 
-        func run() async throws {
-            var request = try InsuranceOptions.operation("Claim", file: file, insurer: insurer)
+        func call() throws -> PrintedCall {
+            var request = try InsuranceInput.operation("Claim", file: file, insurer: insurer)
             request.headers.append(("Idempotency-Key", idempotencyKey ?? InsuranceService.salt()))
-            try await options.server.show(.untyped(request), options.output) { answer in
+            return APICall.untyped(request).printing { answer in
                 let entries = answer.items("entry").compactMap { $0["resource"] }
                 return (entries.isEmpty ? [answer] : entries).map { response in
                     let codes = response.items("adjudication").flatMap { $0.codes("reason") }
@@ -93,7 +90,7 @@ struct ClaimCommand: ParsableCommand {
         }
     }
 
-    struct List: AsyncParsableCommand {
+    struct List: RouteCommand {
         static let configuration = CommandConfiguration(
             "claim list", "List the newest claims that you may see.", examples: "--status queue")
 
@@ -105,28 +102,22 @@ struct ClaimCommand: ParsableCommand {
         var status: String?
         @Option(help: "Only this Patient's.") var patient: String?
         @Option(help: "The most to list, up to 1000.") var count = 100
-        @OptionGroup var options: InsuranceOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let call = try InsuranceRoutes.claims.call(query: [
                 "status": status, "patient": patient, "count": "\(count)",
             ])
-            try await options.server.show(call, options.output, nothing: "no claims") {
-                $0.claims.map(line)
-            }
+            return call.printing(nothing: "no claims") { $0.claims.map(line) }
         }
     }
 
-    struct Show: AsyncParsableCommand {
+    struct Show: RouteCommand {
         static let configuration = CommandConfiguration(
             "claim show", "Show a claim line by line, with its history.", examples: "5be1…")
 
         @Argument(help: "The claim's id.") var id: String
-        @OptionGroup var options: InsuranceOptions
 
-        func run() async throws {
-            try await step(InsuranceRoutes.claim, id, options, body: NoBody())
-        }
+        func call() throws -> PrintedCall { try step(InsuranceRoutes.claim, id, body: NoBody()) }
     }
 
     struct Decide: AsyncParsableCommand {
@@ -141,7 +132,8 @@ struct ClaimCommand: ParsableCommand {
         @Option(help: "LINE=AMOUNT: the amount to allow for a line.") var line: [String] = []
         @Option(help: "The most that the insurer pays for the claim.") var amount: String?
         @Option(help: "A note for the provider and the patient.") var note: String?
-        @OptionGroup var options: InsuranceOptions
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
         @Argument(help: "The claim's id.") var id: String
 
         func validate() throws {
@@ -163,11 +155,11 @@ struct ClaimCommand: ParsableCommand {
             guard amount?.isEmpty != true else { throw ValidationError("--amount is empty") }
             let body = DecisionRequest(
                 approve: !deny, asBilled: asBilled, lines: lines, amount: amount, note: note)
-            try await step(InsuranceRoutes.decide, id, options, body: body)
+            try await server.show(step(InsuranceRoutes.decide, id, body: body), output)
         }
     }
 
-    struct Pay: AsyncParsableCommand {
+    struct Pay: RouteCommand {
         static let configuration = CommandConfiguration(
             "claim pay", "Sign, as the insurer, for paying the amount that is due.",
             examples: "5be1… --reference SEPA-20417")
@@ -175,66 +167,57 @@ struct ClaimCommand: ParsableCommand {
         @Argument(help: "The claim's id.") var id: String
         @Option(help: "The reference of the bank transfer.") var reference: String?
         @Option(help: "Refuse unless exactly this amount is due.") var amount: String?
-        @OptionGroup var options: InsuranceOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let body = PaymentRequest(reference: reference, amount: amount)
-            try await step(InsuranceRoutes.pay, id, options, body: body)
+            return try step(InsuranceRoutes.pay, id, body: body)
         }
     }
 
-    struct Confirm: AsyncParsableCommand {
+    struct Confirm: RouteCommand {
         static let configuration = CommandConfiguration(
             "claim confirm", "Sign, as the provider, that a payment has arrived.", examples: "5be1…"
         )
 
         @Argument(help: "The claim's id.") var id: String
-        @OptionGroup var options: InsuranceOptions
 
-        func run() async throws {
-            try await step(InsuranceRoutes.confirm, id, options, body: NoFields())
+        func call() throws -> PrintedCall {
+            try step(InsuranceRoutes.confirm, id, body: NoFields())
         }
     }
 
-    struct Cancel: AsyncParsableCommand {
+    struct Cancel: RouteCommand {
         static let configuration = CommandConfiguration(
             "claim cancel", "Withdraw a claim that was not paid.", examples: "5be1…")
 
         @Argument(help: "The claim's id.") var id: String
-        @OptionGroup var options: InsuranceOptions
 
-        func run() async throws {
-            try await step(InsuranceRoutes.cancel, id, options, body: NoFields())
-        }
+        func call() throws -> PrintedCall { try step(InsuranceRoutes.cancel, id, body: NoFields()) }
     }
 
-    struct Appeal: AsyncParsableCommand {
+    struct Appeal: RouteCommand {
         static let configuration = CommandConfiguration(
             "claim appeal", "Ask, as the patient, that an officer looks at a decision again.",
             examples: #"5be1… --reason "It was an emergency""#)
 
         @Argument(help: "The claim's id.") var id: String
         @Option(help: "Your words to the insurer.") var reason: String?
-        @OptionGroup var options: InsuranceOptions
 
-        func run() async throws {
-            try await step(
-                InsuranceRoutes.appeal, id, options, body: StatementRequest(text: reason))
+        func call() throws -> PrintedCall {
+            try step(InsuranceRoutes.appeal, id, body: StatementRequest(text: reason))
         }
     }
 
-    struct Dispute: AsyncParsableCommand {
+    struct Dispute: RouteCommand {
         static let configuration = CommandConfiguration(
             "claim dispute", "Tell the insurer that you never received a billed service.",
             examples: #"5be1… --reason "I was abroad that week""#)
 
         @Argument(help: "The claim's id.") var id: String
         @Option(help: "Your words to the insurer.") var reason: String?
-        @OptionGroup var options: InsuranceOptions
 
-        func run() async throws {
-            try await step(
-                InsuranceRoutes.dispute, id, options, body: StatementRequest(text: reason))
+        func call() throws -> PrintedCall {
+            try step(InsuranceRoutes.dispute, id, body: StatementRequest(text: reason))
         }
     }
 
@@ -246,15 +229,14 @@ struct ClaimCommand: ParsableCommand {
         @Argument(help: "The claim's id.") var id: String
         @Option(help: "The record's number in `cairn claim show`; 0 is the claim.") var cited = 0
         @Option(help: "The file to write.") var out: String
-        @OptionGroup var options: InsuranceOptions
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            let target = "/api/v1/claims/\(try InsuranceOptions.id(id))/proofs/\(cited)"
-            let proof = try await options.server.withClient { client, _ in
-                try await client.send(ClientRequest(.get, target)).body
-            }
+            let target = "/api/v1/claims/\(try InsuranceInput.id(id))/proofs/\(cited)"
+            let proof = try await server.send(ClientRequest(.get, target))
             try FileWriting.write(proof, to: out, isPrivate: true)
-            options.output.tell("wrote \(out)", [("file", out)])
+            output.tell("wrote \(out)", [("file", out)])
         }
     }
 }

@@ -11,11 +11,8 @@ extension InsuranceFeature: CommandProvider {
     ]
 }
 
-/// The options of every insurance command.
-struct InsuranceOptions: ParsableArguments {
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
-
+/// Reads the arguments of the insurance commands.
+enum InsuranceInput {
     /// The id of a claim or policy, from `ID` or `Type/ID`.
     static func id(_ text: String) throws -> String {
         guard let id = text.split(separator: "/").last.flatMap({ Identifier(hex: String($0)) })

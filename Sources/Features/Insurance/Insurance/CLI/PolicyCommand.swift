@@ -17,8 +17,8 @@ struct PolicyCommand: ParsableCommand {
             `cairn person policy`.
             """, examples: #"request Patient/41 --insurer "Meridian Health""#, "sign 9c2e…",
         subcommands: [
-            Request.self, Issue.self, Sign.self, End.self, List.self, Show.self, Check.self,
-            Plans.self, AddPlan.self, Insurers.self,
+            Request.command, Issue.command, Sign.self, End.command, List.command, Show.command,
+            Check.command, Plans.command, AddPlan.command, Insurers.command,
         ])
 
     private static func lines(_ policy: PolicyDocument) -> [String] {
@@ -39,14 +39,13 @@ struct PolicyCommand: ParsableCommand {
     }
 
     /// Calls a route of one policy, and prints the policy.
-    private static func step(
-        _ route: Route<NoFields, PolicyDocument>, _ id: String, _ options: InsuranceOptions
-    ) async throws {
-        let call = try route.call(InsuranceOptions.id(id), body: NoFields())
-        try await options.server.show(call, options.output, lines)
+    private static func step(_ route: Route<NoFields, PolicyDocument>, _ id: String) throws
+        -> PrintedCall
+    {
+        try route.call(InsuranceInput.id(id), body: NoFields()).printing(lines)
     }
 
-    struct Request: AsyncParsableCommand {
+    struct Request: RouteCommand {
         static let configuration = CommandConfiguration(
             "policy request", "Request a policy for a patient of this member.",
             examples: #"Patient/41 --insurer "Meridian Health" --plan silver"#)
@@ -56,24 +55,21 @@ struct PolicyCommand: ParsableCommand {
         @Option(help: "The plan's id; `cairn policy plans` lists them.") var plan = "standard"
         @Option(help: "The first day, as YYYY-MM-DD; today by default.") var start: String?
         @Option(help: "The last day; none by default.") var end: String?
-        @OptionGroup var options: InsuranceOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let body = NewPolicyRequest(
                 patient: patient, insurer: insurer, plan: plan, start: start, end: end)
-            try await options.server.show(
-                InsuranceRoutes.request.call(body: body), options.output, lines)
+            return try InsuranceRoutes.request.call(body: body).printing(lines)
         }
     }
 
-    struct Issue: AsyncParsableCommand {
+    struct Issue: RouteCommand {
         static let configuration = CommandConfiguration(
             "policy issue", "Sign a policy for the insurer, as an officer.", examples: "9c2e…")
 
         @Argument(help: "The policy's id.") var id: String
-        @OptionGroup var options: InsuranceOptions
 
-        func run() async throws { try await step(InsuranceRoutes.issue, id, options) }
+        func call() throws -> PrintedCall { try step(InsuranceRoutes.issue, id) }
     }
 
     struct Sign: AsyncParsableCommand {
@@ -83,45 +79,44 @@ struct PolicyCommand: ParsableCommand {
 
         @Argument(help: "The policy's id.") var id: String
         @OptionGroup var channel: ChannelOptions
-        @OptionGroup var options: InsuranceOptions
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            let call = try InsuranceRoutes.policy.call(InsuranceOptions.id(id))
-            try await options.server.withClient { client, wallet in
+            let call = try InsuranceRoutes.policy.call(InsuranceInput.id(id))
+            try await server.withClient { client, wallet in
                 let policy = try await client.answer(to: call)
                 if !policy.signedByPatient {
                     _ = try await client.submit(
                         Hex.decode(policy.signCommand) ?? [], to: Contracts.Name.claims.rawValue,
                         wallet, channel: channel.channel)
                 }
-                try await client.show(call, options.output, lines)
+                try await client.show(call, output, lines)
             }
         }
     }
 
-    struct End: AsyncParsableCommand {
+    struct End: RouteCommand {
         static let configuration = CommandConfiguration(
             "policy end", "End a policy today, or decline a request.", examples: "9c2e…")
 
         @Argument(help: "The policy's id.") var id: String
-        @OptionGroup var options: InsuranceOptions
 
-        func run() async throws { try await step(InsuranceRoutes.end, id, options) }
+        func call() throws -> PrintedCall { try step(InsuranceRoutes.end, id) }
     }
 
-    struct List: AsyncParsableCommand {
+    struct List: RouteCommand {
         static let configuration = CommandConfiguration(
             "policy list", "List the newest policies that you may see.", examples: "--patient 41")
 
         @Option(help: "Only this Patient's.") var patient: String?
         @Option(help: "The most to list, up to 1000.") var count = 100
-        @OptionGroup var options: InsuranceOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let call = try InsuranceRoutes.policies.call(query: [
                 "patient": patient, "count": "\(count)",
             ])
-            try await options.server.show(call, options.output, nothing: "no policies") { list in
+            return call.printing(nothing: "no policies") { list in
                 list.policies.map {
                     columns(
                         $0.id, $0.status.rawValue, $0.patient, $0.reference, $0.insurer, $0.plan,
@@ -131,20 +126,18 @@ struct PolicyCommand: ParsableCommand {
         }
     }
 
-    struct Show: AsyncParsableCommand {
+    struct Show: RouteCommand {
         static let configuration = CommandConfiguration(
             "policy show", "Show a policy with its terms.", examples: "9c2e…")
 
         @Argument(help: "The policy's id.") var id: String
-        @OptionGroup var options: InsuranceOptions
 
-        func run() async throws {
-            let call = try InsuranceRoutes.policy.call(InsuranceOptions.id(id))
-            try await options.server.show(call, options.output, lines)
+        func call() throws -> PrintedCall {
+            try InsuranceRoutes.policy.call(InsuranceInput.id(id)).printing(lines)
         }
     }
 
-    struct Check: AsyncParsableCommand {
+    struct Check: RouteCommand {
         static let configuration = CommandConfiguration(
             "policy check", "Ask an insurer whether a patient is covered, and for what.",
             examples: #"Patient/41 --insurer "Meridian Health" --code 70551"#, "eligibility.json")
@@ -155,10 +148,9 @@ struct PolicyCommand: ParsableCommand {
         @Option(help: "With Patient/ID: the code of a service.") var code: [String] = []
         @Option(help: "With Patient/ID: the day of the service; today by default.") var date:
             String?
-        @OptionGroup var options: InsuranceOptions
 
-        func run() async throws {
-            try await options.server.show(.untyped(request()), options.output) { response in
+        func call() throws -> PrintedCall {
+            try APICall.untyped(request()).printing { response in
                 let items = response.items("insurance").flatMap { $0.items("item") }
                 return [response.columns("disposition")]
                     + items.flatMap {
@@ -176,7 +168,7 @@ struct PolicyCommand: ParsableCommand {
         private func request() throws -> ClientRequest {
             let type = "CoverageEligibilityRequest"
             guard subject.hasPrefix("Patient/") else {
-                return try InsuranceOptions.operation(type, file: subject, insurer: insurer)
+                return try InsuranceInput.operation(type, file: subject, insurer: insurer)
             }
             let items = code.map(JSONObject.item(code:))
             let body = JSONObject([
@@ -187,18 +179,16 @@ struct PolicyCommand: ParsableCommand {
         }
     }
 
-    struct Plans: AsyncParsableCommand {
+    struct Plans: RouteCommand {
         static let configuration = CommandConfiguration(
             "policy plans", "List an insurer's plans.", examples: #"--insurer "Meridian Health""#)
 
         @Option(help: "The insurer's name or id; by default the officer's own.") var insurer:
             String?
-        @OptionGroup var options: InsuranceOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let target = InsuranceRoutes.plansPath + RequestTarget.query(["insurer": insurer])
-            try await options.server.show(.untyped(ClientRequest(.get, target)), options.output) {
-                answer in
+            return APICall.get(target).printing { answer in
                 answer.items("plans").flatMap { plan in
                     [plan.columns("id", "name")]
                         + ((try? InsurancePlan(plan))?.terms.map { "  " + $0 } ?? [])
@@ -207,32 +197,26 @@ struct PolicyCommand: ParsableCommand {
         }
     }
 
-    struct AddPlan: AsyncParsableCommand {
+    struct AddPlan: RouteCommand {
         static let configuration = CommandConfiguration(
             "policy add-plan", "Add or replace a plan, as an officer.", examples: "silver.json")
 
         @Argument(help: "The plan, as in docs/reference/insurance-plans.md.") var file: String
-        @OptionGroup var options: InsuranceOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let plan = try FileWriting.read(file, bytesMax: InsurancePlan.bytesMax)
-            try InsuranceOptions.requireJSON(plan, of: file)
+            try InsuranceInput.requireJSON(plan, of: file)
             let request = ClientRequest.json(.post, InsuranceRoutes.plansPath, plan)
-            try await options.server.show(.untyped(request), options.output) {
-                ["saved plan " + $0.columns("id")]
-            }
+            return APICall.untyped(request).printing { ["saved plan " + $0.columns("id")] }
         }
     }
 
-    struct Insurers: AsyncParsableCommand {
+    struct Insurers: RouteCommand {
         static let configuration = CommandConfiguration(
             "policy insurers", "List the network's insurers.", examples: "--json")
 
-        @OptionGroup var options: InsuranceOptions
-
-        func run() async throws {
-            let call = try InsuranceRoutes.insurers.call()
-            try await options.server.show(call, options.output, nothing: "no insurers") {
+        func call() throws -> PrintedCall {
+            try InsuranceRoutes.insurers.call().printing(nothing: "no insurers") {
                 $0.insurers.map { columns($0.id, $0.name) }
             }
         }

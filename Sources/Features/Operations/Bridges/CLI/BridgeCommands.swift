@@ -27,7 +27,7 @@ struct BridgeCommands: ParsableCommand {
               cairn bridge add spain --url https://es.example --trust spain.keys
               cairn bridge list
             """,
-        subcommands: [BridgeAddCommand.self, BridgeListCommand.self, BridgeRemoveCommand.self])
+        subcommands: [BridgeAddCommand.self, BridgeListCommand.command, BridgeRemoveCommand.self])
 }
 
 /// What the commands that take a vote share.
@@ -133,16 +133,13 @@ struct BridgeAddCommand: AsyncParsableCommand {
 }
 
 /// `cairn bridge list`
-struct BridgeListCommand: AsyncParsableCommand {
+struct BridgeListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         commandName: "list", abstract: "List the bridges, and the fingerprints of trusted keys.",
         examples: "  cairn bridge list")
 
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
-
-    func run() async throws {
-        try await server.show(BridgeRoutes.list.call(), output) { list in
+    func call() throws -> PrintedCall {
+        try BridgeRoutes.list.call().printing { list in
             let rows: [[String]] = list.bridges.map {
                 [
                     $0.name, $0.status.rawValue, "\($0.pending)",

@@ -27,7 +27,7 @@ struct PrivateChannelCommand: ParsableCommand {
               cairn channel list
             """,
         subcommands: [
-            ChannelCreateCommand.self, ChannelListCommand.self, ChannelAddMemberCommand.self,
+            ChannelCreateCommand.self, ChannelListCommand.command, ChannelAddMemberCommand.self,
             ChannelCloseCommand.self,
         ])
 }
@@ -121,16 +121,13 @@ struct ChannelCreateCommand: AsyncParsableCommand {
 }
 
 /// `cairn channel list`
-struct ChannelListCommand: AsyncParsableCommand {
+struct ChannelListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         commandName: "list", abstract: "List your member's channels and their pending changes.",
         examples: "  cairn channel list")
 
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
-
-    func run() async throws {
-        try await server.show(PrivateChannelRoutes.list.call(), output) { list in
+    func call() throws -> PrintedCall {
+        try PrivateChannelRoutes.list.call().printing { list in
             guard !list.channels.isEmpty else { return ["no private channels"] }
             let rows: [[String]] = list.channels.map { channel in
                 [

@@ -126,7 +126,7 @@ struct GuestAddCommand: AsyncParsableCommand {
 
     private func check(_ settings: JSONObject, at client: CairnHTTPClient) async throws {
         let guests = try await client.answer(to: GuestRoutes.list.call()).guests
-        let own = try await client.answer(to: .untyped(.init(.get, "/.well-known/cairn")))
+        let own = try await client.answer(to: .get("/.well-known/cairn"))
         let taken = ([own["publicURL"]?.string] + guests.map(\.url)).compactMap(Self.hostName)
         if let name = Self.hostName(Guest.url(settings)), taken.contains(name) {
             throw CommandFailure.usage(
@@ -134,7 +134,7 @@ struct GuestAddCommand: AsyncParsableCommand {
                 hint: "give the guest its own: browsers share cookies and passkeys between ports")
         }
         let status = JSONValue(
-            copying: try await client.answer(to: .untyped(.init(.get, "/api/v1/network/status"))))
+            copying: try await client.answer(to: .get("/api/v1/network/status")))
         let names = (status["nodes"]?.items ?? []).map { $0["name"]?.string }
         guard !(names + guests.map(\.memberName)).contains(member) else {
             throw CommandFailure.usage(

@@ -21,8 +21,8 @@ struct GuestCommand: ParsableCommand {
             See docs/operations/hosting.md.
             """, examples: "list", "link valle --data /var/lib/cairn",
         subcommands: [
-            GuestAddCommand.self, List.self, Link.self, Stop.self, Start.self,
-            GuestHandOverCommand.self, Remove.self,
+            GuestAddCommand.self, List.command, Link.self, Stop.command, Start.command,
+            GuestHandOverCommand.self, Remove.command,
         ])
 
     /// Of the commands that work on a guest's files.
@@ -51,25 +51,19 @@ struct GuestCommand: ParsableCommand {
         @Argument(help: "The guest's short name.")
         var name: String
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func send(_ route: Route<NoBody, GuestReport.Entry>, saying: String? = nil) async throws {
-            try await server.show(route.call(name), output) {
-                ["\($0.name): \(saying ?? $0.state.rawValue)"]
-            }
+        func call(_ route: Route<NoBody, GuestReport.Entry>, saying: String? = nil) throws
+            -> PrintedCall
+        {
+            try route.call(name).printing { ["\($0.name): \(saying ?? $0.state.rawValue)"] }
         }
     }
 
-    struct List: AsyncParsableCommand {
+    struct List: RouteCommand {
         static let configuration = CommandConfiguration(
             "guest list", "List the guests with their state and usage.", examples: "", "--json")
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func run() async throws {
-            try await server.show(GuestRoutes.list.call(), output, nothing: "no guests") { report in
+        func call() throws -> PrintedCall {
+            try GuestRoutes.list.call().printing(nothing: "no guests") { report in
                 guard !report.guests.isEmpty else { return [] }
                 let head = ["Guest", "Member", "State"] + GuestReport.Entry.columns
                 let rows = report.guests.map { guest in
@@ -118,31 +112,31 @@ struct GuestCommand: ParsableCommand {
         }
     }
 
-    struct Stop: AsyncParsableCommand {
+    struct Stop: RouteCommand {
         static let configuration = CommandConfiguration(
             "guest stop", "Stop a guest's node until it is started again.", examples: "valle")
 
         @OptionGroup var remote: Remote
 
-        func run() async throws { try await remote.send(GuestRoutes.stop) }
+        func call() throws -> PrintedCall { try remote.call(GuestRoutes.stop) }
     }
 
-    struct Start: AsyncParsableCommand {
+    struct Start: RouteCommand {
         static let configuration = CommandConfiguration(
             "guest start", "Start a stopped guest's node.", examples: "valle")
 
         @OptionGroup var remote: Remote
 
-        func run() async throws { try await remote.send(GuestRoutes.start) }
+        func call() throws -> PrintedCall { try remote.call(GuestRoutes.start) }
     }
 
-    struct Remove: AsyncParsableCommand {
+    struct Remove: RouteCommand {
         static let configuration = CommandConfiguration(
             "guest remove", "Delete a guest that has moved or was never admitted.",
             examples: "valle")
 
         @OptionGroup var remote: Remote
 
-        func run() async throws { try await remote.send(GuestRoutes.remove, saying: "removed") }
+        func call() throws -> PrintedCall { try remote.call(GuestRoutes.remove, saying: "removed") }
     }
 }

@@ -26,21 +26,18 @@ struct OutboxCommand: ParsableCommand {
               cairn outbox release 07be… 90d1…
             """,
         subcommands: [
-            OutboxListCommand.self, OutboxReleaseCommand.self, OutboxDiscardCommand.self,
+            OutboxListCommand.command, OutboxReleaseCommand.self, OutboxDiscardCommand.self,
         ])
 }
 
 /// `cairn outbox list`
-struct OutboxListCommand: AsyncParsableCommand {
+struct OutboxListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         commandName: "list", abstract: "List the held writes, oldest first.",
         examples: "  cairn outbox list")
 
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
-
-    func run() async throws {
-        try await server.show(OutboxRoutes.report.call(), output) { report in
+    func call() throws -> PrintedCall {
+        try OutboxRoutes.report.call().printing { report in
             let link = report.offlineSinceMs.map { "offline since \(Self.time($0))" } ?? "online"
             let withdrawals = report.withdrawals.map {
                 "\($0.isObjection ? "objection" : "withdrawal of consent") \($0.consent): "

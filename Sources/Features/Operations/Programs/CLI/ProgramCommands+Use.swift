@@ -81,9 +81,7 @@ extension ProgramCommands {
             let query = try ProgramRoutes.query.call(
                 call.name, query: ["channel": options.channel],
                 body: ProgramQuery(method: call.method, inputHex: Hex.encode(try call.bytes())))
-            let body = try await options.server.withClient { client, _ in
-                try await client.send(query.request).body
-            }
+            let body = try await options.server.send(query.request)
             let answer = try query.decode(body)
             if let reason = answer.refusal {
                 throw CommandFailure(
@@ -94,15 +92,15 @@ extension ProgramCommands {
         }
     }
 
-    struct List: AsyncParsableCommand {
+    struct List: RouteCommand {
         static let configuration = CommandConfiguration(
             "program list", "List a channel's programs.", examples: "", "--channel trade")
 
-        @OptionGroup var options: SigningOptions
+        @OptionGroup var ledger: ChannelOptions
 
-        func run() async throws {
-            let list = try ProgramRoutes.list.call(query: ["channel": options.channel])
-            try await options.server.show(list, options.output, nothing: "no programs") {
+        func call() throws -> PrintedCall {
+            let list = try ProgramRoutes.list.call(query: ["channel": ledger.channel])
+            return list.printing(nothing: "no programs") {
                 TextTable.lines(
                     $0.programs.map {
                         [
@@ -144,18 +142,18 @@ extension ProgramCommands {
         }
     }
 
-    struct Events: AsyncParsableCommand {
+    struct Events: RouteCommand {
         static let configuration = CommandConfiguration(
             "program events", "Print a program's latest events, oldest first.", examples: "counter")
 
         @Argument(help: "The program.")
         var name: String
 
-        @OptionGroup var options: SigningOptions
+        @OptionGroup var ledger: ChannelOptions
 
-        func run() async throws {
-            let read = try ProgramRoutes.events.call(name, query: ["channel": options.channel])
-            try await options.server.show(read, options.output, nothing: "no events") {
+        func call() throws -> PrintedCall {
+            let read = try ProgramRoutes.events.call(name, query: ["channel": ledger.channel])
+            return read.printing(nothing: "no events") {
                 TextTable.lines(
                     $0.events.map {
                         [

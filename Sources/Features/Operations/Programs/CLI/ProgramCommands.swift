@@ -22,8 +22,8 @@ struct ProgramCommands: ParsableCommand {
         examples: "new counter --language swift", "deploy counter/counter.wasm",
         "call counter add 5",
         subcommands: [
-            New.self, Test.self, Deploy.self, Call.self, Query.self, List.self, State.self,
-            Events.self, Pause.self, Resume.self,
+            New.self, Test.self, Deploy.self, Call.self, Query.self, List.command, State.self,
+            Events.command, Pause.self, Resume.self,
         ])
 
     static let contract = Contracts.Name.programs.rawValue

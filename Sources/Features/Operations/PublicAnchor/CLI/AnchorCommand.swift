@@ -24,16 +24,13 @@ struct AnchorCommand: ParsableCommand {
         "anchor", "Show the public anchor, and pay by hash lock.",
         discussion: "The node needs --anchor-rpc. See docs/guides/public-anchor.md.",
         examples: "status", "lock 0.25 --claim 9c2e…",
-        subcommands: [Status.self, Bill.self, Lock.self, Withdraw.self, Redeploy.self])
+        subcommands: [Status.command, Bill.self, Lock.command, Withdraw.command, Redeploy.command])
 
-    struct Status: AsyncParsableCommand {
+    struct Status: RouteCommand {
         static let configuration = CommandConfiguration(
             "anchor status", "Show this member's account, contract and payments.", examples: "")
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func run() async throws { try await server.show(AnchorRoutes.status.call(), output) }
+        func call() throws -> PrintedCall { try AnchorRoutes.status.call().printingFields() }
     }
 
     struct Bill: AsyncParsableCommand {
@@ -79,7 +76,7 @@ struct AnchorCommand: ParsableCommand {
         }
     }
 
-    struct Lock: AsyncParsableCommand {
+    struct Lock: RouteCommand {
         static let configuration = CommandConfiguration(
             "anchor lock", "Lock money for a claim or a genome, for seven days.",
             discussion: "`cairn claim pay --reference INVOICE` releases a claim's lock.",
@@ -89,44 +86,37 @@ struct AnchorCommand: ParsableCommand {
         var what: String
         @Option(help: "The id of the approved claim that the amount is for.") var claim: String?
         @Option(help: "The study that the invoice is for.") var study: String?
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             var request = LockRequest(claim: claim, study: study)
             if claim == nil { request.invoice = what } else { request.amount = what }
-            try await server.show(AnchorRoutes.lock.call(body: request), output)
+            return try AnchorRoutes.lock.call(body: request).printingFields()
         }
     }
 
-    struct Redeploy: AsyncParsableCommand {
+    struct Redeploy: RouteCommand {
         static let configuration = CommandConfiguration(
             "anchor redeploy", "Begin a new contract after a restore that lost anchored blocks.",
             examples: "")
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func run() async throws {
-            try await server.show(AnchorRoutes.redeploy.call(), output) { _ in
+        func call() throws -> PrintedCall {
+            try AnchorRoutes.redeploy.call().printing { _ in
                 ["`cairn anchor status` will show the new contract; give it to all who verify"]
             }
         }
     }
 
-    struct Withdraw: AsyncParsableCommand {
+    struct Withdraw: RouteCommand {
         static let configuration = CommandConfiguration(
             "anchor withdraw", "Send funds out of this member's account.",
             examples: "1.5 --to 0x5aAe…")
 
         @Argument(help: "The amount, in the chain's currency.") var amount: String
         @Option(help: "The receiver's address, with its EIP-55 checksum.") var to: String
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let request = PayoutRequest(amount: amount, receiver: to, id: Fresh.identifier())
-            try await server.show(AnchorRoutes.withdraw.call(body: request), output)
+            return try AnchorRoutes.withdraw.call(body: request).printingFields()
         }
     }
 }

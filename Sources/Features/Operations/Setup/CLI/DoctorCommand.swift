@@ -25,9 +25,7 @@ struct DoctorCommand: AsyncParsableCommand {
 
     func run() async throws {
         let call = try CheckReport.route.call()
-        let body = try await server.withClient { client, _ in
-            try await client.send(call.request).body
-        }
+        let body = try await server.send(call.request)
         let checks = try call.decode(body).checks
         if output.json {
             Output.json(body)

@@ -20,7 +20,8 @@ struct CrossBorderCommand: ParsableCommand {
         discussion: "docs/guides/cross-border.md explains locks and claims.\n\n",
         examples: "  cairn cross-border lookup RX19C2E…",
         subcommands: [
-            Lookup.self, Dispense.self, List.self, Show.self, Undo.self, Claim.self, Confirm.self,
+            Lookup.command, Dispense.command, List.command, Show.command, Undo.command,
+            Claim.command, Confirm.command,
         ])
 
     private static func about(_ name: String, _ abstract: String, _ example: String)
@@ -35,34 +36,32 @@ struct CrossBorderCommand: ParsableCommand {
         @Argument(help: "The patient's token.") var token: String
         @Option(help: .init("The patient's network, if several are bridged.", valueName: "name"))
         var bridge: String?
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
     }
 
     struct DispenseOptions: ParsableArguments {
         @Argument(help: "The dispense's id.") var id: String
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func show<Input>(_ route: Route<Input, ForeignDispense>, _ body: Input) async throws {
-            try await server.show(route.call(id, body: body), output) { $0.lines }
+        func call<Input>(_ route: Route<Input, ForeignDispense>, _ body: Input) throws
+            -> PrintedCall
+        {
+            try route.call(id, body: body).printing { $0.lines }
         }
     }
 
-    struct Lookup: AsyncParsableCommand {
+    struct Lookup: RouteCommand {
         static let configuration = about(
             "lookup", "Show a prescription and what is left of it.", "RX19C2E…")
 
         @OptionGroup var options: TokenOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let call = try CrossBorderRoutes.lookup.call(
                 body: .init(token: options.token, bridge: options.bridge))
-            try await options.server.show(call, options.output) { $0.lines }
+            return call.printing { $0.lines }
         }
     }
 
-    struct Dispense: AsyncParsableCommand {
+    struct Dispense: RouteCommand {
         static let configuration = about(
             "dispense", "Lock a quantity at the patient's home, and dispense it.",
             "RX19C2E… --quantity 30 --pack \"$CODE\"")
@@ -91,54 +90,45 @@ struct CrossBorderCommand: ParsableCommand {
             }
         }
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let order = ForeignOrder(
                 token: options.token, quantity: quantity, pack: pack, product: product,
                 bridge: options.bridge,
                 substitution: substitution, override: override, alerts: alerts, wait: wait)
             let key = idempotencyKey ?? "\(Identifier.random())"
             let call = try CrossBorderRoutes.dispense.call(body: order, idempotencyKey: key)
-            do {
-                try await options.server.show(call, options.output) { $0.lines }
-            } catch let error as ClientError where CommandFailure(error).exit == .server {
-                throw CommandFailure(
-                    .server, error.code, error.message,
-                    hint: "repeat the command with --idempotency-key \(key), which cannot "
-                        + "dispense twice")
-            }
+            return call.printing(\.lines).withRetryHint(
+                "repeat the command with --idempotency-key \(key), which cannot dispense twice")
         }
     }
 
-    struct List: AsyncParsableCommand {
+    struct List: RouteCommand {
         static let configuration = about("list", "List this pharmacy's dispenses.", "--json")
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func run() async throws {
-            try await server.show(CrossBorderRoutes.list.call(), output) { list in
+        func call() throws -> PrintedCall {
+            try CrossBorderRoutes.list.call().printing { list in
                 list.dispenses.map { "\($0.id)  \($0.time)  \($0.badge)  \($0.issuer)" }
             }
         }
     }
 
-    struct Show: AsyncParsableCommand {
+    struct Show: RouteCommand {
         static let configuration = about("show", "Show a dispense and its claim.", "5d0c…")
 
         @OptionGroup var options: DispenseOptions
 
-        func run() async throws { try await options.show(CrossBorderRoutes.show, NoBody()) }
+        func call() throws -> PrintedCall { try options.call(CrossBorderRoutes.show, NoBody()) }
     }
 
-    struct Undo: AsyncParsableCommand {
+    struct Undo: RouteCommand {
         static let configuration = about("undo", "Undo a dispense within 10 days.", "5d0c…")
 
         @OptionGroup var options: DispenseOptions
 
-        func run() async throws { try await options.show(CrossBorderRoutes.undo, NoBody()) }
+        func call() throws -> PrintedCall { try options.call(CrossBorderRoutes.undo, NoBody()) }
     }
 
-    struct Claim: AsyncParsableCommand {
+    struct Claim: RouteCommand {
         static let configuration = about(
             "claim", "Bill the patient's insurer for a dispense.",
             "5d0c… --amount 12.50 --currency EUR")
@@ -148,18 +138,18 @@ struct CrossBorderCommand: ParsableCommand {
         @Option(help: "By default, that of the patient's policy.") var insurer: String?
         @OptionGroup var options: DispenseOptions
 
-        func run() async throws {
-            try await options.show(
+        func call() throws -> PrintedCall {
+            try options.call(
                 CrossBorderRoutes.claim, .init(amount: amount, currency: currency, insurer: insurer)
             )
         }
     }
 
-    struct Confirm: AsyncParsableCommand {
+    struct Confirm: RouteCommand {
         static let configuration = about("confirm", "Confirm that a claim was paid.", "5d0c…")
 
         @OptionGroup var options: DispenseOptions
 
-        func run() async throws { try await options.show(CrossBorderRoutes.confirm, NoBody()) }
+        func call() throws -> PrintedCall { try options.call(CrossBorderRoutes.confirm, NoBody()) }
     }
 }

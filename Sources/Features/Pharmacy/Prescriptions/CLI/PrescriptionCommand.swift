@@ -22,7 +22,10 @@ struct PrescriptionCommand: ParsableCommand {
               cairn prescription token MedicationRequest/41
               cairn prescription dispense RX19C2E… --quantity 30
             """,
-        subcommands: [Check.self, Token.self, Status.self, Dispense.self, Cancel.self, Undo.self])
+        subcommands: [
+            Check.self, Token.command, Status.command, Dispense.command, Cancel.command,
+            Undo.command,
+        ])
 
     private static func configuration(_ name: String, _ abstract: String, _ examples: String...)
         -> CommandConfiguration
@@ -33,19 +36,11 @@ struct PrescriptionCommand: ParsableCommand {
             examples: lines.joined(separator: "\n"))
     }
 
-    /// The options of all subcommands.
-    struct Options: ParsableArguments {
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        /// Posts a request and prints the reply. The key lets the client send it again after a lost
-        /// response.
-        func show<Input>(
-            _ route: Route<Input, PrescriptionAPI.Reply>, _ body: Input,
-            key: String = "\(Identifier.random())", _ lines: (PrescriptionAPI.Reply) -> [String]
-        ) async throws {
-            try await server.show(route.call(body: body, idempotencyKey: key), output, lines)
-        }
+    /// A POST with an idempotency key, which lets the client repeat it after a lost response.
+    private static func post<Input>(
+        _ route: Route<Input, PrescriptionAPI.Reply>, _ body: Input
+    ) throws -> APICall<PrescriptionAPI.Reply> {
+        try route.call(body: body, idempotencyKey: "\(Identifier.random())")
     }
 
     /// Goes ahead despite the severe alerts that a refusal listed.
@@ -110,28 +105,28 @@ struct PrescriptionCommand: ParsableCommand {
         var medicine: String
         @Option(help: .init("Such as \"500 mg every 8 hours\".", valueName: "text"))
         var dose: String?
-        @OptionGroup var options: Options
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
 
         func run() async throws {
             let call = try PrescriptionAPI.check.call(
                 body: .init(
-                    patient: patient, medicine: medicine, dose: dose, notes: !options.output.json))
-            try await options.server.show(call, options.output, lines)
+                    patient: patient, medicine: medicine, dose: dose, notes: !output.json))
+            try await server.show(call, output, lines)
         }
     }
 
-    struct Token: AsyncParsableCommand {
+    struct Token: RouteCommand {
         static let configuration = PrescriptionCommand.configuration(
             "token", "Print the token that a pharmacy redeems.", "MedicationRequest/41")
 
         @Argument(help: "MedicationRequest/ID.") var prescription: String
         @OptionGroup var override: OverrideOptions
-        @OptionGroup var options: Options
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let body = PrescriptionAPI.TokenRequest(
                 prescription: prescription, override: override.value)
-            try await options.show(PrescriptionAPI.token, body) { reply in
+            return try post(PrescriptionAPI.token, body).printing { reply in
                 for warning in reply.warnings ?? [] {
                     Output.error("warning: \(TerminalText.escaped(warning.text))\n")
                 }
@@ -143,20 +138,19 @@ struct PrescriptionCommand: ParsableCommand {
         }
     }
 
-    struct Status: AsyncParsableCommand {
+    struct Status: RouteCommand {
         static let configuration = PrescriptionCommand.configuration(
             "status", "Show a prescription, its signature and what is left.", "RX19C2E…",
             "MedicationRequest/41")
 
         @Argument(help: "A token, or MedicationRequest/ID.") var prescription: String
-        @OptionGroup var options: Options
 
-        func run() async throws {
-            try await options.show(PrescriptionAPI.status, name(prescription), describe)
+        func call() throws -> PrintedCall {
+            try post(PrescriptionAPI.status, name(prescription)).printing(describe)
         }
     }
 
-    struct Dispense: AsyncParsableCommand {
+    struct Dispense: RouteCommand {
         static let configuration = PrescriptionCommand.configuration(
             "dispense", "Dispense from a prescription, and record that.", "RX19C2E… --quantity 30",
             "RX19C2E… --quantity 30 --pack \"$SCAN\"")
@@ -171,7 +165,6 @@ struct PrescriptionCommand: ParsableCommand {
         @OptionGroup var override: OverrideOptions
         @Option(help: "Repeating the command with the same key dispenses nothing more.")
         var idempotencyKey: String?
-        @OptionGroup var options: Options
 
         func validate() throws {
             guard Amount(text: quantity) != nil else {
@@ -183,49 +176,40 @@ struct PrescriptionCommand: ParsableCommand {
             }
         }
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let body = PrescriptionAPI.Dispense(
                 token: token, quantity: .init(text: quantity), pack: pack, product: product,
                 substitution: substitution, override: override.value)
             let key = idempotencyKey ?? "\(Identifier.random())"
-            do {
-                try await options.show(PrescriptionAPI.dispense, body, key: key) {
-                    report($0, "dispensed")
-                }
-            } catch let error as ClientError where CommandFailure(error).exit == .server {
-                throw CommandFailure(
-                    .server, error.code, error.message,
-                    hint: "repeat the command with --idempotency-key \(key), which cannot "
-                        + "dispense twice")
-            }
+            let call = try PrescriptionAPI.dispense.call(body: body, idempotencyKey: key)
+            return call.printing { report($0, "dispensed") }.withRetryHint(
+                "repeat the command with --idempotency-key \(key), which cannot dispense twice")
         }
     }
 
-    struct Cancel: AsyncParsableCommand {
+    struct Cancel: RouteCommand {
         static let configuration = PrescriptionCommand.configuration(
             "cancel", "Cancel what is left of a prescription.", "MedicationRequest/41")
 
         @Argument(help: "MedicationRequest/ID, or its token.") var prescription: String
-        @OptionGroup var options: Options
 
-        func run() async throws {
-            try await options.show(PrescriptionAPI.cancel, name(prescription), describe)
+        func call() throws -> PrintedCall {
+            try post(PrescriptionAPI.cancel, name(prescription)).printing(describe)
         }
     }
 
-    struct Undo: AsyncParsableCommand {
+    struct Undo: RouteCommand {
         static let configuration = PrescriptionCommand.configuration(
             "undo", "Undo a dispense within 10 days, with its pack.", "MedicationDispense/rx-5d0c…",
             "RX19C2E…")
 
         @Argument(help: "MedicationDispense/ID, or a token for this pharmacy's newest dispense.")
         var dispense: String
-        @OptionGroup var options: Options
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let body: PrescriptionAPI.Undo =
                 isToken(dispense) ? .init(token: dispense) : .init(dispense: dispense)
-            try await options.show(PrescriptionAPI.undo, body) { report($0, "undone") }
+            return try post(PrescriptionAPI.undo, body).printing { report($0, "undone") }
         }
     }
 }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CLIKit
 import LedgerCore
 import SupplyChainContract
 
@@ -12,7 +13,7 @@ extension PackCommand {
         configuration("\(action)", action.summary, example: example)
     }
 
-    struct Register: AsyncParsableCommand {
+    struct Register: RouteCommand {
         static let configuration = PackCommand.configuration(
             .register, example: "09521234543213 --name Insulin --min 2 --max 8")
 
@@ -24,25 +25,25 @@ extension PackCommand {
         var max: Temperature?
         @OptionGroup var change: Change
 
-        func run() async throws {
-            try await change.perform(.register) {
+        func call() throws -> PrintedCall {
+            try change.call(.register) {
                 ($0.gtin, $0.name, $0.minCelsius, $0.maxCelsius) = (gtin, name, min, max)
             }
         }
     }
 
-    struct Location: AsyncParsableCommand {
+    struct Location: RouteCommand {
         static let configuration = PackCommand.configuration(.location, example: "9521234000013")
 
         @Argument(help: "A Global Location Number of this member.") var gln: String
         @OptionGroup var change: Change
 
-        func run() async throws {
-            try await change.perform(.location) { $0.gln = gln }
+        func call() throws -> PrintedCall {
+            try change.call(.location) { $0.gln = gln }
         }
     }
 
-    struct Commission: AsyncParsableCommand {
+    struct Commission: RouteCommand {
         static let configuration = PackCommand.configuration(
             .commission, example: "09521234543213 --lot L7 --expiry 2030-06 --count 50")
 
@@ -53,8 +54,8 @@ extension PackCommand {
         @OptionGroup var serials: Codes
         @OptionGroup var change: Change
 
-        func run() async throws {
-            try await change.perform(.commission) {
+        func call() throws -> PrintedCall {
+            try change.call(.commission) {
                 ($0.gtin, $0.lot, $0.expiry, $0.count) = (gtin, lot, expiry, count)
                 let given = try serials.all()
                 $0.serials = given.isEmpty ? nil : given
@@ -62,7 +63,7 @@ extension PackCommand {
         }
     }
 
-    struct Aggregate: AsyncParsableCommand {
+    struct Aggregate: RouteCommand {
         static let configuration = PackCommand.configuration(
             .aggregate, example: "095212340000000013 --file codes.txt")
 
@@ -70,28 +71,28 @@ extension PackCommand {
         @OptionGroup var codes: Codes
         @OptionGroup var change: Change
 
-        func run() async throws {
-            try await change.perform(.aggregate) {
+        func call() throws -> PrintedCall {
+            try change.call(.aggregate) {
                 ($0.container, $0.codes) = (container, try codes.all())
             }
         }
     }
 
-    struct Unpack: AsyncParsableCommand {
+    struct Unpack: RouteCommand {
         static let configuration = PackCommand.configuration(.unpack, example: sscc)
 
         @Argument(help: "The SSCC of the container.") var container: String
         @OptionGroup var codes: Codes
         @OptionGroup var change: Change
 
-        func run() async throws {
-            try await change.perform(.unpack) {
+        func call() throws -> PrintedCall {
+            try change.call(.unpack) {
                 ($0.container, $0.codes) = (container, try codes.all())
             }
         }
     }
 
-    struct Ship: AsyncParsableCommand {
+    struct Ship: RouteCommand {
         static let configuration = PackCommand.configuration(
             .ship, example: "095212340000000013 --to linden-pharmacy")
 
@@ -99,34 +100,34 @@ extension PackCommand {
         @Option(help: "The name, id or registered GLN of the recipient.") var to: String
         @OptionGroup var change: Change
 
-        func run() async throws {
-            try await change.perform(.ship) { ($0.codes, $0.to) = (try codes.all(), to) }
+        func call() throws -> PrintedCall {
+            try change.call(.ship) { ($0.codes, $0.to) = (try codes.all(), to) }
         }
     }
 
-    struct Receive: AsyncParsableCommand {
+    struct Receive: RouteCommand {
         static let configuration = PackCommand.configuration(.receive, example: sscc)
 
         @OptionGroup var codes: Codes
         @OptionGroup var change: Change
 
-        func run() async throws {
-            try await change.perform(.receive) { $0.setShipmentOrCodes(try codes.all()) }
+        func call() throws -> PrintedCall {
+            try change.call(.receive) { $0.setShipmentOrCodes(try codes.all()) }
         }
     }
 
-    struct Cancel: AsyncParsableCommand {
+    struct Cancel: RouteCommand {
         static let configuration = PackCommand.configuration(.cancel, example: sscc)
 
         @OptionGroup var codes: Codes
         @OptionGroup var change: Change
 
-        func run() async throws {
-            try await change.perform(.cancel) { $0.setShipmentOrCodes(try codes.all()) }
+        func call() throws -> PrintedCall {
+            try change.call(.cancel) { $0.setShipmentOrCodes(try codes.all()) }
         }
     }
 
-    struct Measure: AsyncParsableCommand {
+    struct Measure: RouteCommand {
         static let configuration = PackCommand.configuration(
             .temperature, example: "095212340000000013 --celsius 5.5")
 
@@ -137,68 +138,68 @@ extension PackCommand {
         var time: String?
         @OptionGroup var change: Change
 
-        func run() async throws {
-            try await change.perform(.temperature) {
+        func call() throws -> PrintedCall {
+            try change.call(.temperature) {
                 $0.codes = try codes.all()
                 $0.readings = [PackRequest.Reading(time: time, celsius: celsius)]
             }
         }
     }
 
-    struct Dispense: AsyncParsableCommand {
+    struct Dispense: RouteCommand {
         static let configuration = PackCommand.configuration(.dispense, example: pack)
 
         @OptionGroup var codes: Codes
         @OptionGroup var change: Change
 
-        func run() async throws {
-            try await change.perform(.dispense) { $0.codes = try codes.all() }
+        func call() throws -> PrintedCall {
+            try change.call(.dispense) { $0.codes = try codes.all() }
         }
     }
 
-    struct Undo: AsyncParsableCommand {
+    struct Undo: RouteCommand {
         static let configuration = PackCommand.configuration(.undo, example: pack)
 
         @OptionGroup var codes: Codes
         @OptionGroup var change: Change
 
-        func run() async throws {
-            try await change.perform(.undo) { $0.codes = try codes.all() }
+        func call() throws -> PrintedCall {
+            try change.call(.undo) { $0.codes = try codes.all() }
         }
     }
 
-    struct Destroy: AsyncParsableCommand {
+    struct Destroy: RouteCommand {
         static let configuration = PackCommand.configuration(.destroy, example: pack)
 
         @OptionGroup var codes: Codes
         @OptionGroup var change: Change
 
-        func run() async throws {
-            try await change.perform(.destroy) { $0.codes = try codes.all() }
+        func call() throws -> PrintedCall {
+            try change.call(.destroy) { $0.codes = try codes.all() }
         }
     }
 
-    struct Move: AsyncParsableCommand {
+    struct Move: RouteCommand {
         static let configuration = PackCommand.configuration(.move, example: "\(sscc) --to trade")
 
         @OptionGroup var codes: Codes
         @Option(help: "A private channel; with --channel, main.") var to: String
         @OptionGroup var change: Change
 
-        func run() async throws {
-            try await change.perform(.move) { ($0.codes, $0.to) = (try codes.all(), to) }
+        func call() throws -> PrintedCall {
+            try change.call(.move) { ($0.codes, $0.to) = (try codes.all(), to) }
         }
     }
 
-    struct Exit: AsyncParsableCommand {
+    struct Exit: RouteCommand {
         static let configuration = PackCommand.configuration(.exit, example: "--channel trade")
 
         @OptionGroup var change: Change
 
-        func run() async throws { try await change.perform(.exit) { _ in } }
+        func call() throws -> PrintedCall { try change.call(.exit) { _ in } }
     }
 
-    struct Recall: AsyncParsableCommand {
+    struct Recall: RouteCommand {
         static let configuration = PackCommand.configuration(
             .recall, example: "09521234543213 --lot L7 --reason 'Glass particles'")
 
@@ -207,8 +208,8 @@ extension PackCommand {
         @Option(help: "Why; every holder sees it.") var reason: String?
         @OptionGroup var change: Change
 
-        func run() async throws {
-            try await change.perform(.recall) { ($0.gtin, $0.lot, $0.reason) = (gtin, lot, reason) }
+        func call() throws -> PrintedCall {
+            try change.call(.recall) { ($0.gtin, $0.lot, $0.reason) = (gtin, lot, reason) }
         }
     }
 }

@@ -17,9 +17,7 @@ extension PackCommand {
         func run() async throws {
             let call = try PackRoutes.verify.call(
                 body: .init(code: code), idempotencyKey: "\(Fresh.identifier())")
-            let answer = try await server.withClient { client, _ in
-                try await client.send(call.request).body
-            }
+            let answer = try await server.send(call.request)
             let pack = try call.decode(answer)
             if output.json {
                 Output.json(answer)
@@ -30,18 +28,15 @@ extension PackCommand {
         }
     }
 
-    struct Trace: AsyncParsableCommand {
+    struct Trace: RouteCommand {
         static let configuration = PackCommand.configuration(
             "journey", "Show a pack's events and temperatures at all its holders.",
             example: "'(01)09521234543213(21)S1'")
 
         @Argument(help: "The pack's DataMatrix string or Digital Link.") var code: String
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
-            try await server.show(PackRoutes.journey.call(query: ["code": code]), output) {
-                journey in
+        func call() throws -> PrintedCall {
+            try PackRoutes.journey.call(query: ["code": code]).printing { journey in
                 var lines =
                     journey.pack.lines
                     + journey.steps.map { "\($0.time)  \($0.member)  \($0.words)" }
@@ -56,18 +51,14 @@ extension PackCommand {
         }
     }
 
-    struct Stock: AsyncParsableCommand {
+    struct Stock: RouteCommand {
         static let configuration = PackCommand.configuration(
             "stock", "List this member's packs by lot, with expiry and waste.", example: "--json")
 
         @OptionGroup var ledger: ChannelOptions
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
-            try await server.show(
-                PackRoutes.stock.call(query: ledger.packQuery), output, nothing: "no packs"
-            ) {
+        func call() throws -> PrintedCall {
+            try PackRoutes.stock.call(query: ledger.packQuery).printing(nothing: "no packs") {
                 let warnings = ($0.outdatedChannels ?? []).map(PackRoutes.Stock.warning)
                 let lines = $0.lots.map { lot in
                     let others = [
@@ -85,18 +76,15 @@ extension PackCommand {
         }
     }
 
-    struct Shipments: AsyncParsableCommand {
+    struct Shipments: RouteCommand {
         static let configuration = PackCommand.configuration(
             "shipments", "List the shipments in transit from and to this member.", example: "--json"
         )
 
         @OptionGroup var ledger: ChannelOptions
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
-            try await server.show(
-                PackRoutes.shipments.call(query: ledger.packQuery), output,
+        func call() throws -> PrintedCall {
+            try PackRoutes.shipments.call(query: ledger.packQuery).printing(
                 nothing: "nothing is in transit"
             ) { answer in
                 answer.shipments.map {

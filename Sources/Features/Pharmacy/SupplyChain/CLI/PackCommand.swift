@@ -29,9 +29,10 @@ struct PackCommand: AsyncParsableCommand {
               cairn pack stock
             """,
         subcommands: [
-            Verify.self, Trace.self, Stock.self, Shipments.self, Register.self, Location.self,
-            Commission.self, Aggregate.self, Unpack.self, Ship.self, Receive.self, Cancel.self,
-            Measure.self, Dispense.self, Undo.self, Destroy.self, Recall.self, Move.self, Exit.self,
+            Verify.self, Trace.command, Stock.command, Shipments.command, Register.command,
+            Location.command, Commission.command, Aggregate.command, Unpack.command, Ship.command,
+            Receive.command, Cancel.command, Measure.command, Dispense.command, Undo.command,
+            Destroy.command, Recall.command, Move.command, Exit.command,
         ])
 
     static func configuration(_ name: String, _ abstract: String, example: String)
@@ -48,30 +49,23 @@ struct PackCommand: AsyncParsableCommand {
         var idempotencyKey: String?
 
         @OptionGroup var ledger: ChannelOptions
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func perform(_ action: PackAction, _ fill: (inout PackRequest) throws -> Void) async throws
+        func call(_ action: PackAction, _ fill: (inout PackRequest) throws -> Void) throws
+            -> PrintedCall
         {
             var request = PackRequest()
             try fill(&request)
             let key = idempotencyKey ?? "\(Fresh.identifier())"
             let call = try PackRoutes.perform(action).call(
                 query: ledger.packQuery, body: request, idempotencyKey: key)
-            do {
-                try await server.show(call, output) { outcome in
-                    // Only codes go to standard output, for a printer or a later command.
-                    if outcome.codes != nil {
-                        Output.error(TerminalText.escaped(outcome.summary) + "\n")
-                    }
-                    return outcome.codes ?? [outcome.summary]
+            return call.printing { outcome in
+                // Only codes go to standard output, for a printer or a later command.
+                if outcome.codes != nil {
+                    Output.error(TerminalText.escaped(outcome.summary) + "\n")
                 }
-            } catch let error as ClientError where CommandFailure(error).exit == .server {
-                throw CommandFailure(
-                    .server, error.code, error.message,
-                    hint: "repeat the command with --idempotency-key \(key), which changes "
-                        + "nothing twice")
-            }
+                return outcome.codes ?? [outcome.summary]
+            }.withRetryHint(
+                "repeat the command with --idempotency-key \(key), which changes nothing twice")
         }
     }
 

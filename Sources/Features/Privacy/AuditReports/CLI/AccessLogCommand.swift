@@ -23,14 +23,14 @@ struct AccessLogCommand: ParsableCommand {
               cairn access-log check 41.access --trust members.keys
             """,
         subcommands: [
-            AccessListCommand.self, AccessSaveCommand.self, AccessCheckCommand.self,
-            AccessReportCommand.self,
+            AccessListCommand.command, AccessSaveCommand.self, AccessCheckCommand.self,
+            AccessReportCommand.command,
         ],
-        defaultSubcommand: AccessListCommand.self)
+        defaultSubcommand: AccessListCommand.command)
 }
 
 /// `cairn access-log list PATIENT`
-struct AccessListCommand: AsyncParsableCommand {
+struct AccessListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "List the newest reads of a patient's records.",
@@ -42,18 +42,15 @@ struct AccessListCommand: AsyncParsableCommand {
     @Option(help: "The maximum number of audit events to list.")
     var count = 50
 
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
-
     func validate() throws {
         guard (1...500).contains(count) else {
             throw ValidationError("--count must be a number from 1 to 500")
         }
     }
 
-    func run() async throws {
+    func call() throws -> PrintedCall {
         let query = RequestTarget.query(["patient": patient, "_count": "\(count)"])
-        try await server.show(.untyped(ClientRequest(.get, "/fhir/AuditEvent" + query)), output) {
+        return APICall.get("/fhir/AuditEvent" + query).printing {
             let lines = $0.items("entry").compactMap { $0["resource"] }.map(Self.line)
             return lines.isEmpty ? ["no audit events"] : lines
         }
@@ -200,7 +197,7 @@ extension AuditReportsFeature: CommandProvider {
 }
 
 /// `cairn access-log report`
-struct AccessReportCommand: AsyncParsableCommand {
+struct AccessReportCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         commandName: "report",
         abstract: "List suspicious reads for review, with the reasons.",
@@ -214,18 +211,15 @@ struct AccessReportCommand: AsyncParsableCommand {
     @Option(help: "The number of days to cover, up to 31.")
     var days = 7
 
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
-
     func validate() throws {
         guard (1...31).contains(days) else {
             throw ValidationError("--days must be a number from 1 to 31")
         }
     }
 
-    func run() async throws {
-        try await server.show(
-            ReadReport.route.call(query: ["days": "\(days)"]), output, nothing: "no reads to review"
+    func call() throws -> PrintedCall {
+        try ReadReport.route.call(query: ["days": "\(days)"]).printing(
+            nothing: "no reads to review"
         ) { $0.reads.map(Self.line) }
     }
 

@@ -23,7 +23,7 @@ struct EmergencyCommand: ParsableCommand {
               cairn emergency review 07be… --finding justified
             """,
         subcommands: [
-            EmergencyOpenCommand.self, EmergencyListCommand.self, EmergencyReviewCommand.self,
+            EmergencyOpenCommand.self, EmergencyListCommand.command, EmergencyReviewCommand.self,
         ],
         defaultSubcommand: EmergencyOpenCommand.self)
 }
@@ -98,18 +98,13 @@ extension GrantedAccess {
 }
 
 /// `cairn emergency list`
-struct EmergencyListCommand: AsyncParsableCommand {
+struct EmergencyListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "List break-glass accesses by this member or to its records, with yearly counts.",
         examples: "  cairn emergency list")
 
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
-
-    func run() async throws {
-        try await server.show(EmergencyList.route.call(), output)
-    }
+    func call() throws -> PrintedCall { try EmergencyList.route.call().printingFields() }
 }
 
 /// `cairn emergency review`

@@ -24,7 +24,7 @@ struct ConsentCommand: ParsableCommand {
               cairn consent end 07be…
             """,
         subcommands: [
-            ConsentGiveCommand.self, ConsentRefuseCommand.self, ConsentListCommand.self,
+            ConsentGiveCommand.self, ConsentRefuseCommand.self, ConsentListCommand.command,
             ConsentEndCommand.self,
         ])
 }
@@ -76,7 +76,7 @@ struct ConsentRefuseCommand: AsyncParsableCommand {
 }
 
 /// `cairn consent list`
-struct ConsentListCommand: AsyncParsableCommand {
+struct ConsentListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "List a patient's consents and objections as FHIR Consents.",
@@ -85,11 +85,8 @@ struct ConsentListCommand: AsyncParsableCommand {
     @Argument(help: "The patient's id.")
     var subject: String
 
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
-
-    func run() async throws {
-        try await server.show("/api/v1/consents?subject=\(RequestTarget.segment(subject))", output)
+    func call() throws -> PrintedCall {
+        APICall.get("/api/v1/consents?subject=\(RequestTarget.segment(subject))").printingFields()
     }
 }
 

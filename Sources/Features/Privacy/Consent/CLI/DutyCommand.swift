@@ -21,7 +21,7 @@ struct DutyCommand: ParsableCommand {
               cairn duty list
               cairn duty end 07be…
             """,
-        subcommands: [DutyOpenCommand.self, DutyListCommand.self, DutyEndCommand.self])
+        subcommands: [DutyOpenCommand.self, DutyListCommand.command, DutyEndCommand.self])
 }
 
 /// `cairn duty open`
@@ -50,18 +50,13 @@ struct DutyOpenCommand: AsyncParsableCommand {
 }
 
 /// `cairn duty list`
-struct DutyListCommand: AsyncParsableCommand {
+struct DutyListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "List the legal duties that apply to this member's records.",
         examples: "  cairn duty list")
 
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
-
-    func run() async throws {
-        try await server.show(DutyList.route.call(), output)
-    }
+    func call() throws -> PrintedCall { try DutyList.route.call().printingFields() }
 }
 
 /// `cairn duty end`

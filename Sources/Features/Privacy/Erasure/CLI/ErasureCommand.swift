@@ -18,26 +18,20 @@ struct ErasureCommand: ParsableCommand {
               cairn erasure retention schedule.txt
             """,
         subcommands: [
-            ErasureListCommand.self, ErasureShowCommand.self, ErasureApproveCommand.self,
-            ErasureRefuseCommand.self,
-            ErasureAppealCommand.self, ErasureCertificateCommand.self, ErasureHoldCommand.self,
-            ErasureLiftCommand.self, ErasureRetentionCommand.self,
+            ErasureListCommand.command, ErasureShowCommand.command, ErasureApproveCommand.self,
+            ErasureRefuseCommand.self, ErasureAppealCommand.self, ErasureCertificateCommand.self,
+            ErasureHoldCommand.self, ErasureLiftCommand.self, ErasureRetentionCommand.self,
         ])
 }
 
 /// `cairn erasure list`
-struct ErasureListCommand: AsyncParsableCommand {
+struct ErasureListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "List open erasures, legal holds and the retention schedule.",
         examples: "  cairn erasure list")
 
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
-
-    func run() async throws {
-        try await server.show(ErasureRoutes.list.call(), output)
-    }
+    func call() throws -> PrintedCall { try ErasureRoutes.list.call().printingFields() }
 }
 
 /// `cairn erasure approve`

@@ -5,18 +5,16 @@ import LedgerCore
 import NodeSupport
 
 /// `cairn erasure show`
-struct ErasureShowCommand: AsyncParsableCommand {
+struct ErasureShowCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         commandName: "show",
         abstract: "Show who has signed for an erasure, and what remains with whom.",
         examples: "  cairn erasure show 9ac1…")
 
     @OptionGroup var which: ErasureChoice
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
 
-    func run() async throws {
-        try await server.show(ErasureRoutes.outcome.call("\(which.digest())"), output) { $0.lines }
+    func call() throws -> PrintedCall {
+        try ErasureRoutes.outcome.call("\(which.digest())").printing { $0.lines }
     }
 }
 

@@ -25,7 +25,7 @@ struct ReleaseCommand: ParsableCommand {
               cairn release fetch 07be… --out report.sealed
             """,
         subcommands: [
-            ReleaseAskCommand.self, ReleaseListCommand.self, ReleaseFetchCommand.self,
+            ReleaseAskCommand.self, ReleaseListCommand.command, ReleaseFetchCommand.self,
             ReleasePolicyCommand.self,
         ])
 }
@@ -77,19 +77,14 @@ struct ReleaseAskCommand: AsyncParsableCommand {
 }
 
 /// `cairn release list`
-struct ReleaseListCommand: AsyncParsableCommand {
+struct ReleaseListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "List release requests made by you or addressed to you.",
         examples: "  cairn release list")
 
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
-
-    func run() async throws {
-        try await server.show(
-            ReleaseRoutes.list.call(), output, nothing: "you have no release requests"
-        ) { list in
+    func call() throws -> PrintedCall {
+        try ReleaseRoutes.list.call().printing(nothing: "you have no release requests") { list in
             list.releases.map {
                 "\($0.id)  \($0.text)\($0.awaitsYou ? " Awaiting your decision." : "")"
             }

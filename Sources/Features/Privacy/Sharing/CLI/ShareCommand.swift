@@ -24,7 +24,7 @@ struct ShareCommand: ParsableCommand {
               cairn share list
               cairn share end 07be…
             """,
-        subcommands: [ShareOpenCommand.self, ShareListCommand.self, ShareEndCommand.self],
+        subcommands: [ShareOpenCommand.self, ShareListCommand.command, ShareEndCommand.self],
         defaultSubcommand: ShareOpenCommand.self)
 }
 
@@ -90,18 +90,13 @@ struct ShareOpenCommand: AsyncParsableCommand {
 }
 
 /// `cairn share list`
-struct ShareListCommand: AsyncParsableCommand {
+struct ShareListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "List this member's outgoing and incoming shares.",
         examples: "  cairn share list")
 
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
-
-    func run() async throws {
-        try await server.show(ShareRoutes.list.call(), output)
-    }
+    func call() throws -> PrintedCall { try ShareRoutes.list.call().printingFields() }
 }
 
 /// `cairn share end`

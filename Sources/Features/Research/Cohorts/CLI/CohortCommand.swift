@@ -11,9 +11,9 @@ extension CohortsFeature: CommandProvider {
 struct CohortCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "cohort", "Count patients across the members of a study.",
-        examples: "count 'Condition?code=44054006' --by gender", subcommands: [Count.self])
+        examples: "count 'Condition?code=44054006' --by gender", subcommands: [Count.command])
 
-    struct Count: AsyncParsableCommand {
+    struct Count: RouteCommand {
         static let configuration = CommandConfiguration(
             "cohort count", "Count the consenting patients who meet all criteria.",
             discussion: """
@@ -65,9 +65,6 @@ struct CohortCommand: AsyncParsableCommand {
                 """)
         var epsilon: Double?
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
         private var bounds: [Double]? {
             range?.split(separator: /:|\.\./).map { Double($0) ?? .nan }
         }
@@ -81,13 +78,13 @@ struct CohortCommand: AsyncParsableCommand {
             }
         }
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let query = CohortRequest(
                 study: study, criteria: criteria, exclude: exclude, by: by,
                 regions: regions.flatMap { $0.split(separator: ",").map(String.init) },
                 measure: measure, min: bounds?.first, max: bounds?.last, unit: unit, bins: bins,
                 epsilon: epsilon)
-            try await server.show(CohortsFeature.count.call(body: query), output, \.lines)
+            return try CohortsFeature.count.call(body: query).printing(\.lines)
         }
     }
 }

@@ -10,7 +10,7 @@ import Views
 
 extension ExtractsFeature: StudyCommandProvider {
     package static let studyCommands: [any ParsableCommand.Type] = [
-        ExtractCommand.self, AllowExtractsCommand.self, VerifyExtractCommand.self,
+        ExtractCommand.self, AllowExtractsCommand.command, VerifyExtractCommand.self,
     ]
 }
 
@@ -76,7 +76,7 @@ struct ExtractCommand: AsyncParsableCommand {
 }
 
 /// `cairn study allow-extracts`
-struct AllowExtractsCommand: AsyncParsableCommand {
+struct AllowExtractsCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "study allow-extracts", "Allow a study extracts, as an administrator or privacy officer.",
         discussion: """
@@ -86,12 +86,10 @@ struct AllowExtractsCommand: AsyncParsableCommand {
 
     @Argument(help: "The study.") var study: String
     @Flag(help: "Allow no further extracts.") var stop = false
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
 
-    func run() async throws {
+    func call() throws -> PrintedCall {
         let permit = ExtractPermit(study: study, allowed: !stop)
-        try await server.show(ExtractsFeature.permit.call(body: permit), output) {
+        return try ExtractsFeature.permit.call(body: permit).printing {
             ["study \($0.study): this member \(stop ? "allows no" : "allows") extracts"]
         }
     }

@@ -16,9 +16,9 @@ struct GenomeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "genome", "Store VCF files, list variants and count carriers.",
         examples: "add --patient example exome.vcf.gz",
-        subcommands: [Add.self, Variants.self, Count.self])
+        subcommands: [Add.command, Variants.self, Count.self])
 
-    struct Add: AsyncParsableCommand {
+    struct Add: RouteCommand {
         static let configuration = CommandConfiguration(
             "genome add", "Store one sample of a VCF file as a patient's genome.",
             examples: "--patient example exome.vcf.gz",
@@ -36,10 +36,7 @@ struct GenomeCommand: AsyncParsableCommand {
         @Option(help: "GRCh37 or GRCh38, if the file's header does not say.")
         var assembly: String?
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func run() async throws {
+        func call() throws -> PrintedCall {
             var bytes: [UInt8]
             do { bytes = try FileSystem.read(file, limitBytes: GenomeLimits.textBytesMax) } catch {
                 throw CommandFailure.usage(
@@ -60,7 +57,7 @@ struct GenomeCommand: AsyncParsableCommand {
             call.request = ClientRequest(
                 .post, call.request.target, headers: [("Content-Type", "application/octet-stream")],
                 body: .bytes(bytes, digest: nil))
-            try await server.show(call, output) { added in
+            return call.printing { added in
                 let stored = "\(added.created ? "stored" : "already stored") as DocumentReference/"
                 return [stored + "\(added.genome.id): \(added.genome.words)"]
                     + (added.noCalls > 0

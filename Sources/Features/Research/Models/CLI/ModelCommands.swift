@@ -4,12 +4,12 @@ import Studies
 
 extension ModelsFeature: StudyCommandProvider {
     package static let studyCommands: [any ParsableCommand.Type] = [
-        FitCommand.self, ModelsCommand.self, PredictCommand.self,
+        FitCommand.command, ModelsCommand.command, PredictCommand.command,
     ]
 }
 
 /// `cairn study fit`
-struct FitCommand: AsyncParsableCommand {
+struct FitCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "study fit", "Fit a linear or logistic regression across a study's members.",
         discussion: """
@@ -50,8 +50,6 @@ struct FitCommand: AsyncParsableCommand {
     var rounds: Int?
     @Option(help: "The study, if you have more than one.")
     var study: String?
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard epsilon?.isFinite ?? true else {
@@ -59,12 +57,12 @@ struct FitCommand: AsyncParsableCommand {
         }
     }
 
-    func run() async throws {
+    func call() throws -> PrintedCall {
         let request = FitRequest(
             study: study, family: family, outcome: outcome, covariates: covariates,
             criteria: criteria, exclude: exclude, treatment: treatment, comparator: comparator,
             epsilon: epsilon, rounds: rounds)
-        try await server.show(ModelRoutes.fit.call(body: request), output) { model in
+        return try ModelRoutes.fit.call(body: request).printing { model in
             let (spent, left) = (model.privacy.epsilonSpent ?? 0, model.privacy.epsilonLeft ?? 0)
             return model.lines + ["privacy budget: \(spent.exact) spent, \(left.exact) left"]
         }
@@ -72,20 +70,18 @@ struct FitCommand: AsyncParsableCommand {
 }
 
 /// `cairn study models`
-struct ModelsCommand: AsyncParsableCommand {
+struct ModelsCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "study models", "List the fitted models, or show one with its provenance.",
         examples: "", "3f9d6c1e0b7a4d5c8e2f1a0b9c8d7e6f --json")
 
     @Argument(help: "The id of a model.") var model: String?
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
 
-    func run() async throws {
+    func call() throws -> PrintedCall {
         if let model {
-            return try await server.show(ModelRoutes.read.call(model), output, \.lines)
+            return try ModelRoutes.read.call(model).printing(\.lines)
         }
-        try await server.show(ModelRoutes.list.call(), output) { listing in
+        return try ModelRoutes.list.call().printing { listing in
             let lines = listing.models.map {
                 "\($0.id)  \($0.created.prefix(10))  \($0.status.rawValue)  \($0.title)"
             }
@@ -96,7 +92,7 @@ struct ModelsCommand: AsyncParsableCommand {
 }
 
 /// `cairn study predict`
-struct PredictCommand: AsyncParsableCommand {
+struct PredictCommand: RouteCommand {
 
     static let configuration = CommandConfiguration(
         "study predict", "Record a model's prediction for a patient, as a clinician.",
@@ -105,12 +101,10 @@ struct PredictCommand: AsyncParsableCommand {
 
     @Argument(help: "The id of a model.") var model: String
     @Argument(help: "The patient's id.") var patient: String
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
 
-    func run() async throws {
+    func call() throws -> PrintedCall {
         let request = PredictionRequest(model: model, patient: patient)
-        try await server.show(ModelRoutes.predict.call(body: request), output) {
+        return try ModelRoutes.predict.call(body: request).printing {
             [$0.statement, $0.notice, "recorded as \($0.opinion ?? "")"]
         }
     }

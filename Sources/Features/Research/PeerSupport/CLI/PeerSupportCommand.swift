@@ -16,7 +16,7 @@ struct PeerSupportCommand: ParsableCommand {
             Others see a pseudonym, never your name or your provider. See docs/guides/trials.md.
             """, examples: "join 44054006", "find",
         subcommands: [
-            List.self, Join.self, Find.self, Send.self, Read.self, Block.self, Leave.self,
+            List.command, Join.command, Find.self, Send.self, Read.self, Block.self, Leave.self,
         ])
 
     private static let someone = "amber-heron-40381275"
@@ -28,16 +28,13 @@ struct PeerSupportCommand: ParsableCommand {
             }
     }
 
-    struct List: AsyncParsableCommand {
+    struct List: RouteCommand {
         static let configuration = CommandConfiguration(
             "peer-support list", "List your pseudonyms, conversations and conditions.",
             examples: "--json")
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func run() async throws {
-            try await server.show(PeerRoutes.overview.call(), output) { overview in
+        func call() throws -> PrintedCall {
+            try PeerRoutes.overview.call().printing { overview in
                 let all =
                     overview.profiles.flatMap(lines)
                     + overview.conditions.map { "you can join for Condition/\($0.id)  \($0.name)" }
@@ -46,7 +43,7 @@ struct PeerSupportCommand: ParsableCommand {
         }
     }
 
-    struct Join: AsyncParsableCommand {
+    struct Join: RouteCommand {
         static let configuration = CommandConfiguration(
             "peer-support join", "Join for one of your conditions.",
             examples: #"44054006 --about "New to insulin""#)
@@ -54,12 +51,10 @@ struct PeerSupportCommand: ParsableCommand {
         @Argument(help: "The Condition's id, code or name.") var condition: String
         @Option(name: .customLong("about"), help: "A line that the others see.")
         var introduction: String?
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let body = PeerJoining(condition: condition, about: introduction)
-            try await server.show(PeerRoutes.join.call(body: body), output, lines)
+            return try PeerRoutes.join.call(body: body).printing(lines)
         }
     }
 

@@ -16,8 +16,8 @@ struct PublicHealthCommand: ParsableCommand {
         "public-health", "Report notifiable conditions, and watch for outbreaks.",
         examples: "enable --authority 'Health Office' --statute ifsg-6", "cases", "counts",
         subcommands: [
-            Enable.self, Disable.self, Status.self, Conditions.self, Cases.self, Case.self,
-            Counts.self,
+            Enable.self, Disable.self, Status.command, Conditions.self, Cases.command, Case.command,
+            Counts.command,
         ])
 
     struct Enable: AsyncParsableCommand {
@@ -104,15 +104,12 @@ struct PublicHealthCommand: ParsableCommand {
         }
     }
 
-    struct Status: AsyncParsableCommand {
+    struct Status: RouteCommand {
         static let configuration = CommandConfiguration(
             "public-health status", "Show the authorities that get reports.", examples: "")
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func run() async throws {
-            try await server.show(PublicHealthRoutes.reporting.call(), output) { list in
+        func call() throws -> PrintedCall {
+            try PublicHealthRoutes.reporting.call().printing { list in
                 let lines = list.reporting.map {
                     "\($0.authorityName): \($0.words)"
                 }
@@ -143,7 +140,7 @@ struct PublicHealthCommand: ParsableCommand {
         }
     }
 
-    struct Cases: AsyncParsableCommand {
+    struct Cases: RouteCommand {
         static let configuration = CommandConfiguration(
             "public-health cases", "List the case reports that an authority has received.",
             examples: "--offset 100")
@@ -151,27 +148,20 @@ struct PublicHealthCommand: ParsableCommand {
         @Option(help: "Skip this many of the newest; 100 are listed at a time.")
         var offset: UInt32 = 0
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func run() async throws {
-            let call = try PublicHealthRoutes.cases.call(query: ["offset": "\(offset)"])
-            try await server.show(call, output) { page in
+        func call() throws -> PrintedCall {
+            try PublicHealthRoutes.cases.call(query: ["offset": "\(offset)"]).printing { page in
                 page.reports.map { "\($0.id)  \($0.status)  \($0.title)  (\($0.detail))" }
                     + ["\(page.reports.count) of \(page.total) case reports"]
             }
         }
     }
 
-    struct Case: AsyncParsableCommand {
+    struct Case: RouteCommand {
         static let configuration = CommandConfiguration(
             "public-health case", "Show one case report.", examples: "07be…")
 
         @Argument(help: "The report's id, from `cairn public-health cases`.")
         var id: String
-
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
         func validate() throws {
             guard Identifier(hex: id) != nil else {
@@ -179,24 +169,19 @@ struct PublicHealthCommand: ParsableCommand {
             }
         }
 
-        func run() async throws {
-            try await server.show(PublicHealthRoutes.oneCase.call(id), output) { entry in
+        func call() throws -> PrintedCall {
+            try PublicHealthRoutes.oneCase.call(id).printing { entry in
                 [entry.title] + entry.facts.map { "\($0.name): \($0.value)" }
             }
         }
     }
 
-    struct Counts: AsyncParsableCommand {
+    struct Counts: RouteCommand {
         static let configuration = CommandConfiguration(
             "public-health counts",
             "Show outbreak alerts, and daily counts by syndrome and region.", examples: "--json")
 
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        func run() async throws {
-            try await server.show(PublicHealthRoutes.counts.call(), output, \.lines)
-        }
+        func call() throws -> PrintedCall { try PublicHealthRoutes.counts.call().printing(\.lines) }
     }
 }
 

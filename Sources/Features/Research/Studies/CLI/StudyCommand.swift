@@ -21,7 +21,7 @@ struct StudyCommand: ParsableCommand {
             is named by its id, the start of its id, or its title.
             """, examples: "list", "approve 9c2e", "consent in",
         subcommands: [
-            Propose.self, Approve.self, Decline.self, List.self, Show.self, Close.self,
+            Propose.self, Approve.self, Decline.self, List.self, Show.command, Close.self,
             StudyConsentCommand.self, Policy.self,
         ])
 
@@ -152,16 +152,14 @@ struct StudyCommand: ParsableCommand {
         func run() async throws { try await act(.close, on: study, options) }
     }
 
-    struct Show: AsyncParsableCommand {
+    struct Show: RouteCommand {
         static let configuration = CommandConfiguration(
             "study show", "Show a study with its approvals and budget.", examples: "9c2e --json")
 
         @Argument(help: "The study.") var study: String
-        @OptionGroup var options: SigningOptions
+        @OptionGroup var ledger: ChannelOptions
 
-        func run() async throws {
-            try await options.server.show(StudyRoutes.read.call(study), options.output, lines)
-        }
+        func call() throws -> PrintedCall { try StudyRoutes.read.call(study).printing(lines) }
     }
 
     struct List: AsyncParsableCommand {

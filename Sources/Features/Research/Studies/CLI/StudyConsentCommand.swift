@@ -57,7 +57,7 @@ struct StudyConsentCommand: AsyncParsableCommand {
 
     private static func own(_ client: CairnHTTPClient, _ wallet: Wallet) async throws -> String {
         let target = "/fhir/Patient?identifier=\(Records.personSystem)%7C\(wallet.person)"
-        let found = try await client.answer(to: .untyped(ClientRequest(.get, target)))
+        let found = try await client.answer(to: .get(target))
         let patient = found.items("entry").compactMap { $0["resource"] }.first {
             $0.resourceType == "Patient"
         }

@@ -18,7 +18,7 @@ struct SurveyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "survey", "Rate treatments and report side effects anonymously.",
         discussion: "See docs/guides/surveys.md.", examples: "list",
-        subcommands: [Create.self, Close.self, List.self, GetToken.self, Answer.self])
+        subcommands: [Create.command, Close.self, List.self, GetToken.self, Answer.self])
 
     private static let warning = """
         Nobody can reply to an anonymous report. If you have a serious side effect, call your \
@@ -38,7 +38,7 @@ struct SurveyCommand: ParsableCommand {
             }
     }
 
-    struct Create: AsyncParsableCommand {
+    struct Create: RouteCommand {
         static let configuration = CommandConfiguration(
             "survey create", "Open a survey, which is public and cannot change.",
             examples: #""Your stay with us""#)
@@ -49,13 +49,11 @@ struct SurveyCommand: ParsableCommand {
         var effect: [String] = []
         @Option(help: "Publish answers this many at a time.") var batch = SurveyQuestion
             .batchDefault
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let body = SurveyQuestion(
                 title: title, medicine: medicine, effects: effect, batch: batch)
-            try await server.show(SurveyRoutes.create.call(body: body), output, lines)
+            return try SurveyRoutes.create.call(body: body).printing(lines)
         }
     }
 

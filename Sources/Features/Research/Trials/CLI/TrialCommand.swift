@@ -19,8 +19,8 @@ struct TrialCommand: ParsableCommand {
             start of its id, or its title. See docs/guides/trials.md.
             """, examples: "list", "candidates 9c2e",
         subcommands: [
-            Publish.self, List.self, Show.self, Download.self, Candidates.self, Invite.self,
-            Enrol.self, Decline.self, Withdraw.self,
+            Publish.command, List.command, Show.command, Download.self, Candidates.command,
+            Invite.command, Enrol.self, Decline.self, Withdraw.self,
         ])
 
     private static func line(_ patient: PatientReport) -> String {
@@ -63,7 +63,7 @@ struct TrialCommand: ParsableCommand {
         }
     }
 
-    struct Publish: AsyncParsableCommand {
+    struct Publish: RouteCommand {
         static let configuration = CommandConfiguration(
             "trial publish", "Publish your trial's criteria and protocol, for good.",
             examples: "9c2e 'Condition?code=44054006' --protocol protocol.txt")
@@ -77,25 +77,24 @@ struct TrialCommand: ParsableCommand {
             name: .customLong("protocol"),
             help: ArgumentHelp("The file of the proposal, up to 2 MiB.", valueName: "file"))
         var file: String
-        @OptionGroup var options: SigningOptions
+        @OptionGroup var ledger: ChannelOptions
 
-        func run() async throws {
+        func call() throws -> PrintedCall {
             let bytes = try FileWriting.read(file, bytesMax: TrialProtocol.bytesMax)
             let body = PublishRequest(
                 study: trial, criteria: criteria, exclude: exclude, protocol: Base64.encode(bytes))
-            try await options.server.show(
-                TrialRoutes.publish.call(body: body), options.output, lines)
+            return try TrialRoutes.publish.call(body: body).printing(lines)
         }
     }
 
-    struct List: AsyncParsableCommand {
+    struct List: RouteCommand {
         static let configuration = CommandConfiguration(
             "trial list", "List trials, and your invitations.", examples: "--json")
 
-        @OptionGroup var options: SigningOptions
+        @OptionGroup var ledger: ChannelOptions
 
-        func run() async throws {
-            try await options.server.show(TrialRoutes.list.call(), options.output) { list in
+        func call() throws -> PrintedCall {
+            try TrialRoutes.list.call().printing { list in
                 let all =
                     list.trials.map {
                         let status = $0.invitations.first?.status.label ?? $0.label
@@ -106,16 +105,14 @@ struct TrialCommand: ParsableCommand {
         }
     }
 
-    struct Show: AsyncParsableCommand {
+    struct Show: RouteCommand {
         static let configuration = CommandConfiguration(
             "trial show", "Show a trial, and your invitation.", examples: "9c2e")
 
         @Argument(help: "The trial.") var trial: String
-        @OptionGroup var options: SigningOptions
+        @OptionGroup var ledger: ChannelOptions
 
-        func run() async throws {
-            try await options.server.show(TrialRoutes.read.call(trial), options.output, lines)
-        }
+        func call() throws -> PrintedCall { try TrialRoutes.read.call(trial).printing(lines) }
     }
 
     struct Download: AsyncParsableCommand {
@@ -147,18 +144,17 @@ struct TrialCommand: ParsableCommand {
         }
     }
 
-    struct Candidates: AsyncParsableCommand {
+    struct Candidates: RouteCommand {
         static let configuration = CommandConfiguration(
             "trial candidates", "List your member's candidates, as a doctor or nurse.",
             examples: "9c2e")
 
         @Argument(help: "The trial.") var trial: String
         @Option(help: "The page, of 100 patients.") var page = 1
-        @OptionGroup var options: SigningOptions
+        @OptionGroup var ledger: ChannelOptions
 
-        func run() async throws {
-            let call = try TrialRoutes.candidates.call(trial, query: ["page": "\(page)"])
-            try await options.server.show(call, options.output) { list in
+        func call() throws -> PrintedCall {
+            try TrialRoutes.candidates.call(trial, query: ["page": "\(page)"]).printing { list in
                 let more = list.nextPage.map { "; more with --page \($0)" } ?? ""
                 return list.patients.map(line)
                     + ["\(list.candidates) of \(list.total) can still be invited" + more]
@@ -166,18 +162,17 @@ struct TrialCommand: ParsableCommand {
         }
     }
 
-    struct Invite: AsyncParsableCommand {
+    struct Invite: RouteCommand {
         static let configuration = CommandConfiguration(
             "trial invite", "Invite candidates, as a doctor or nurse.", examples: "9c2e 41 57")
 
         @Argument(help: "The trial.") var trial: String
         @Argument(help: ArgumentHelp("Ids of Patients.", valueName: "patient"))
         var patients: [String]
-        @OptionGroup var options: SigningOptions
+        @OptionGroup var ledger: ChannelOptions
 
-        func run() async throws {
-            let call = try TrialRoutes.invite.call(trial, body: InviteRequest(patients: patients))
-            try await options.server.show(call, options.output) {
+        func call() throws -> PrintedCall {
+            try TrialRoutes.invite.call(trial, body: InviteRequest(patients: patients)).printing {
                 $0.invited.map { "invited \($0)" }
             }
         }

@@ -1,0 +1,78 @@
+package import ArgumentParser
+import CairnClient
+import FHIR
+
+/// A command that calls one route and prints the response.
+///
+/// It declares its help, its own arguments and the call. List it among the subcommands as
+/// `Name.command`, which adds `--server`, `--wallet` and `--json` after its own arguments.
+package protocol RouteCommand: ParsableArguments {
+    static var configuration: CommandConfiguration { get }
+
+    /// Builds the request from the arguments. It runs before the wallet is opened.
+    func call() throws -> PrintedCall
+}
+
+extension RouteCommand {
+    /// The complete command, for the argument parser.
+    package static var command: any ParsableCommand.Type { RouteRunner<Self>.self }
+}
+
+/// Adds the common options to a `RouteCommand`, and runs it.
+package struct RouteRunner<Command: RouteCommand>: AsyncParsableCommand {
+    package static var configuration: CommandConfiguration { Command.configuration }
+
+    @OptionGroup var arguments: Command
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
+
+    package init() {}
+
+    /// Builds the request, then connects, sends it and prints the response.
+    package func run() async throws { try await server.show(arguments.call(), output) }
+}
+
+/// A request to a node, and how to print its response. `APICall.printing` makes one.
+package struct PrintedCall {
+    fileprivate let request: ClientRequest
+    fileprivate let nothing: String?
+    fileprivate let lines: ([UInt8]) throws -> [String]
+    fileprivate var retryHint: String?
+
+    /// Replaces the error's hint if the server fails or is unreachable, when the request may or
+    /// may not have taken effect.
+    package func withRetryHint(_ hint: String) -> PrintedCall {
+        var call = self
+        call.retryHint = hint
+        return call
+    }
+}
+
+extension APICall {
+    /// Prints the response as `lines`. With `--json`, the server's bytes are printed instead.
+    ///
+    /// - Parameter nothing: goes to standard error if there are no lines.
+    package func printing(nothing: String? = nil, _ lines: @escaping (Answer) throws -> [String])
+        -> PrintedCall
+    {
+        PrintedCall(request: request, nothing: nothing, lines: { try lines(decode($0)) })
+    }
+
+    /// Prints the response's fields as `name: value` lines.
+    package func printingFields() -> PrintedCall {
+        APICall<JSONView>.untyped(request).printing { AnswerPrinting.lines($0, indent: 0) }
+    }
+}
+
+extension ServerOptions {
+    /// Connects, sends the request and prints the response.
+    package func show(_ call: PrintedCall, _ output: OutputOptions) async throws {
+        do {
+            let raw = APICall(request: call.request) { $0 }
+            try await show(raw, output, nothing: call.nothing, call.lines)
+        } catch let error as ClientError where CommandFailure(error).exit == .server {
+            guard let hint = call.retryHint else { throw error }
+            throw CommandFailure(.server, error.code, error.message, hint: hint)
+        }
+    }
+}
