@@ -5,7 +5,6 @@ import Identity
 import LedgerCore
 import RecordsCLI
 
-/// `cairn client`
 struct ClientCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "client", "Manage the applications that may request tokens from a node.",
@@ -20,7 +19,6 @@ struct ClientCommand: ParsableCommand {
         ])
 }
 
-/// `cairn client add`
 struct ClientAddCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "client add", "Register an application, or replace its registration.",
@@ -124,7 +122,6 @@ struct ClientAddCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn client list`
 struct ClientListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "client list", "List the applications registered with a node.", examples: "--json")
@@ -141,7 +138,6 @@ struct ClientListCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn client remove`
 struct ClientRemoveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "client remove", "Remove an application.",

@@ -1,7 +1,6 @@
 import ArgumentParser
 import CLIKit
 
-/// `cairn head`
 struct HeadCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "head", "Show a ledger's height, log and latest checkpoint.", examples: "",

@@ -3,7 +3,6 @@ import CLIKit
 import CairnClient
 import FHIR
 
-/// `cairn link`
 struct LinkCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "link", "Print a single-use browser login link, valid for ten minutes.", examples: "",

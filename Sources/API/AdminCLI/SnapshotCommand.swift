@@ -22,22 +22,16 @@ struct SnapshotCommand: ParsableCommand {
         subcommands: [SnapshotExportCommand.self, SnapshotVerifyCommand.self])
 }
 
-/// `cairn snapshot export`
 struct SnapshotExportCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "export",
-        abstract: "Write a snapshot of a node's ledger to a file.",
+        "snapshot export", "Write a snapshot of a node's ledger to a file.",
         discussion: """
             The node keeps running during the export. The file contains headers, the last few \
             minutes of blocks, members, people, record ids and versions, and the keyed hashes of \
             reservations, but no record content or secret keys. --data exports from a stopped \
             node's data directory, provided that its member's signature alone is a quorum.
 
-            """,
-        examples: """
-              cairn snapshot export --out main.snapshot
-              cairn snapshot export --data ./data --out main.snapshot
-            """)
+            """, examples: "--out main.snapshot", "--data ./data --out main.snapshot")
 
     @Option(help: "The file to write; it must not exist.")
     var out: String
@@ -99,22 +93,17 @@ struct SnapshotExportCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn snapshot verify`
 struct SnapshotVerifyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "verify",
-        abstract: "Verify an entire snapshot offline.",
+        "snapshot verify", "Verify an entire snapshot offline.",
         discussion: """
             The trust file is the network's genesis file or a list of members' checkpoint keys \
             (one per line). Obtain it independently of the snapshot. With --checkpoint, the \
             snapshot's log must extend a known checkpoint, such as a signed note saved earlier \
             from `cairn head --json`.
 
-            """,
-        examples: """
-              cairn snapshot verify main.snapshot --trust genesis.cairn
-              cairn snapshot verify a.snapshot --trust keys.txt --checkpoint last.note
-            """)
+            """, examples: "main.snapshot --trust genesis.cairn",
+        "a.snapshot --trust keys.txt --checkpoint last.note")
 
     @Argument(help: "The snapshot file.")
     var file: String

@@ -3,7 +3,6 @@ import CLIKit
 import CairnClient
 import LedgerCore
 
-/// `cairn transaction ID`
 struct TransactionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "transaction", "Show a ledger transaction, or save its exact bytes.", examples: "4be1…",

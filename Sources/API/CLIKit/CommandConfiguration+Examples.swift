@@ -17,6 +17,7 @@ extension CommandConfiguration {
     ///
     /// - Parameters:
     ///   - words: what follows `cairn`, such as `claim list`. The last is the command's name.
+    ///   - discussion: a blank line follows it, unless it ends with a line break of its own.
     ///   - examples: what follows these words in each example.
     package init(
         _ words: String, _ abstract: String, discussion: String = "", examples: String...,
@@ -24,9 +25,10 @@ extension CommandConfiguration {
         defaultSubcommand: (any ParsableCommand.Type)? = nil, aliases: [String] = []
     ) {
         let lines = examples.map { "  cairn \(words)" + ($0.isEmpty ? "" : " \($0)") }
+        let gap = discussion.isEmpty || discussion.hasSuffix("\n") ? "" : "\n\n"
         self.init(
             commandName: words.split(separator: " ").last.map(String.init), abstract: abstract,
-            discussion: (discussion.isEmpty ? "" : discussion + "\n\n")
+            discussion: discussion + gap
                 + CommandStatus.discussion(examples: lines.joined(separator: "\n")),
             subcommands: subcommands, defaultSubcommand: defaultSubcommand, aliases: aliases)
     }

@@ -5,11 +5,9 @@ import CairnClient
 import FHIR
 import NodeSupport
 
-/// `cairn find IDENTIFIER`
 struct FindCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "find",
-        abstract: "Read a patient's records when the node's search index is lost.",
+        "find", "Read a patient's records when the node's search index is lost.",
         discussion: """
             Use this while a node cannot start or is rebuilding its index. If DIR/providers.json \
             names a peer that stores a token index, the peer looks up the patient without learning \
@@ -17,11 +15,8 @@ struct FindCommand: AsyncParsableCommand {
             written to stdout after an audit event is saved in DIR. The node later imports that \
             event, so the patient sees the read.
 
-            """,
-        examples: """
-              cairn find 4711 --data /var/lib/cairn
-              cairn find 4711 --data /var/lib/cairn > patient.json
-            """)
+            """, examples: "4711 --data /var/lib/cairn", "4711 --data /var/lib/cairn > patient.json"
+    )
 
     @Argument(help: "The value of one of the patient's identifiers.")
     var identifier: String

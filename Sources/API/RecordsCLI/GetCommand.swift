@@ -3,7 +3,6 @@ import CLIKit
 import CairnClient
 import FHIR
 
-/// `cairn get Type/ID`
 struct GetCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "get", "Read a resource, one of its versions, or the content of a Binary.",

@@ -5,11 +5,9 @@ import FHIR
 import Identity
 import LedgerCore
 
-/// `cairn hand-over`
 struct HandOverCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "hand-over",
-        abstract: "Hand a record over to a person at this or another member.",
+        "hand-over", "Hand a record over to a person at this or another member.",
         discussion: """
             The ledger records a new version with the same content and its new holder; `cairn \
             verify` shows every hop up to that version. The sender and receivers sign a file that \
@@ -17,17 +15,12 @@ struct HandOverCommand: ParsableCommand {
             waiting command within nine minutes. A receiver can hand the record on when accepting \
             it. A hand-over grants no read access.
 
-            """,
-        examples: """
-              cairn hand-over MedicationDispense/7f3a --to 90d1… --out batch.hand-over
-              cairn hand-over accept batch.hand-over
-              cairn hand-over accept batch.hand-over --to 5b7c…
-            """,
+            """, examples: "MedicationDispense/7f3a --to 90d1… --out batch.hand-over",
+        "accept batch.hand-over", "accept batch.hand-over --to 5b7c…",
         subcommands: [HandOverGiveCommand.self, HandOverAcceptCommand.self],
         defaultSubcommand: HandOverGiveCommand.self)
 }
 
-/// `cairn hand-over TYPE/ID --to KEY --out FILE`
 struct HandOverGiveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "hand-over give", "Hand a resource over and wait for acceptance.",
@@ -114,7 +107,6 @@ struct HandOverGiveCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn hand-over accept FILE`
 struct HandOverAcceptCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "hand-over accept", "Accept a hand-over to this wallet's key, and optionally hand it on.",

@@ -4,7 +4,6 @@ import CairnClient
 import Contracts
 import FHIR
 
-/// `cairn label`
 struct LabelCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "label", "Set sensitivity labels on existing records.",
@@ -16,7 +15,6 @@ struct LabelCommand: ParsableCommand {
         subcommands: [LabelSetCommand.command, LabelShowCommand.command, LabelRenewCommand.self])
 }
 
-/// `cairn label set`
 struct LabelSetCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "label set", "Set the sensitivity label of a record and of records derived from it.",
@@ -44,7 +42,6 @@ struct LabelSetCommand: RouteCommand {
     }
 }
 
-/// `cairn label show`
 struct LabelShowCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "label show", "Show a record's sensitivity labels, who set them and when.",
@@ -62,7 +59,6 @@ struct LabelShowCommand: RouteCommand {
     func call() throws -> PrintedCall { APICall.get("/api/v1/labels/\(record)").printingFields() }
 }
 
-/// `cairn label renew`
 struct LabelRenewCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "label renew", "Recompute the labels of all records, for example after a rule change.",

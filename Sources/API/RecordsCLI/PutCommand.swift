@@ -6,7 +6,6 @@ import Identity
 import LedgerCore
 import Synchronization
 
-/// `cairn put FILE`
 struct PutCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "put", "Store one file of any size as a Binary.",

@@ -5,7 +5,6 @@ import FoundationEssentials
 import LedgerCore
 import NodeSupport
 
-/// `cairn verify`
 struct VerifyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "verify", "Verify a proof, or a node's whole data directory, offline.",

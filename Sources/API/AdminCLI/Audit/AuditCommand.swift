@@ -9,7 +9,6 @@ import NodeSupport
 import Replication
 import Synchronization
 
-/// `cairn audit`
 struct AuditCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "audit", "Audit a ledger: compare two states, or verify an erasure certificate.",
@@ -18,11 +17,9 @@ struct AuditCommand: ParsableCommand {
         subcommands: [AuditDiffCommand.self, AuditErasureCommand.self])
 }
 
-/// `cairn audit diff FROM TO`
 struct AuditDiffCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "diff",
-        abstract: "Show what was accepted and refused between two checkpoints of a log.",
+        "audit diff", "Show what was accepted and refused between two checkpoints of a log.",
         discussion: """
             FROM and TO are checkpoint files (signed notes, as `cairn head` shows them), block \
             heights, or `head` for the latest checkpoint. The node is not trusted: the newer root \
@@ -32,12 +29,8 @@ struct AuditDiffCommand: AsyncParsableCommand {
             must have signed the newer checkpoint, and also the older one if it is given as a \
             file.
 
-            """,
-        examples: """
-              cairn audit diff last-year.note head --trust genesis.cairn
-              cairn audit diff 0 head --json
-              cairn audit diff last-year.note head --data ./data
-            """)
+            """, examples: "last-year.note head --trust genesis.cairn", "0 head --json",
+        "last-year.note head --data ./data")
 
     @Argument(help: "The older state: a checkpoint file or a height.")
     var from: String

@@ -4,7 +4,6 @@ import CairnClient
 import Identity
 import LedgerCore
 
-/// `cairn audit erasure CERTIFICATE`
 struct AuditErasureCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "audit erasure", "Verify an erasure certificate, and check whether any data remains.",

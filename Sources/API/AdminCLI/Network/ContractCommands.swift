@@ -4,7 +4,6 @@ import CairnClient
 import FHIR
 import LedgerCore
 
-/// `cairn network contracts`
 struct NetworkContractsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network contracts", "List the ledger's active contract versions and paused contracts.",
@@ -64,7 +63,6 @@ struct NetworkContractsCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn network activate`
 struct NetworkActivateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network activate",
@@ -136,7 +134,6 @@ struct NetworkActivateCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn network cancel`
 struct NetworkCancelCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network cancel", "Cancel the pending contract activation.", examples: "")
@@ -155,7 +152,6 @@ struct NetworkCancelCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn network pause`
 struct NetworkPauseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network pause", "Pause one contract; reads and other contracts are unaffected.",
@@ -171,7 +167,6 @@ struct NetworkPauseCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn network resume`
 struct NetworkResumeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network resume", "Resume a paused contract.", examples: "records")

@@ -4,7 +4,6 @@ import CairnClient
 import FHIR
 import LedgerCore
 
-/// `cairn network authorities`
 struct NetworkAuthoritiesCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network authorities", "List or set the members that can attest an attribute of people.",

@@ -36,7 +36,6 @@ struct NetworkCommand: ParsableCommand {
         ])
 }
 
-/// `cairn network invite`
 struct NetworkInviteCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network invite", "Print a URL#INVITATION link that lets one member join within a day.",
@@ -78,7 +77,6 @@ struct NetworkInviteCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn network requests`
 struct NetworkRequestsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network requests", "List pending join requests.", examples: "")
@@ -104,7 +102,6 @@ struct NetworkRequestsCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn network admit`
 struct NetworkAdmitCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network admit",

@@ -3,7 +3,6 @@ import CLIKit
 import CairnClient
 import LedgerCore
 
-/// `cairn network role`
 struct NetworkRoleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network role", "Add or retire a custom role, by majority decision.",

@@ -3,7 +3,6 @@ import CLIKit
 import CairnClient
 import FHIR
 
-/// `cairn network status`
 struct NetworkStatusCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "network status", "Show ordering health, and each node's lag, CPU, memory and storage.",

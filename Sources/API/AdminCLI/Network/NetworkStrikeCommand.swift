@@ -4,7 +4,6 @@ import CairnClient
 import Identity
 import LedgerCore
 
-/// `cairn network strike`
 struct NetworkStrikeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network strike",

@@ -4,7 +4,6 @@ import CairnClient
 import FHIR
 import NodeSupport
 
-/// `cairn network usage`
 struct NetworkUsageCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network usage", "Report transactions and bytes per member and month, for sharing costs.",

@@ -5,21 +5,17 @@ import Identity
 import LedgerCore
 import NodeSupport
 
-/// `cairn network add-node`
 struct NetworkAddNodeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add-node",
-        abstract: "Add a replica, which serves reads and takes over if the primary fails.",
+        "network add-node",
+        "Add a replica, which serves reads and takes over if the primary fails.",
         discussion: """
             Run this on the machine of a running node, as its user. It registers a new node of \
             your member and creates its data directory, which contains the member's secret keys. \
             Move that to the replica's machine and start it with `cairn serve`. The network must \
             be ordered by etcd, and all storage backends must be reachable from both machines.
 
-            """,
-        examples: """
-              cairn network add-node --data ./data --to ./replica
-            """)
+            """, examples: "--data ./data --to ./replica")
 
     @Option(help: "The data directory of a running node of your member.")
     var data = "./data"
@@ -70,20 +66,15 @@ struct NetworkAddNodeCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn network retire-node`
 struct NetworkRetireNodeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "retire-node",
-        abstract: "Take one of your member's replicas out of service for good.",
+        "network retire-node", "Take one of your member's replicas out of service for good.",
         discussion: """
             Other nodes no longer accept it, and erasures no longer wait for it. Export its audit \
             log first: no other node has the reads that it served. Then destroy its keys, which \
             later erasures do not reach. To retire the primary, stop it and let a replica take over.
 
-            """,
-        examples: """
-              cairn network retire-node 5d0c…
-            """)
+            """, examples: "5d0c…")
 
     @Argument(help: "The node's id, as add-node printed it.")
     var node: String

@@ -5,7 +5,6 @@ import Contracts
 import FHIR
 import LedgerCore
 
-/// `cairn network ordering`
 struct NetworkOrderingCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "network ordering", "Show what orders transactions, or move ordering to etcd.",
@@ -14,7 +13,6 @@ struct NetworkOrderingCommand: ParsableCommand {
         defaultSubcommand: OrderingShowCommand.self)
 }
 
-/// `cairn network ordering show`
 struct OrderingShowCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network ordering show",
@@ -49,7 +47,6 @@ struct OrderingShowCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn network ordering etcd`
 struct OrderingEtcdCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network ordering etcd",
@@ -81,7 +78,6 @@ struct OrderingEtcdCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn network quorum`
 struct NetworkQuorumCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network quorum",

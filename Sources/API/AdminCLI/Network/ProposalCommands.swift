@@ -5,7 +5,6 @@ import FHIR
 import Identity
 import LedgerCore
 
-/// `cairn network proposals`
 struct NetworkProposalsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network proposals", "List the proposals on the ledger that await signatures.", examples: ""
@@ -44,7 +43,6 @@ struct NetworkProposalsCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn network approve`
 struct NetworkApproveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network approve", "Approve a proposal; the last required approval executes it.",
@@ -69,7 +67,6 @@ struct NetworkApproveCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn network refuse`
 struct NetworkRefuseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network refuse", "Refuse a proposal, or withdraw your own.",
@@ -94,7 +91,6 @@ struct NetworkRefuseCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn network stamp`
 struct NetworkStampCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network stamp", "Add the wallet's signature to a transaction file.", examples: "act.file")
@@ -124,7 +120,6 @@ struct NetworkStampCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn network submit`
 struct NetworkSubmitCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network submit", "Submit a signed transaction file to the node of its author's member.",

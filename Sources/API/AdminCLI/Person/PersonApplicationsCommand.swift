@@ -5,21 +5,16 @@ import FHIR
 import Identity
 import LedgerCore
 
-/// `cairn person applications PERSON`
 struct PersonApplicationsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "applications",
-        abstract: "List or revoke the applications that have offline access for a person.",
+        "person applications",
+        "List or revoke the applications that have offline access for a person.",
         discussion: """
             A person grants offline access when authorising an application \
             (docs/guides/applications.md). The person or an administrator can revoke it, with \
             immediate effect.
 
-            """,
-        examples: """
-              cairn person applications
-              cairn person applications 5d0c… --end 07be…
-            """)
+            """, examples: "", "5d0c… --end 07be…")
 
     @Argument(help: "The person's id, or `me`.")
     var person = "me"

@@ -1,7 +1,6 @@
 import ArgumentParser
 import CLIKit
 
-/// `cairn person`
 struct PersonCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "person", "Manage a member's people, their roles and their keys.", examples: "list",

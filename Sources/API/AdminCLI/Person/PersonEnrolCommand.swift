@@ -4,7 +4,6 @@ import CairnClient
 import Identity
 import LedgerCore
 
-/// `cairn person enrol`
 struct PersonEnrolCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "person enrol", "Enrol a person at a member, with keys and roles.",

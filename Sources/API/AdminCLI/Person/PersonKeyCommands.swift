@@ -4,7 +4,6 @@ import CairnClient
 import Identity
 import LedgerCore
 
-/// `cairn person add-key PERSON KEY`
 struct PersonAddKeyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "person add-key", "Register an additional key for a person.",
@@ -74,7 +73,6 @@ struct PersonAddKeyCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn person revoke-key PERSON KEY`
 struct PersonRevokeKeyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "person revoke-key", "Permanently revoke a person's key.",

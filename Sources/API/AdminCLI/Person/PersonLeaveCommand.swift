@@ -3,7 +3,6 @@ import CLIKit
 import CairnClient
 import LedgerCore
 
-/// `cairn person leave PERSON`
 struct PersonLeaveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "person leave", "Revoke all of a person's keys, roles and attributes.",

@@ -2,7 +2,6 @@ import ArgumentParser
 import CLIKit
 import FHIR
 
-/// `cairn person list`
 struct PersonListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "person list", "List people with their roles and attributes.", examples: "--json")
@@ -25,7 +24,6 @@ struct PersonListCommand: RouteCommand {
     }
 }
 
-/// `cairn person show PERSON`
 struct PersonShowCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "person show", "Show a person's member, roles, attributes and keys.", examples: "me",

@@ -5,19 +5,17 @@ import Contracts
 import FHIR
 import LedgerCore
 
-/// `cairn person policy`
 struct PersonPolicyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "policy",
-        abstract: """
-            Set the member's access policy for its staff, and what patients see of their reads.
-            """,
+        "person policy",
+        """
+        Set the member's access policy for its staff, and what patients see of their reads.
+        """,
         discussion: """
             Requires a privacy officer. Settings that you do not specify are unchanged. See \
             docs/guides/sensitivity.md for the sensitivity classes.
 
-            """,
-        examples: "  cairn person policy --treating-only --restrict hiv,psy")
+            """, examples: "--treating-only --restrict hiv,psy")
 
     @Flag(
         inversion: .prefixedNo,

@@ -4,7 +4,6 @@ import CairnClient
 import Contracts
 import LedgerCore
 
-/// `cairn person grant ROLE PERSON`
 struct PersonGrantCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "person grant", "Grant a person a role or an attribute.",
@@ -27,7 +26,6 @@ struct PersonGrantCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn person revoke ROLE PERSON`
 struct PersonRevokeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "person revoke", "Revoke a person's role or attribute.", examples: "nurse 5d0c…",

@@ -5,7 +5,6 @@ import CairnClient
 import Identity
 import LedgerCore
 
-/// `cairn person plan-recovery`
 struct PersonPlanRecoveryCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "person plan-recovery",
@@ -78,7 +77,6 @@ struct PersonPlanRecoveryCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn person recover PERSON KEY`
 struct PersonRecoverCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "person recover", "Propose a new key for a person, for their recovery trustees to approve.",

@@ -6,7 +6,6 @@ import Identity
 import LedgerRuntime
 import NodeSupport
 
-/// `cairn secrets`
 struct SecretsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "secrets", "Protect a node's keys with a passphrase or PKCS #11 token, and rotate them.",
@@ -26,7 +25,6 @@ struct SecretsCommand: ParsableCommand {
     }
 }
 
-/// `cairn secrets status`
 struct SecretsStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "secrets status", "Show how the node's keys are protected and when each was last rotated.",

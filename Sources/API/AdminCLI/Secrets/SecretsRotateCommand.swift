@@ -5,7 +5,6 @@ import Identity
 import LedgerRuntime
 import NodeSupport
 
-/// `cairn secrets rotate`
 struct SecretsRotateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "secrets rotate", "Rotate one of the node's keys without stopping it.",

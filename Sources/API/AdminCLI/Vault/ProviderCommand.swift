@@ -26,7 +26,6 @@ struct ProviderCommand: ParsableCommand {
         ])
 }
 
-/// `cairn vault provider list`
 struct ProviderListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "vault provider list", "List a node's storage backends, their health and the last scrub.",
@@ -58,21 +57,16 @@ struct ProviderEditing: ParsableArguments {
     }
 }
 
-/// `cairn vault provider add`
 struct ProviderAddCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add",
-        abstract: "Add a directory, bucket, IPFS node or peer as a backend for new packs.",
+        "vault provider add",
+        "Add a directory, bucket, IPFS node or peer as a backend for new packs.",
         discussion: """
             Every backend but a peer is tested before it is added. See docs/operations/storage.md \
             for the options.
 
-            """,
-        examples: """
-              cairn vault provider add 7 --directory /disk7/cairn --jurisdiction DE
-              cairn vault provider add b --bucket c --endpoint URL --region fr-par
-              cairn vault provider add i --ipfs http://127.0.0.1:5001
-            """)
+            """, examples: "7 --directory /disk7/cairn --jurisdiction DE",
+        "b --bucket c --endpoint URL --region fr-par", "i --ipfs http://127.0.0.1:5001")
 
     @OptionGroup package var editing: ProviderEditing
 
@@ -128,18 +122,16 @@ struct ProviderAddCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn vault provider drain`
 struct ProviderDrainCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "drain",
-        abstract: "Move all of a storage backend's fragments to the others while the node runs.",
+        "vault provider drain",
+        "Move all of a storage backend's fragments to the others while the node runs.",
         discussion: """
             Each fragment is stored durably elsewhere before it is deleted; one that cannot be \
             read is rebuilt from the others. Enough backends must remain, so add a replacement \
             first. The node keeps draining if this command is interrupted.
 
-            """,
-        examples: "  cairn vault provider drain 2")
+            """, examples: "2")
 
     @OptionGroup package var editing: ProviderEditing
 
@@ -177,7 +169,6 @@ struct ProviderDrainCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn vault provider remove`
 struct ProviderRemoveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "vault provider remove", "Remove a drained storage backend.", examples: "2")

@@ -3,7 +3,6 @@ import CLIKit
 import CairnClient
 import FHIR
 
-/// `cairn vault`
 struct VaultCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "vault", "Locate and check a node's encrypted records, and manage its storage backends.",
@@ -15,7 +14,6 @@ struct VaultCommand: ParsableCommand {
         ])
 }
 
-/// `cairn vault where SUBJECT`
 struct VaultWhereCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "vault where", "Show where a patient's records are stored, and in which jurisdictions.",

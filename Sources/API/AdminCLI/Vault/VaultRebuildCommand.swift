@@ -4,7 +4,6 @@ import FHIR
 import NodeSupport
 import RecordStore
 
-/// `cairn vault rebuild`
 struct VaultRebuildCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "vault rebuild", "Rebuild a stopped node's catalogue from the stored fragments.",

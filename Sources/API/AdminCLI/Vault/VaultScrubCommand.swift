@@ -3,19 +3,16 @@ import CLIKit
 import CairnClient
 import FHIR
 
-/// `cairn vault scrub`
 struct VaultScrubCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "scrub",
-        abstract: "Check every fragment now and repair any damage.",
+        "vault scrub", "Check every fragment now and repair any damage.",
         discussion: """
             A node also scrubs automatically, spread over a week (docs/operations/storage.md). \
             Missing, corrupt and misplaced fragments are rebuilt on the correct backend. The scrub \
             continues if this command is interrupted, and resumes after a node restart. The exit \
             code is 1 if damage remains or some fragments could not be checked.
 
-            """,
-        examples: "  cairn vault scrub")
+            """, examples: "")
 
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions

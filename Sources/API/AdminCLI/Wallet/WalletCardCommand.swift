@@ -2,20 +2,14 @@ import ArgumentParser
 import CLIKit
 import Identity
 
-/// `cairn wallet card`
 struct WalletCardCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "card",
-        abstract: "Write a card with which others can encrypt files for the wallet's owner.",
+        "wallet card", "Write a card with which others can encrypt files for the wallet's owner.",
         discussion: """
             A card contains no secrets. Deliver it in person, or confirm the key id by telephone: \
             the sender reads it out to you.
 
-            """,
-        examples: """
-              cairn wallet card --out ada.card
-              cairn wallet card --wallet ada.wallet --out ada.card
-            """)
+            """, examples: "--out ada.card", "--wallet ada.wallet --out ada.card")
 
     @Option(help: "The wallet (CAIRN_WALLET).")
     var wallet: String?

@@ -1,7 +1,6 @@
 import ArgumentParser
 import CLIKit
 
-/// `cairn wallet`
 struct WalletCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "wallet", "Create and inspect wallets, the files that store a person's keys.",

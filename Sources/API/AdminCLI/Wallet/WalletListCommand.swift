@@ -4,7 +4,6 @@ import FHIR
 import FoundationEssentials
 import Identity
 
-/// `cairn wallet list [DIR]`
 struct WalletListCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "wallet list", "List the wallets in a folder.", examples: "", "~/wallets --json")

@@ -4,7 +4,6 @@ import CairnClient
 import Identity
 import LedgerCore
 
-/// `cairn wallet new`
 struct WalletNewCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "wallet new", "Generate keys for a new person.",

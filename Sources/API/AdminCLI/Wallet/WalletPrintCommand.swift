@@ -3,7 +3,6 @@ import CLIKit
 import Identity
 import QRCodes
 
-/// `cairn wallet print`
 struct WalletPrintCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "wallet print", "Write a printable backup of a wallet's keys, encrypted with a PIN.",

@@ -2,7 +2,6 @@ import ArgumentParser
 import CLIKit
 import Identity
 
-/// `cairn wallet restore FILE`
 struct WalletRestoreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "wallet restore", "Restore a wallet from a printed backup and its PIN.",

@@ -4,7 +4,6 @@ import FHIR
 import Identity
 import LedgerCore
 
-/// `cairn wallet show FILE`
 struct WalletShowCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "wallet show", "Show a wallet's public part, which an administrator needs for enrolment.",

@@ -11,7 +11,6 @@ extension AbroadFeature: CommandProvider {
     ]
 }
 
-/// `cairn abroad`
 struct AbroadCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "abroad", "Take a patient summary to another network.",

@@ -9,20 +9,14 @@ extension DirectoryFeature: CommandProvider {
     ]
 }
 
-/// `cairn directory`
 struct DirectoryCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "directory",
-        abstract: "Search the directory of members, people and care teams.",
+        "directory", "Search the directory of members, people and care teams.",
         discussion: """
             Each line begins with a value for `cairn consent give --for`. docs/guides/network.md \
             explains where the entries come from.
 
-            """,
-        examples: """
-              cairn directory okafor
-              cairn directory cardiology
-            """)
+            """, examples: "okafor", "cardiology")
 
     @Argument(help: "Part of a name, role or attribute. (default: all)")
     var text: String?

@@ -6,18 +6,15 @@ import FHIR
 import FeatureKit
 import NodeSupport
 
-/// `cairn inbox`
 struct InboxCommand: RouteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "inbox",
-        abstract: "List your pending tasks and recent notifications.",
+        "inbox", "List your pending tasks and recent notifications.",
         discussion: """
             Patients see reads, writes and shares of their records. Staff see results of their \
             orders and patients sent by other members. Everyone sees changes to their own keys \
             and roles, and the release requests and break-glass accesses that concern them.
 
-            """,
-        examples: "  cairn inbox --days 7")
+            """, examples: "--days 7")
 
     @Option(help: "Number of days to show, 1 to 365.")
     var days: UInt64 = 30

@@ -9,20 +9,15 @@ extension OrdersFeature: CommandProvider {
     ]
 }
 
-/// `cairn test-catalogue`
 struct TestCatalogueCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "test-catalogue",
-        abstract: "Export or replace the tests, ranges and performers.",
+        "test-catalogue", "Export or replace the tests, ranges and performers.",
         discussion: """
             The starter catalogue is model-written and not clinically validated. \
             docs/guides/orders.md describes the format.
 
-            """,
-        examples: """
-              cairn test-catalogue export > tests.txt
-              cairn test-catalogue import tests.txt
-            """, subcommands: [Starter.self, Validate.self, Export.self, Import.self])
+            """, examples: "export > tests.txt", "import tests.txt",
+        subcommands: [Starter.self, Validate.self, Export.self, Import.self])
 
     struct Site: ParsableArguments {
         @Option(help: "The node's data directory.")
@@ -39,17 +34,15 @@ struct TestCatalogueCommand: ParsableCommand {
 
     struct Starter: ParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "starter", abstract: "Print the starter catalogue.",
-            examples: "  cairn test-catalogue starter > tests.txt")
+            "test-catalogue starter", "Print the starter catalogue.", examples: "> tests.txt")
 
         func run() { Output.raw(CatalogueStore.starterBytes) }
     }
 
     struct Validate: ParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "validate",
-            abstract: "Check a catalogue's format, not its clinical content.",
-            examples: "  cairn test-catalogue validate tests.txt")
+            "test-catalogue validate", "Check a catalogue's format, not its clinical content.",
+            examples: "tests.txt")
 
         @Argument(help: "The whole catalogue.")
         var file: String

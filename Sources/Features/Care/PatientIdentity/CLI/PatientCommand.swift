@@ -9,24 +9,12 @@ extension PatientIdentityFeature: CommandProvider {
     ]
 }
 
-/// `cairn patient`
 struct PatientCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "patient", abstract: "Review, link, merge and unlink Patient records.",
-        discussion: "docs/guides/patient-identity.md explains how Patients are matched.\n\n",
-        examples: """
-              cairn patient queue
-              cairn patient merge 52 41
-            """,
+        "patient", "Review, link, merge and unlink Patient records.",
+        discussion: "docs/guides/patient-identity.md explains how Patients are matched.",
+        examples: "queue", "merge 52 41",
         subcommands: [Queue.self, Links.command, Link.command, Merge.command, Unlink.command])
-
-    private static func configuration(_ name: String, _ abstract: String, example: String)
-        -> CommandConfiguration
-    {
-        CommandConfiguration(
-            commandName: name, abstract: abstract,
-            examples: "  cairn patient \(name) \(example)")
-    }
 
     private static func line(_ patient: LinkAPI.Patient) -> String {
         [patient.id, patient.name, patient.birthDate, patient.memberName].compactMap { $0 }
@@ -57,8 +45,9 @@ struct PatientCommand: ParsableCommand {
     }
 
     struct Queue: AsyncParsableCommand {
-        static let configuration = PatientCommand.configuration(
-            "queue", "List pairs of Patients that may be one person.", example: "--count 10")
+        static let configuration = CommandConfiguration(
+            "patient queue", "List pairs of Patients that may be one person.",
+            examples: "--count 10")
 
         @Option(help: "The most pairs to list, up to 500.") var count = 50
         @Option(help: "How many pairs to skip.") var offset = 0
@@ -85,8 +74,8 @@ struct PatientCommand: ParsableCommand {
     }
 
     struct Links: RouteCommand {
-        static let configuration = PatientCommand.configuration(
-            "links", "List the Patients that are linked to one, and why.", example: "41")
+        static let configuration = CommandConfiguration(
+            "patient links", "List the Patients that are linked to one, and why.", examples: "41")
 
         @Argument(help: "The Patient's id.") var patient: String
 
@@ -98,8 +87,8 @@ struct PatientCommand: ParsableCommand {
     }
 
     struct Link: RouteCommand {
-        static let configuration = PatientCommand.configuration(
-            "link", "Confirm that two Patients are one person.", example: "41 9c2e…")
+        static let configuration = CommandConfiguration(
+            "patient link", "Confirm that two Patients are one person.", examples: "41 9c2e…")
 
         @Argument(help: "A Patient's id.") var patient: String
         @Argument(help: "The other's id, such as that of a shared copy.") var other: String
@@ -108,8 +97,9 @@ struct PatientCommand: ParsableCommand {
     }
 
     struct Merge: RouteCommand {
-        static let configuration = PatientCommand.configuration(
-            "merge", "Replace a duplicate with another Patient of this member.", example: "52 41")
+        static let configuration = CommandConfiguration(
+            "patient merge", "Replace a duplicate with another Patient of this member.",
+            examples: "52 41")
 
         @Argument(help: "The id of the Patient to retire.") var duplicate: String
         @Argument(help: "The id of the Patient to keep.") var survivor: String
@@ -118,9 +108,9 @@ struct PatientCommand: ParsableCommand {
     }
 
     struct Unlink: RouteCommand {
-        static let configuration = PatientCommand.configuration(
-            "unlink", "Record that two Patients are different people, or undo a merge.",
-            example: "41 52")
+        static let configuration = CommandConfiguration(
+            "patient unlink", "Record that two Patients are different people, or undo a merge.",
+            examples: "41 52")
 
         @Argument(help: "A Patient's id.") var patient: String
         @Argument(help: "The id of the Patient to take out of its links.") var other: String

@@ -10,7 +10,6 @@ extension DevicesFeature: CommandProvider {
     ]
 }
 
-/// `cairn device`
 struct DeviceCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "device", "Enrol monitoring devices, and answer their alerts.",

@@ -10,7 +10,6 @@ extension IntakeQueueFeature: CommandProvider {
     ]
 }
 
-/// `cairn intake`
 struct IntakeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "intake", "Review imports that could not be matched or mapped.",

@@ -8,7 +8,6 @@ extension SignalsFeature: CommandProvider {
     ]
 }
 
-/// `cairn signal`
 struct SignalCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "signal", "Read EDF and BDF recordings, and derive a heart rate.",

@@ -9,7 +9,6 @@ extension ProfilesFeature: CommandProvider {
     ]
 }
 
-/// `cairn profile`
 struct ProfileCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "profile", "Manage FHIR packages and required profiles.",

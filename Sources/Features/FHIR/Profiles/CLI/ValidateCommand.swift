@@ -4,7 +4,6 @@ import CairnClient
 import FHIR
 import NodeSupport
 
-/// `cairn validate FILE…`
 struct ValidateCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "validate", "Check FHIR resources against R4 and profiles, offline.",

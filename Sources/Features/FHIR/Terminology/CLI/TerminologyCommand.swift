@@ -12,7 +12,6 @@ extension TerminologyFeature: CommandProvider {
 
 extension TermKind: ExpressibleByArgument {}
 
-/// `cairn terminology`
 struct TerminologyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "terminology", "Import and search code systems.",

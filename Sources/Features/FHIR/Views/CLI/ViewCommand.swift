@@ -14,11 +14,10 @@ extension ViewsFeature: CommandProvider {
 
 extension TableFormat: ExpressibleByArgument {}
 
-/// `cairn view`
 struct ViewCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "view", abstract: "Turn FHIR resources into tables with SQL on FHIR.",
-        examples: "  cairn view run patients.json Patient.ndjson --format csv",
+        "view", "Turn FHIR resources into tables with SQL on FHIR.",
+        examples: "run patients.json Patient.ndjson --format csv",
         subcommands: [ViewRunCommand.self])
 }
 

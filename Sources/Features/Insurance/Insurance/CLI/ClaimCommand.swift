@@ -5,7 +5,6 @@ import FHIR
 import HTTPKit
 import NodeSupport
 
-/// `cairn claim`
 struct ClaimCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "claim", "Submit, decide and pay insurance claims.",

@@ -7,7 +7,6 @@ import InsuranceContract
 import LedgerCore
 import NodeSupport
 
-/// `cairn policy`
 struct PolicyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "policy", "Request and sign insurance policies, and manage plans.",

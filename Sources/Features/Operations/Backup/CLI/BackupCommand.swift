@@ -5,11 +5,9 @@ import FHIR
 import Identity
 import NodeSupport
 
-/// `cairn backup`
 struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "backup",
-        abstract: "Back up a node's data and, separately, its keys, even while it runs.",
+        "backup", "Back up a node's data and, separately, its keys, even while it runs.",
         discussion: """
             Run this on the node's machine, as the node's user. The backup contains everything \
             acknowledged before it began. TARGET receives the ledger and encrypted content, with \
@@ -21,11 +19,8 @@ struct BackupCommand: AsyncParsableCommand {
             and no file is written. The state and index are not copied; the first start after a \
             restore rebuilds them.
 
-            """,
-        examples: """
-              cairn backup --data ./data --to ../backup --keys ../safe/cairn.keys
-              cairn backup --data ./data --to ../backup --escrow
-            """)
+            """, examples: "--data ./data --to ../backup --keys ../safe/cairn.keys",
+        "--data ./data --to ../backup --escrow")
 
     @Option(help: "The node's data directory.")
     var data = "./data"
@@ -100,21 +95,16 @@ struct BackupCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn restore`
 struct RestoreCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "restore",
-        abstract: "Restore a node's data directory from a backup and its keys.",
+        "restore", "Restore a node's data directory from a backup and its keys.",
         discussion: """
             Every file is checked against its digest. The directory appears atomically, and \
             nothing is overwritten. The next start replays the whole chain, which takes time. An \
             ordering node accepts writes only once a node of every other member has connected and \
             none is ahead.
 
-            """,
-        examples: """
-              cairn restore --from ../backup --keys ../safe/cairn.keys --data ./data
-            """)
+            """, examples: "--from ../backup --keys ../safe/cairn.keys --data ./data")
 
     @Option(help: "The backup directory.")
     var from: String

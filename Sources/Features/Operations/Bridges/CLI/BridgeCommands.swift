@@ -14,19 +14,14 @@ extension BridgesFeature: CommandProvider {
     ]
 }
 
-/// `cairn bridge`
 struct BridgeCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "bridge", abstract: "Connect this network to another Cairn network.",
+        "bridge", "Connect this network to another Cairn network.",
         discussion: """
             A bridge opens once a majority in each network has voted for it. See \
             docs/guides/bridges.md.
 
-            """,
-        examples: """
-              cairn bridge add spain --url https://es.example --trust spain.keys
-              cairn bridge list
-            """,
+            """, examples: "add spain --url https://es.example --trust spain.keys", "list",
         subcommands: [BridgeAddCommand.self, BridgeListCommand.command, BridgeRemoveCommand.self])
 }
 
@@ -62,11 +57,10 @@ struct BridgeVote: ParsableArguments {
     }
 }
 
-/// `cairn bridge add`
 struct BridgeAddCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Propose a bridge, or new addresses or keys for one.",
-        examples: "  cairn bridge add spain --url https://es.example --trust spain.keys")
+        "bridge add", "Propose a bridge, or new addresses or keys for one.",
+        examples: "spain --url https://es.example --trust spain.keys")
     static let keysHint = "ask the other network for the output of `cairn network keys`"
 
     @Option(help: "The address of a node of the other network; repeat for several.")
@@ -132,11 +126,9 @@ struct BridgeAddCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn bridge list`
 struct BridgeListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List the bridges, and the fingerprints of trusted keys.",
-        examples: "  cairn bridge list")
+        "bridge list", "List the bridges, and the fingerprints of trusted keys.", examples: "")
 
     func call() throws -> PrintedCall {
         try BridgeRoutes.list.call().printing { list in
@@ -155,11 +147,9 @@ struct BridgeListCommand: RouteCommand {
     }
 }
 
-/// `cairn bridge remove`
 struct BridgeRemoveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Propose to close a bridge to new messages.",
-        examples: "  cairn bridge remove spain")
+        "bridge remove", "Propose to close a bridge to new messages.", examples: "spain")
 
     @OptionGroup var vote: BridgeVote
 

@@ -13,19 +13,14 @@ extension ChannelsFeature: CommandProvider {
     ]
 }
 
-/// `cairn channel`
 struct PrivateChannelCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "channel", abstract: "Manage ledgers that only some members see.",
+        "channel", "Manage ledgers that only some members see.",
         discussion: """
             A change takes effect once an administrator of each member concerned has run the same \
             command. See docs/guides/private-channels.md.
 
-            """,
-        examples: """
-              cairn channel create trade --member Maker --member Pharmacy
-              cairn channel list
-            """,
+            """, examples: "create trade --member Maker --member Pharmacy", "list",
         subcommands: [
             ChannelCreateCommand.self, ChannelListCommand.command, ChannelAddMemberCommand.self,
             ChannelCloseCommand.self,
@@ -80,11 +75,10 @@ extension PrivateChannelList {
     }
 }
 
-/// `cairn channel create`
 struct ChannelCreateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Propose a channel, or agree to a proposed one.",
-        examples: "  cairn channel create trade --member Maker --member Pharmacy")
+        "channel create", "Propose a channel, or agree to a proposed one.",
+        examples: "trade --member Maker --member Pharmacy")
 
     @OptionGroup var agreement: AgreementOptions
 
@@ -120,11 +114,9 @@ struct ChannelCreateCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn channel list`
 struct ChannelListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List your member's channels and their pending changes.",
-        examples: "  cairn channel list")
+        "channel list", "List your member's channels and their pending changes.", examples: "")
 
     func call() throws -> PrintedCall {
         try PrivateChannelRoutes.list.call().printing { list in
@@ -146,12 +138,10 @@ struct ChannelListCommand: RouteCommand {
     }
 }
 
-/// `cairn channel add-member`
 struct ChannelAddMemberCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add-member",
-        abstract: "Agree to a new member, who will see the channel's whole history.",
-        examples: "  cairn channel add-member trade Wholesaler")
+        "channel add-member", "Agree to a new member, who will see the channel's whole history.",
+        examples: "trade Wholesaler")
 
     @OptionGroup var agreement: AgreementOptions
 
@@ -165,12 +155,10 @@ struct ChannelAddMemberCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn channel close`
 struct ChannelCloseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "close",
-        abstract: "Agree to make a channel read-only for good, or decline a proposed one.",
-        examples: "  cairn channel close trade")
+        "channel close", "Agree to make a channel read-only for good, or decline a proposed one.",
+        examples: "trade")
 
     @OptionGroup var agreement: AgreementOptions
 

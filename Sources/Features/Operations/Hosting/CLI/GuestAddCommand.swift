@@ -9,7 +9,6 @@ import LedgerCore
 import NodeSupport
 import Replication
 
-/// `cairn guest add`
 struct GuestAddCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "guest add", "Create a guest's node, which asks to join the network.",

@@ -12,7 +12,6 @@ extension HostingFeature: CommandProvider {
     ]
 }
 
-/// `cairn guest`
 struct GuestCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "guest", "Host the nodes of members that have no server.",

@@ -6,7 +6,6 @@ import FHIR
 import Identity
 import NodeSupport
 
-/// `cairn guest hand-over`
 struct GuestHandOverCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "guest hand-over", "Stop a guest for good, and back it up for its own machine.",

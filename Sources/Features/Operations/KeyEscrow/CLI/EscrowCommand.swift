@@ -29,21 +29,16 @@ struct EscrowCommand: ParsableCommand {
         ])
 }
 
-/// `cairn escrow set`
 struct EscrowSetCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set",
-        abstract: "Set the nodes that hold this member's keys in escrow.",
+        "escrow set", "Set the nodes that hold this member's keys in escrow.",
         discussion: """
             Run this on the node's machine, as the node's user, while the node is running. Use the \
             peer addresses of the other members' nodes (--peer-listen). The ordering node also \
             needs a backup under an offline key: holders release their shares with a transaction, \
             which is impossible without that node.
 
-            """,
-        examples: """
-              cairn escrow set --holder https://a --holder https://b --holder https://c
-            """)
+            """, examples: "--holder https://a --holder https://b --holder https://c")
 
     @Option(help: "The node's data directory.")
     var data = "./data"
@@ -81,11 +76,10 @@ struct EscrowSetCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn escrow status`
 struct EscrowStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show the escrow holders and how current their keys are.",
-        examples: "  cairn escrow status --data ./data")
+        "escrow status", "Show the escrow holders and how current their keys are.",
+        examples: "--data ./data")
 
     @Option(help: "The node's data directory.")
     var data = "./data"
@@ -99,12 +93,10 @@ struct EscrowStatusCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn escrow end`
 struct EscrowEndCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "end",
-        abstract: "End escrow and have all holders destroy their copies of the keys.",
-        examples: "  cairn escrow end --data ./data")
+        "escrow end", "End escrow and have all holders destroy their copies of the keys.",
+        examples: "--data ./data")
 
     @Option(help: "The node's data directory.")
     var data = "./data"

@@ -7,21 +7,16 @@ import Identity
 import LedgerCore
 import NodeSupport
 
-/// `cairn escrow recover`
 struct EscrowRecoverCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "recover",
-        abstract: "Restore a lost node's data directory from a backup and escrowed keys.",
+        "escrow recover", "Restore a lost node's data directory from a backup and escrowed keys.",
         discussion: """
             Prints a recovery key and waits until the administrators of enough holders have \
             released their shares to it. Phone them and compare the key. You can stop and rerun \
             the command meanwhile. It then restores like `cairn restore`, without any key or \
             passphrase from the old machine.
 
-            """,
-        examples: """
-              cairn escrow recover --from ../backup --data ./data
-            """)
+            """, examples: "--from ../backup --data ./data")
 
     @Option(help: "The directory of a backup made with --escrow.")
     var from: String

@@ -5,23 +5,15 @@ import Identity
 import LedgerCore
 import NodeSupport
 
-/// `cairn escrow release MEMBER KEY`
 struct EscrowReleaseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "release",
-        abstract: "Release this member's key share to a member that lost its keys.",
+        "escrow release", "Release this member's key share to a member that lost its keys.",
         discussion: """
             For an administrator of an escrow holder. `cairn escrow recover` shows MEMBER and KEY \
             to the person recovering. Phone them on a number that you know and compare both: \
             anyone with enough shares can read every record of that member. The release is \
             recorded on the ledger, visible to every member.
-
-
-            """,
-        examples: """
-              cairn escrow release 5d0c… 91ab…
-              cairn escrow release 5d0c… 91ab… --withdraw
-            """)
+            """, examples: "5d0c… 91ab…", "5d0c… 91ab… --withdraw")
 
     @Argument(help: "The id of the member that owns the keys.")
     var member: String

@@ -2,29 +2,22 @@ import ArgumentParser
 import CLIKit
 import Identity
 
-/// `cairn escrow offline-key`
 struct OfflineKeyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "offline-key",
-        abstract: "Manage the offline key that decrypts key backups.",
-        examples: "  cairn escrow offline-key create --out safe.key --public offline.pub",
+        "escrow offline-key", "Manage the offline key that decrypts key backups.",
+        examples: "create --out safe.key --public offline.pub",
         subcommands: [OfflineKeyCreateCommand.self])
 }
 
-/// `cairn escrow offline-key create`
 struct OfflineKeyCreateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create",
-        abstract: "Generate an offline key pair.",
+        "escrow offline-key create", "Generate an offline key pair.",
         discussion: """
             Print the --out file and put it in a safe, or move it to removable media; then delete \
             it from this machine. Keep the --public file: `cairn backup --keys FILE --offline-key \
             offline.pub` encrypts the keys to it without a passphrase, and `cairn restore --keys \
             FILE --offline-key safe.key` decrypts them.
-
-
-            """,
-        examples: "  cairn escrow offline-key create --out safe.key --public offline.pub")
+            """, examples: "--out safe.key --public offline.pub")
 
     @Option(help: "The file for the private key; it must not exist.")
     var out: String

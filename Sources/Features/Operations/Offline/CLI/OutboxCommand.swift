@@ -12,29 +12,22 @@ extension OfflineFeature: CommandProvider {
     ]
 }
 
-/// `cairn outbox`
 struct OutboxCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "outbox", abstract: "Decide on offline writes that are held.",
+        "outbox", "Decide on offline writes that are held.",
         discussion: """
             A write made offline is held if its author was revoked or its patient erased before \
             it reached the ledger. Needs a privacy officer's wallet. See docs/guides/offline.md.
 
-            """,
-        examples: """
-              cairn outbox list
-              cairn outbox release 07be… 90d1…
-            """,
+            """, examples: "list", "release 07be… 90d1…",
         subcommands: [
             OutboxListCommand.command, OutboxReleaseCommand.self, OutboxDiscardCommand.self,
         ])
 }
 
-/// `cairn outbox list`
 struct OutboxListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List the held writes, oldest first.",
-        examples: "  cairn outbox list")
+        "outbox list", "List the held writes, oldest first.", examples: "")
 
     func call() throws -> PrintedCall {
         try OutboxRoutes.report.call().printing { report in
@@ -66,11 +59,10 @@ struct OutboxListCommand: RouteCommand {
     }
 }
 
-/// `cairn outbox release`
 struct OutboxReleaseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "release", abstract: "Sign held writes, so that they go to the ledger.",
-        examples: "  cairn outbox release 07be… 90d1…")
+        "outbox release", "Sign held writes, so that they go to the ledger.",
+        examples: "07be… 90d1…")
 
     @Argument(help: "The writes' ids, from `cairn outbox list`.")
     var ids: [String]
@@ -92,11 +84,10 @@ struct OutboxReleaseCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn outbox discard`
 struct OutboxDiscardCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "discard", abstract: "Destroy a held write. This cannot be undone.",
-        examples: "  cairn outbox discard 07be… --dependents 2")
+        "outbox discard", "Destroy a held write. This cannot be undone.",
+        examples: "07be… --dependents 2")
 
     @Argument(help: "The write's id, from `cairn outbox list`.")
     var id: String

@@ -11,7 +11,6 @@ extension ProgramsFeature: CommandProvider {
     ]
 }
 
-/// `cairn program`
 struct ProgramCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
         "program", "Write, deploy and call WebAssembly contracts.",

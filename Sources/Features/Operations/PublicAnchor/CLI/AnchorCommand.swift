@@ -18,7 +18,6 @@ extension PublicAnchorFeature: CommandProvider {
     ]
 }
 
-/// `cairn anchor`
 struct AnchorCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "anchor", "Show the public anchor, and pay by hash lock.",

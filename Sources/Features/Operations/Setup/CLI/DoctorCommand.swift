@@ -9,7 +9,6 @@ extension SetupFeature: CommandProvider {
     ]
 }
 
-/// `cairn doctor`
 struct DoctorCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "doctor", "Check a running node, and say how to fix each finding.",

@@ -13,24 +13,15 @@ extension CrossBorderFeature: CommandProvider {
     ]
 }
 
-/// `cairn cross-border`
 struct CrossBorderCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cross-border", abstract: "Dispense and bill prescriptions from abroad.",
-        discussion: "docs/guides/cross-border.md explains locks and claims.\n\n",
-        examples: "  cairn cross-border lookup RX19C2E…",
+        "cross-border", "Dispense and bill prescriptions from abroad.",
+        discussion: "docs/guides/cross-border.md explains locks and claims.",
+        examples: "lookup RX19C2E…",
         subcommands: [
             Lookup.command, Dispense.command, List.command, Show.command, Undo.command,
             Claim.command, Confirm.command,
         ])
-
-    private static func about(_ name: String, _ abstract: String, _ example: String)
-        -> CommandConfiguration
-    {
-        CommandConfiguration(
-            commandName: name, abstract: abstract,
-            examples: "  cairn cross-border \(name) \(example)")
-    }
 
     struct TokenOptions: ParsableArguments {
         @Argument(help: "The patient's token.") var token: String
@@ -49,8 +40,9 @@ struct CrossBorderCommand: ParsableCommand {
     }
 
     struct Lookup: RouteCommand {
-        static let configuration = about(
-            "lookup", "Show a prescription and what is left of it.", "RX19C2E…")
+        static let configuration = CommandConfiguration(
+            "cross-border lookup", "Show a prescription and what is left of it.",
+            examples: "RX19C2E…")
 
         @OptionGroup var options: TokenOptions
 
@@ -62,9 +54,9 @@ struct CrossBorderCommand: ParsableCommand {
     }
 
     struct Dispense: RouteCommand {
-        static let configuration = about(
-            "dispense", "Lock a quantity at the patient's home, and dispense it.",
-            "RX19C2E… --quantity 30 --pack \"$CODE\"")
+        static let configuration = CommandConfiguration(
+            "cross-border dispense", "Lock a quantity at the patient's home, and dispense it.",
+            examples: "RX19C2E… --quantity 30 --pack \"$CODE\"")
 
         @Option(help: "How much, in the prescription's unit.") var quantity: String
         @Option(help: .init("The pack's code, so that a recall follows it.", valueName: "code"))
@@ -103,7 +95,8 @@ struct CrossBorderCommand: ParsableCommand {
     }
 
     struct List: RouteCommand {
-        static let configuration = about("list", "List this pharmacy's dispenses.", "--json")
+        static let configuration = CommandConfiguration(
+            "cross-border list", "List this pharmacy's dispenses.", examples: "--json")
 
         func call() throws -> PrintedCall {
             try CrossBorderRoutes.list.call().printing { list in
@@ -113,7 +106,8 @@ struct CrossBorderCommand: ParsableCommand {
     }
 
     struct Show: RouteCommand {
-        static let configuration = about("show", "Show a dispense and its claim.", "5d0c…")
+        static let configuration = CommandConfiguration(
+            "cross-border show", "Show a dispense and its claim.", examples: "5d0c…")
 
         @OptionGroup var options: DispenseOptions
 
@@ -121,7 +115,8 @@ struct CrossBorderCommand: ParsableCommand {
     }
 
     struct Undo: RouteCommand {
-        static let configuration = about("undo", "Undo a dispense within 10 days.", "5d0c…")
+        static let configuration = CommandConfiguration(
+            "cross-border undo", "Undo a dispense within 10 days.", examples: "5d0c…")
 
         @OptionGroup var options: DispenseOptions
 
@@ -129,9 +124,9 @@ struct CrossBorderCommand: ParsableCommand {
     }
 
     struct Claim: RouteCommand {
-        static let configuration = about(
-            "claim", "Bill the patient's insurer for a dispense.",
-            "5d0c… --amount 12.50 --currency EUR")
+        static let configuration = CommandConfiguration(
+            "cross-border claim", "Bill the patient's insurer for a dispense.",
+            examples: "5d0c… --amount 12.50 --currency EUR")
 
         @Option(help: "The whole price.") var amount: String
         @Option(help: "That of the patient's plan, as an ISO 4217 code.") var currency: String
@@ -146,7 +141,8 @@ struct CrossBorderCommand: ParsableCommand {
     }
 
     struct Confirm: RouteCommand {
-        static let configuration = about("confirm", "Confirm that a claim was paid.", "5d0c…")
+        static let configuration = CommandConfiguration(
+            "cross-border confirm", "Confirm that a claim was paid.", examples: "5d0c…")
 
         @OptionGroup var options: DispenseOptions
 

@@ -10,29 +10,21 @@ extension EPCISFeature: CommandProvider {
     ]
 }
 
-/// `cairn epcis`
 struct EPCISCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "epcis", abstract: "Capture and query GS1 EPCIS 2.0 events.",
-        examples: """
-              cairn epcis capture shipment.jsonld
-              cairn epcis events EQ_bizStep=shipping
-            """, subcommands: [CaptureCommand.self, EventsCommand.self])
+        "epcis", "Capture and query GS1 EPCIS 2.0 events.", examples: "capture shipment.jsonld",
+        "events EQ_bizStep=shipping",
+        subcommands: [CaptureCommand.self, EventsCommand.self])
 }
 
-/// `cairn epcis capture`
 struct CaptureCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "capture", abstract: "Store the events of EPCIS 2.0 JSON documents.",
+        "epcis capture", "Store the events of EPCIS 2.0 JSON documents.",
         discussion: """
             Each file is one capture job. A refused file does not stop the others. Sending a file \
             again stores no event twice.
 
-            """,
-        examples: """
-              cairn epcis capture shipment.jsonld
-              cairn epcis capture --proceed events/*.jsonld
-            """)
+            """, examples: "shipment.jsonld", "--proceed events/*.jsonld")
 
     @Argument(help: "The documents.", completion: .file())
     var files: [String]

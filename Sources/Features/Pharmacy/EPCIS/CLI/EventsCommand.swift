@@ -3,20 +3,14 @@ import CLIKit
 import CairnClient
 import FHIR
 
-/// `cairn epcis events`
 struct EventsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "events", abstract: "List the EPCIS events that match a query.",
+        "epcis events", "List the EPCIS events that match a query.",
         discussion: """
             Follows all pages. With --json, prints one EPCISQueryDocument on a line for each page \
             of 1,000 events.
-
-
-            """,
-        examples: """
-              cairn epcis events --epc urn:epc:id:sgtin:0614141.107346.2018
-              cairn epcis events EQ_bizStep=shipping GE_eventTime=2026-03-01
-            """)
+            """, examples: "--epc urn:epc:id:sgtin:0614141.107346.2018",
+        "EQ_bizStep=shipping GE_eventTime=2026-03-01")
 
     @Argument(help: "Standard query parameters, each as NAME=VALUE.")
     var parameters: [String] = []

@@ -9,33 +9,27 @@ extension FormularyFeature: CommandProvider {
     ]
 }
 
-/// `cairn formulary`
 struct FormularyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "formulary", abstract: "Prepare a site's own formulary.",
+        "formulary", "Prepare a site's own formulary.",
         discussion: """
             A node reads formulary.txt in its data directory at start. Without one it uses the \
             starter set, which is model-written and not clinically validated.
 
-            """,
-        examples: """
-              cairn formulary starter >formulary.txt
-              cairn formulary validate formulary.txt
-            """, subcommands: [Starter.self, Validate.self])
+            """, examples: "starter >formulary.txt", "validate formulary.txt",
+        subcommands: [Starter.self, Validate.self])
 
     struct Starter: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "starter", abstract: "Print the starter formulary.",
-            examples: "  cairn formulary starter >formulary.txt")
+            "formulary starter", "Print the starter formulary.", examples: ">formulary.txt")
 
         func run() async throws { Output.raw(DrugKnowledge.starterFile) }
     }
 
     struct Validate: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "validate",
-            abstract: "Check a formulary's format, not its clinical content.",
-            examples: "  cairn formulary validate formulary.txt")
+            "formulary validate", "Check a formulary's format, not its clinical content.",
+            examples: "formulary.txt")
 
         @Argument(help: "The formulary file.")
         var file: String

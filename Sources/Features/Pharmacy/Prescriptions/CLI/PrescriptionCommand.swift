@@ -13,28 +13,15 @@ extension PrescriptionsFeature: CommandProvider {
     ]
 }
 
-/// `cairn prescription`
 struct PrescriptionCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "prescription", abstract: "Check, issue, dispense and cancel prescriptions.",
-        discussion: "docs/guides/prescriptions.md explains tokens, repeats and packs.\n\n",
-        examples: """
-              cairn prescription token MedicationRequest/41
-              cairn prescription dispense RX19C2E… --quantity 30
-            """,
+        "prescription", "Check, issue, dispense and cancel prescriptions.",
+        discussion: "docs/guides/prescriptions.md explains tokens, repeats and packs.",
+        examples: "token MedicationRequest/41", "dispense RX19C2E… --quantity 30",
         subcommands: [
             Check.self, Token.command, Status.command, Dispense.command, Cancel.command,
             Undo.command,
         ])
-
-    private static func configuration(_ name: String, _ abstract: String, _ examples: String...)
-        -> CommandConfiguration
-    {
-        let lines = examples.map { "  cairn prescription \(name) \($0)" }
-        return CommandConfiguration(
-            commandName: name, abstract: abstract,
-            examples: lines.joined(separator: "\n"))
-    }
 
     /// A POST with an idempotency key, which lets the client repeat it after a lost response.
     private static func post<Input>(
@@ -96,9 +83,10 @@ struct PrescriptionCommand: ParsableCommand {
     }
 
     struct Check: AsyncParsableCommand {
-        static let configuration = PrescriptionCommand.configuration(
-            "check", "Check a medicine for allergies, interactions, duplicates and dose.",
-            "--patient 41 --medicine warfarin --dose \"5 mg daily\"")
+        static let configuration = CommandConfiguration(
+            "prescription check",
+            "Check a medicine for allergies, interactions, duplicates and dose.",
+            examples: "--patient 41 --medicine warfarin --dose \"5 mg daily\"")
 
         @Option(help: .init("The Patient's id.", valueName: "id")) var patient: String
         @Option(help: .init("Its name, with strength and form.", valueName: "text"))
@@ -117,8 +105,9 @@ struct PrescriptionCommand: ParsableCommand {
     }
 
     struct Token: RouteCommand {
-        static let configuration = PrescriptionCommand.configuration(
-            "token", "Print the token that a pharmacy redeems.", "MedicationRequest/41")
+        static let configuration = CommandConfiguration(
+            "prescription token", "Print the token that a pharmacy redeems.",
+            examples: "MedicationRequest/41")
 
         @Argument(help: "MedicationRequest/ID.") var prescription: String
         @OptionGroup var override: OverrideOptions
@@ -139,8 +128,9 @@ struct PrescriptionCommand: ParsableCommand {
     }
 
     struct Status: RouteCommand {
-        static let configuration = PrescriptionCommand.configuration(
-            "status", "Show a prescription, its signature and what is left.", "RX19C2E…",
+        static let configuration = CommandConfiguration(
+            "prescription status", "Show a prescription, its signature and what is left.",
+            examples: "RX19C2E…",
             "MedicationRequest/41")
 
         @Argument(help: "A token, or MedicationRequest/ID.") var prescription: String
@@ -151,8 +141,9 @@ struct PrescriptionCommand: ParsableCommand {
     }
 
     struct Dispense: RouteCommand {
-        static let configuration = PrescriptionCommand.configuration(
-            "dispense", "Dispense from a prescription, and record that.", "RX19C2E… --quantity 30",
+        static let configuration = CommandConfiguration(
+            "prescription dispense", "Dispense from a prescription, and record that.",
+            examples: "RX19C2E… --quantity 30",
             "RX19C2E… --quantity 30 --pack \"$SCAN\"")
 
         @Argument(help: "The patient's token.") var token: String
@@ -188,8 +179,9 @@ struct PrescriptionCommand: ParsableCommand {
     }
 
     struct Cancel: RouteCommand {
-        static let configuration = PrescriptionCommand.configuration(
-            "cancel", "Cancel what is left of a prescription.", "MedicationRequest/41")
+        static let configuration = CommandConfiguration(
+            "prescription cancel", "Cancel what is left of a prescription.",
+            examples: "MedicationRequest/41")
 
         @Argument(help: "MedicationRequest/ID, or its token.") var prescription: String
 
@@ -199,8 +191,9 @@ struct PrescriptionCommand: ParsableCommand {
     }
 
     struct Undo: RouteCommand {
-        static let configuration = PrescriptionCommand.configuration(
-            "undo", "Undo a dispense within 10 days, with its pack.", "MedicationDispense/rx-5d0c…",
+        static let configuration = CommandConfiguration(
+            "prescription undo", "Undo a dispense within 10 days, with its pack.",
+            examples: "MedicationDispense/rx-5d0c…",
             "RX19C2E…")
 
         @Argument(help: "MedicationDispense/ID, or a token for this pharmacy's newest dispense.")

@@ -10,7 +10,7 @@ extension PackCommand {
 
     private static func configuration(_ action: PackAction, example: String) -> CommandConfiguration
     {
-        configuration("\(action)", action.summary, example: example)
+        CommandConfiguration("pack \(action)", action.summary, examples: example)
     }
 
     struct Register: RouteCommand {

@@ -6,9 +6,9 @@ import SupplyChainContract
 
 extension PackCommand {
     struct Verify: AsyncParsableCommand {
-        static let configuration = PackCommand.configuration(
-            "verify", "Verify a pack; exits with 1 unless it is genuine.",
-            example: "'(01)09521234543213(21)S1(10)L7(17)300600'")
+        static let configuration = CommandConfiguration(
+            "pack verify", "Verify a pack; exits with 1 unless it is genuine.",
+            examples: "'(01)09521234543213(21)S1(10)L7(17)300600'")
 
         @Argument(help: "The pack's DataMatrix string or Digital Link.") var code: String
         @OptionGroup var server: ServerOptions
@@ -29,9 +29,9 @@ extension PackCommand {
     }
 
     struct Trace: RouteCommand {
-        static let configuration = PackCommand.configuration(
-            "journey", "Show a pack's events and temperatures at all its holders.",
-            example: "'(01)09521234543213(21)S1'")
+        static let configuration = CommandConfiguration(
+            "pack journey", "Show a pack's events and temperatures at all its holders.",
+            examples: "'(01)09521234543213(21)S1'")
 
         @Argument(help: "The pack's DataMatrix string or Digital Link.") var code: String
 
@@ -52,8 +52,9 @@ extension PackCommand {
     }
 
     struct Stock: RouteCommand {
-        static let configuration = PackCommand.configuration(
-            "stock", "List this member's packs by lot, with expiry and waste.", example: "--json")
+        static let configuration = CommandConfiguration(
+            "pack stock", "List this member's packs by lot, with expiry and waste.",
+            examples: "--json")
 
         @OptionGroup var ledger: ChannelOptions
 
@@ -77,8 +78,9 @@ extension PackCommand {
     }
 
     struct Shipments: RouteCommand {
-        static let configuration = PackCommand.configuration(
-            "shipments", "List the shipments in transit from and to this member.", example: "--json"
+        static let configuration = CommandConfiguration(
+            "pack shipments", "List the shipments in transit from and to this member.",
+            examples: "--json"
         )
 
         @OptionGroup var ledger: ChannelOptions

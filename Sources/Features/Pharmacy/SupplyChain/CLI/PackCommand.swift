@@ -14,34 +14,20 @@ extension ChannelOptions {
     var packQuery: KeyValuePairs<String, String?> { ["channel": channel == "main" ? nil : channel] }
 }
 
-/// `cairn pack`
 struct PackCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "pack",
-        abstract: "Verify, trace, ship and recall packs of medicines.",
+        "pack", "Verify, trace, ship and recall packs of medicines.",
         discussion: """
             A CODE is a GS1 DataMatrix string, its bracketed form, a Digital Link, or a \
             container's SSCC. See docs/guides/supply-chain.md.
 
-            """,
-        examples: """
-              cairn pack verify '(01)09521234543213(21)S1(10)L7(17)300600'
-              cairn pack stock
-            """,
+            """, examples: "verify '(01)09521234543213(21)S1(10)L7(17)300600'", "stock",
         subcommands: [
             Verify.self, Trace.command, Stock.command, Shipments.command, Register.command,
             Location.command, Commission.command, Aggregate.command, Unpack.command, Ship.command,
             Receive.command, Cancel.command, Measure.command, Dispense.command, Undo.command,
             Destroy.command, Recall.command, Move.command, Exit.command,
         ])
-
-    static func configuration(_ name: String, _ abstract: String, example: String)
-        -> CommandConfiguration
-    {
-        CommandConfiguration(
-            commandName: name, abstract: abstract,
-            examples: "  cairn pack \(name) \(example)")
-    }
 
     /// What every subcommand takes that changes something.
     struct Change: ParsableArguments {

@@ -6,22 +6,13 @@ import FHIR
 import LedgerCore
 import NodeSupport
 
-/// `cairn access-log`
 struct AccessLogCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "access-log",
-        abstract: "Show who read a patient's records, and verify that the list is complete.",
+        "access-log", "Show who read a patient's records, and verify that the list is complete.",
         discussion: """
             A patient sees their own; others need the role auditor or privacy-officer, and are \
             audited too. See docs/guides/audit-log.md for what is recorded.
-
-
-            """,
-        examples: """
-              cairn access-log 41
-              cairn access-log save 41 --out 41.access
-              cairn access-log check 41.access --trust members.keys
-            """,
+            """, examples: "41", "save 41 --out 41.access", "check 41.access --trust members.keys",
         subcommands: [
             AccessListCommand.command, AccessSaveCommand.self, AccessCheckCommand.self,
             AccessReportCommand.command,
@@ -29,12 +20,10 @@ struct AccessLogCommand: ParsableCommand {
         defaultSubcommand: AccessListCommand.command)
 }
 
-/// `cairn access-log list PATIENT`
 struct AccessListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list",
-        abstract: "List the newest reads of a patient's records.",
-        examples: "  cairn access-log list 41 --count 20")
+        "access-log list", "List the newest reads of a patient's records.",
+        examples: "41 --count 20")
 
     @Argument(help: "The patient's id.")
     var patient: String
@@ -76,12 +65,10 @@ struct AccessListCommand: RouteCommand {
     }
 }
 
-/// `cairn access-log save PATIENT --out FILE`
 struct AccessSaveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "save",
-        abstract: "Save a patient's audit events with a proof of completeness.",
-        examples: "  cairn access-log save 41 --out 41.access")
+        "access-log save", "Save a patient's audit events with a proof of completeness.",
+        examples: "41 --out 41.access")
 
     @Argument(help: "The patient's id.")
     var patient: String
@@ -106,15 +93,11 @@ struct AccessSaveCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn access-log check FILE --trust FILE`
 struct AccessCheckCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "check",
-        abstract: "Verify offline that a saved list is complete, and print it.",
-        examples: """
-              cairn access-log check 41.access --trust members.keys
-              cairn access-log check 41.access --earlier may.access --trust members.keys
-            """)
+        "access-log check", "Verify offline that a saved list is complete, and print it.",
+        examples: "41.access --trust members.keys",
+        "41.access --earlier may.access --trust members.keys")
 
     @Argument(help: "The saved list.")
     var file: String
@@ -196,17 +179,14 @@ extension AuditReportsFeature: CommandProvider {
     ]
 }
 
-/// `cairn access-log report`
 struct AccessReportCommand: RouteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "report",
-        abstract: "List suspicious reads for review, with the reasons.",
+        "access-log report", "List suspicious reads for review, with the reasons.",
         discussion: """
             Entries need review and do not prove misuse. docs/guides/audit-log.md explains the \
             reasons. Requires the role auditor or privacy-officer.
 
-            """,
-        examples: "  cairn access-log report --days 30")
+            """, examples: "--days 30")
 
     @Option(help: "The number of days to cover, up to 31.")
     var days = 7

@@ -28,12 +28,10 @@ struct EmergencyCommand: ParsableCommand {
         defaultSubcommand: EmergencyOpenCommand.self)
 }
 
-/// `cairn emergency IDENTIFIER --reason REASON`
 struct EmergencyOpenCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "open",
-        abstract: "Open a patient's records by identifier.",
-        examples: "  cairn emergency open 4711 --reason unconscious --at Clinic")
+        "emergency open", "Open a patient's records by identifier.",
+        examples: "4711 --reason unconscious --at Clinic")
 
     @Argument(
         help: """
@@ -97,28 +95,22 @@ extension GrantedAccess {
     }
 }
 
-/// `cairn emergency list`
 struct EmergencyListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list",
-        abstract: "List break-glass accesses by this member or to its records, with yearly counts.",
-        examples: "  cairn emergency list")
+        "emergency list",
+        "List break-glass accesses by this member or to its records, with yearly counts.",
+        examples: "")
 
     func call() throws -> PrintedCall { try EmergencyList.route.call().printingFields() }
 }
 
-/// `cairn emergency review`
 struct EmergencyReviewCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "review",
-        abstract: "Review a break-glass access as justified or not.",
+        "emergency review", "Review a break-glass access as justified or not.",
         discussion: """
             Requires a privacy officer or administrator of the same member, other than the person \
             who opened the records.
-
-
-            """,
-        examples: "  cairn emergency review 07be… --finding justified")
+            """, examples: "07be… --finding justified")
 
     @Argument(help: "The access's id, from `cairn emergency list`.")
     var id: String

@@ -29,12 +29,10 @@ struct ConsentCommand: ParsableCommand {
         ])
 }
 
-/// `cairn consent give`
 struct ConsentGiveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "give",
-        abstract: "Record a consent that permits access to a patient's records.",
-        examples: "  cairn consent give 41 --for role:practitioner@Clinic")
+        "consent give", "Record a consent that permits access to a patient's records.",
+        examples: "41 --for role:practitioner@Clinic")
 
     @OptionGroup var consent: ConsentOptions
     @Option(help: "The witness's wallet, when staff record the patient's decision.")
@@ -49,18 +47,15 @@ struct ConsentGiveCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn consent refuse`
 struct ConsentRefuseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "refuse",
-        abstract: "Record an objection that forbids access to a patient's records.",
+        "consent refuse", "Record an objection that forbids access to a patient's records.",
         discussion: """
             An objection to another member applies to all its staff: the data is no longer sent \
             there, and nobody there can read it. Existing copies remain until their share ends. \
             Without --for, the objection applies to every member, including this one's staff.
 
-            """,
-        examples: "  cairn consent refuse 41 --for role:nurse")
+            """, examples: "41 --for role:nurse")
 
     @OptionGroup var consent: ConsentOptions
     @Option(help: "The witness's wallet, when staff record the patient's decision.")
@@ -75,12 +70,10 @@ struct ConsentRefuseCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn consent list`
 struct ConsentListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list",
-        abstract: "List a patient's consents and objections as FHIR Consents.",
-        examples: "  cairn consent list 41")
+        "consent list", "List a patient's consents and objections as FHIR Consents.", examples: "41"
+    )
 
     @Argument(help: "The patient's id.")
     var subject: String
@@ -90,17 +83,14 @@ struct ConsentListCommand: RouteCommand {
     }
 }
 
-/// `cairn consent end`
 struct ConsentEndCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "end",
-        abstract: "Withdraw a consent or an objection.",
+        "consent end", "Withdraw a consent or an objection.",
         discussion: """
             Access under it ends with the next block, and copies shared under it are destroyed. \
             Anything already read, printed or copied into another record remains.
 
-            """,
-        examples: "  cairn consent end 07be…")
+            """, examples: "07be…")
 
     @Argument(help: "The consent's id, from `cairn consent list`.")
     var id: String

@@ -5,31 +5,21 @@ import Contracts
 import LedgerCore
 import NodeSupport
 
-/// `cairn duty`
 struct DutyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "duty",
-        abstract: "Manage access required by law, such as infection reporting.",
+        "duty", "Manage access required by law, such as infection reporting.",
         discussion: """
             Requires the privacy-officer role. The ledger records the statute but not the patient. \
             A legal duty overrides the patient's objections.
-
-
-            """,
-        examples: """
-              cairn duty open 41 --statute ifsg-7 --for Office --purpose pubhlth
-              cairn duty list
-              cairn duty end 07be…
-            """,
+            """, examples: "open 41 --statute ifsg-7 --for Office --purpose pubhlth", "list",
+        "end 07be…",
         subcommands: [DutyOpenCommand.self, DutyListCommand.command, DutyEndCommand.self])
 }
 
-/// `cairn duty open`
 struct DutyOpenCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "open",
-        abstract: "Grant access to a patient's records that a statute requires.",
-        examples: "  cairn duty open 41 --statute ifsg-7 --for 'Health Office'")
+        "duty open", "Grant access to a patient's records that a statute requires.",
+        examples: "41 --statute ifsg-7 --for 'Health Office'")
 
     @Option(help: "The statute's code: lower-case letters, digits, hyphens.")
     var statute: String
@@ -49,22 +39,16 @@ struct DutyOpenCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn duty list`
 struct DutyListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list",
-        abstract: "List the legal duties that apply to this member's records.",
-        examples: "  cairn duty list")
+        "duty list", "List the legal duties that apply to this member's records.", examples: "")
 
     func call() throws -> PrintedCall { try DutyList.route.call().printingFields() }
 }
 
-/// `cairn duty end`
 struct DutyEndCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "end",
-        abstract: "End a legal duty that is fulfilled or no longer applies.",
-        examples: "  cairn duty end 07be…")
+        "duty end", "End a legal duty that is fulfilled or no longer applies.", examples: "07be…")
 
     @Argument(help: "The duty's id, from `cairn duty list`.")
     var id: String

@@ -24,22 +24,17 @@ struct ErasureCommand: ParsableCommand {
         ])
 }
 
-/// `cairn erasure list`
 struct ErasureListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list",
-        abstract: "List open erasures, legal holds and the retention schedule.",
-        examples: "  cairn erasure list")
+        "erasure list", "List open erasures, legal holds and the retention schedule.", examples: "")
 
     func call() throws -> PrintedCall { try ErasureRoutes.list.call().printingFields() }
 }
 
-/// `cairn erasure approve`
 struct ErasureApproveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "approve",
-        abstract: "Approve an erasure request. This cannot be undone.",
-        examples: "  cairn erasure approve 9ac1… --reason checked --out 41.cert")
+        "erasure approve", "Approve an erasure request. This cannot be undone.",
+        examples: "9ac1… --reason checked --out 41.cert")
 
     @OptionGroup var which: ErasureChoice
     @OptionGroup var why: ErasureReason
@@ -59,12 +54,10 @@ struct ErasureApproveCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn erasure refuse`
 struct ErasureRefuseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "refuse",
-        abstract: "Refuse an erasure request; the requester may appeal once.",
-        examples: "  cairn erasure refuse 9ac1… --reason must-be-kept")
+        "erasure refuse", "Refuse an erasure request; the requester may appeal once.",
+        examples: "9ac1… --reason must-be-kept")
 
     @OptionGroup var which: ErasureChoice
     @OptionGroup var why: ErasureReason
@@ -76,12 +69,10 @@ struct ErasureRefuseCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn erasure appeal`
 struct ErasureAppealCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "appeal",
-        abstract: "Appeal a refusal, for a different person to decide.",
-        examples: "  cairn erasure appeal 9ac1… --reason not-needed-any-more")
+        "erasure appeal", "Appeal a refusal, for a different person to decide.",
+        examples: "9ac1… --reason not-needed-any-more")
 
     @OptionGroup var which: ErasureChoice
     @OptionGroup var why: ErasureReason
@@ -92,12 +83,10 @@ struct ErasureAppealCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn erasure certificate`
 struct ErasureCertificateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "certificate",
-        abstract: "Save an erasure certificate, with its timestamp once available.",
-        examples: "  cairn erasure certificate 9ac1… --out 41.cert")
+        "erasure certificate", "Save an erasure certificate, with its timestamp once available.",
+        examples: "9ac1… --out 41.cert")
 
     @OptionGroup var which: ErasureChoice
 

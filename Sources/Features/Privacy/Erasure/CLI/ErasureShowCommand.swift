@@ -4,12 +4,10 @@ import CairnClient
 import LedgerCore
 import NodeSupport
 
-/// `cairn erasure show`
 struct ErasureShowCommand: RouteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "show",
-        abstract: "Show who has signed for an erasure, and what remains with whom.",
-        examples: "  cairn erasure show 9ac1…")
+        "erasure show", "Show who has signed for an erasure, and what remains with whom.",
+        examples: "9ac1…")
 
     @OptionGroup var which: ErasureChoice
 

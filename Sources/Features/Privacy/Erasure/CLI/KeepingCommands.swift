@@ -3,20 +3,13 @@ import CLIKit
 import CairnClient
 import LedgerCore
 
-/// `cairn erasure hold`
 struct ErasureHoldCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "hold",
-        abstract: "Place a legal hold: until it is lifted, nobody can erase these records.",
+        "erasure hold", "Place a legal hold: until it is lifted, nobody can erase these records.",
         discussion: """
             With --subject, the hold also covers the patient's future records.
-
-
-            """,
-        examples: """
-              cairn erasure hold DocumentReference/7f3a --reason lawsuit
-              cairn erasure hold --subject 41 --reason lawsuit
-            """)
+            """, examples: "DocumentReference/7f3a --reason lawsuit",
+        "--subject 41 --reason lawsuit")
 
     @OptionGroup var choice: RecordChoice
     @OptionGroup var why: ErasureReason
@@ -36,11 +29,9 @@ struct ErasureHoldCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn erasure lift`
 struct ErasureLiftCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "lift", abstract: "Lift a legal hold.",
-        examples: "  cairn erasure lift 07be… --reason case-closed")
+        "erasure lift", "Lift a legal hold.", examples: "07be… --reason case-closed")
 
     @OptionGroup var which: ErasureChoice
     @OptionGroup var why: ErasureReason
@@ -51,11 +42,9 @@ struct ErasureLiftCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn erasure retention`
 struct ErasureRetentionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "retention",
-        abstract: "Set this member's retention schedule.",
+        "erasure retention", "Set this member's retention schedule.",
         discussion: """
             The file has one rule per line: type, country, starting point (change, birth or death) \
             and years. `*` matches any type or country without its own rule, and `#` starts a \
@@ -63,10 +52,7 @@ struct ErasureRetentionCommand: AsyncParsableCommand {
 
               * * change 10
               imagingstudy de change 30
-
-
-            """,
-        examples: "  cairn erasure retention schedule.txt")
+            """, examples: "schedule.txt")
 
     @Argument(help: "The file with the rules.")
     var file: String

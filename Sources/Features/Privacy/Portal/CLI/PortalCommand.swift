@@ -13,32 +13,21 @@ extension PortalFeature: CommandProvider {
     ]
 }
 
-/// `cairn portal`
 struct PortalCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "portal",
-        abstract: "Use one patient wallet and one account for all members.",
+        "portal", "Use one patient wallet and one account for all members.",
         discussion: """
             A wallet derives a separate key for each other member, so the ledger does not link \
             them. See docs/guides/patients.md.
 
-            """,
-        examples: """
-              cairn portal key Clinic
-              cairn portal connect Clinic
-            """,
+            """, examples: "key Clinic", "connect Clinic",
         subcommands: [PortalKeyCommand.self, PortalConnectCommand.self])
 }
 
-/// `cairn portal key`
 struct PortalKeyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "key",
-        abstract: "Show the person id and public key for another member to enrol.",
-        examples: """
-              cairn portal key Clinic
-              cairn portal key Clinic --out clinic.wallet
-            """)
+        "portal key", "Show the person id and public key for another member to enrol.",
+        examples: "Clinic", "Clinic --out clinic.wallet")
 
     @Argument(help: "The other member: its name or id.")
     var member: String
@@ -81,20 +70,14 @@ struct PortalKeyCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn portal connect`
 struct PortalConnectCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "connect",
-        abstract: "Show another member's records, rules and access log in your account.",
+        "portal connect", "Show another member's records, rules and access log in your account.",
         discussion: """
             Signs a consent there for yourself alone. That member must have enrolled the key from \
             `cairn portal key`.
 
-            """,
-        examples: """
-              cairn portal connect Clinic
-              cairn portal connect Clinic --patient 41
-            """)
+            """, examples: "Clinic", "Clinic --patient 41")
 
     @Argument(help: "The other member: its name or id.")
     var member: String

@@ -3,22 +3,14 @@ import CLIKit
 import CairnClient
 import LedgerCore
 
-/// `cairn approve`
 struct ApproveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "approve",
-        abstract: "Approve or refuse the release of a file.",
+        "approve", "Approve or refuse the release of a file.",
         discussion: """
             `cairn inbox` shows requests that await your decision, and `cairn release list` shows \
             who asked and who has decided. One refusal ends a request. For network proposals, use \
             `cairn network approve`.
-
-
-            """,
-        examples: """
-              cairn approve 07be…
-              cairn approve 07be… --refuse not-needed
-            """)
+            """, examples: "07be…", "07be… --refuse not-needed")
 
     @Argument(help: "The release's id.")
     var id: String

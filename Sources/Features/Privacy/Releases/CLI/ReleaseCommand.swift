@@ -30,15 +30,10 @@ struct ReleaseCommand: ParsableCommand {
         ])
 }
 
-/// `cairn release ask`
 struct ReleaseAskCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ask",
-        abstract: "Request a file or the current version of a record.",
-        examples: """
-              cairn release ask Binary/91c0 --purpose treat
-              cairn release ask Binary/91c0 --purpose hresch --at https://clinic
-            """)
+        "release ask", "Request a file or the current version of a record.",
+        examples: "Binary/91c0 --purpose treat", "Binary/91c0 --purpose hresch --at https://clinic")
 
     @Argument(help: "Type/ID.")
     var record: String
@@ -76,12 +71,9 @@ struct ReleaseAskCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn release list`
 struct ReleaseListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list",
-        abstract: "List release requests made by you or addressed to you.",
-        examples: "  cairn release list")
+        "release list", "List release requests made by you or addressed to you.", examples: "")
 
     func call() throws -> PrintedCall {
         try ReleaseRoutes.list.call().printing(nothing: "you have no release requests") { list in
@@ -128,21 +120,16 @@ struct ReleaseFetchCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn release policy`
 struct ReleasePolicyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "policy",
-        abstract: "Set who must approve the release of this member's files.",
+        "release policy", "Set who must approve the release of this member's files.",
         discussion: """
             Requires an administrator. Without a policy, nobody can request a release. A requester \
             who matches the policy counts as an approver. See `cairn network --help` for the \
             syntax. Changing a policy needs approval under the current one, with `cairn approve`; \
             patients are not asked.
 
-            """,
-        examples: """
-              cairn release policy "and(role:patient, role:administrator)"
-            """)
+            """, examples: #""and(role:patient, role:administrator)""#)
 
     @Argument(help: "The signature policy that a release must satisfy.")
     var policy: String

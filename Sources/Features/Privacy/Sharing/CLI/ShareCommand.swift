@@ -89,27 +89,21 @@ struct ShareOpenCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn share list`
 struct ShareListCommand: RouteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list",
-        abstract: "List this member's outgoing and incoming shares.",
-        examples: "  cairn share list")
+        "share list", "List this member's outgoing and incoming shares.", examples: "")
 
     func call() throws -> PrintedCall { try ShareRoutes.list.call().printingFields() }
 }
 
-/// `cairn share end`
 struct ShareEndCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "end",
-        abstract: "End a share: access under it stops and the copies are destroyed.",
+        "share end", "End a share: access under it stops and the copies are destroyed.",
         discussion: """
             Either member can end a share. Anything already read, printed or copied into another \
             record remains.
 
-            """,
-        examples: "  cairn share end 07be… --reason moved-away")
+            """, examples: "07be… --reason moved-away")
 
     @Argument(help: "The share's id, from `cairn share list`.")
     var id: String

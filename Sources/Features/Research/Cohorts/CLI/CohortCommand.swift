@@ -7,7 +7,6 @@ extension CohortsFeature: CommandProvider {
     ]
 }
 
-/// `cairn cohort`
 struct CohortCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "cohort", "Count patients across the members of a study.",

@@ -14,7 +14,6 @@ extension ExtractsFeature: StudyCommandProvider {
     ]
 }
 
-/// `cairn study extract`
 struct ExtractCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "study extract", "Write de-identified tables of a study's patients, as its researcher.",
@@ -75,7 +74,6 @@ struct ExtractCommand: AsyncParsableCommand {
     }
 }
 
-/// `cairn study allow-extracts`
 struct AllowExtractsCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "study allow-extracts", "Allow a study extracts, as an administrator or privacy officer.",
@@ -95,7 +93,6 @@ struct AllowExtractsCommand: RouteCommand {
     }
 }
 
-/// `cairn study verify-extract`
 struct VerifyExtractCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "study verify-extract", "Check an extract's files against its signed manifest.",

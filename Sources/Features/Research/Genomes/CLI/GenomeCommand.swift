@@ -11,7 +11,6 @@ extension GenomesFeature: CommandProvider {
     ]
 }
 
-/// `cairn genome`
 struct GenomeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "genome", "Store VCF files, list variants and count carriers.",

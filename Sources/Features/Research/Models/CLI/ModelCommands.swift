@@ -8,7 +8,6 @@ extension ModelsFeature: StudyCommandProvider {
     ]
 }
 
-/// `cairn study fit`
 struct FitCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "study fit", "Fit a linear or logistic regression across a study's members.",
@@ -69,7 +68,6 @@ struct FitCommand: RouteCommand {
     }
 }
 
-/// `cairn study models`
 struct ModelsCommand: RouteCommand {
     static let configuration = CommandConfiguration(
         "study models", "List the fitted models, or show one with its provenance.",
@@ -91,7 +89,6 @@ struct ModelsCommand: RouteCommand {
     }
 }
 
-/// `cairn study predict`
 struct PredictCommand: RouteCommand {
 
     static let configuration = CommandConfiguration(

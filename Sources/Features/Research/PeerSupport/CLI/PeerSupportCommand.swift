@@ -8,7 +8,6 @@ extension PeerSupportFeature: CommandProvider {
     ]
 }
 
-/// `cairn peer-support`
 struct PeerSupportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "peer-support", "Write to patients who have the same condition.",

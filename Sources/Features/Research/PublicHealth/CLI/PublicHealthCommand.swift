@@ -10,7 +10,6 @@ extension PublicHealthFeature: CommandProvider {
     ]
 }
 
-/// `cairn public-health`
 struct PublicHealthCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "public-health", "Report notifiable conditions, and watch for outbreaks.",

@@ -8,7 +8,6 @@ import RecordStore
 
 extension ResearchAnswer: ExpressibleByArgument {}
 
-/// `cairn study consent`
 struct StudyConsentCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "study consent", "Show or change a patient's choices about research.",

@@ -13,7 +13,6 @@ extension SurveysFeature: CommandProvider {
     ]
 }
 
-/// `cairn survey`
 struct SurveyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "survey", "Rate treatments and report side effects anonymously.",

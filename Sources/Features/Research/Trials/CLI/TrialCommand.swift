@@ -10,7 +10,6 @@ extension TrialsFeature: CommandProvider {
     ]
 }
 
-/// `cairn trial`
 struct TrialCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "trial", "Publish a trial, invite patients, and enrol.",
