@@ -28,8 +28,7 @@ struct ClientAddCommand: AsyncParsableCommand {
         help: "The client_id: letters, digits, '-', '.' and '_'; or a CDS client's issuer URL.")
     var id: String
 
-    @Option(help: "The display name. (default: the client_id)")
-    var name: String?
+    @Option(help: "The display name. (default: the client_id)") var name: String?
 
     @Option(
         help: """
@@ -39,7 +38,6 @@ struct ClientAddCommand: AsyncParsableCommand {
 
     @Option(help: "The URL that launches the application from a patient's page.")
     var launch: String?
-
     @Option(help: "The person it acts as when running unattended; requires keys.")
     var person: String?
 
@@ -51,8 +49,7 @@ struct ClientAddCommand: AsyncParsableCommand {
 
     @Option(help: "The URL from which the node fetches the JWKS, instead of --keys.")
     var keysURL: String?
-
-    @OptionGroup package var file: ClientFileOptions
+    @OptionGroup var file: ClientFileOptions
 
     func validate() throws {
         let isIssuer = id.hasPrefix("https://") && OAuthClient.isAddress(id) && redirect.isEmpty
@@ -126,7 +123,7 @@ struct ClientListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "client list", "List the applications registered with a node.", examples: "--json")
 
-    @OptionGroup package var file: ClientFileOptions
+    @OptionGroup var file: ClientFileOptions
 
     func run() async throws {
         let registry = try file.read()
@@ -146,10 +143,8 @@ struct ClientRemoveCommand: AsyncParsableCommand {
             the node restarts. Its grants are revoked, even if it is added again.
             """, examples: "charts")
 
-    @Argument(help: "The application's client_id.")
-    var id: String
-
-    @OptionGroup package var file: ClientFileOptions
+    @Argument(help: "The application's client_id.") var id: String
+    @OptionGroup var file: ClientFileOptions
 
     func run() async throws {
         try file.change { registry in

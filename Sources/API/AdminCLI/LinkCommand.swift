@@ -10,9 +10,8 @@ struct LinkCommand: AsyncParsableCommand {
 
     @Option(help: "Another person's id; only for administrators of sample networks.")
     var person: String?
-
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         if let person { _ = try PeopleChange.person(person) }

@@ -33,15 +33,11 @@ struct SnapshotExportCommand: AsyncParsableCommand {
 
             """, examples: "--out main.snapshot", "--data ./data --out main.snapshot")
 
-    @Option(help: "The file to write; it must not exist.")
-    var out: String
-
-    @Option(help: "The data directory of a stopped node, instead of a server.")
-    var data: String?
-
-    @OptionGroup package var channel: CLIKit.ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Option(help: "The file to write; it must not exist.") var out: String
+    @Option(help: "The data directory of a stopped node, instead of a server.") var data: String?
+    @OptionGroup var channel: CLIKit.ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let file = try FileStreaming(out)
@@ -105,16 +101,10 @@ struct SnapshotVerifyCommand: AsyncParsableCommand {
             """, examples: "main.snapshot --trust genesis.cairn",
         "a.snapshot --trust keys.txt --checkpoint last.note")
 
-    @Argument(help: "The snapshot file.")
-    var file: String
-
-    @Option(help: "The genesis file, or a file of checkpoint keys.")
-    var trust: String
-
-    @Option(help: "A file with a known checkpoint (a signed note).")
-    var checkpoint: String?
-
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "The snapshot file.") var file: String
+    @Option(help: "The genesis file, or a file of checkpoint keys.") var trust: String
+    @Option(help: "A file with a known checkpoint (a signed note).") var checkpoint: String?
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let report = try SnapshotChecking.check(

@@ -18,8 +18,8 @@ struct TokenCommand: AsyncParsableCommand {
               echo "Authorization: Bearer $(cairn token)" | curl -H @- URL/fhir/Patient
             """)
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         try await server.withClient { client, _ in

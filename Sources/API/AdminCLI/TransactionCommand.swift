@@ -8,15 +8,11 @@ struct TransactionCommand: AsyncParsableCommand {
         "transaction", "Show a ledger transaction, or save its exact bytes.", examples: "4be1…",
         "4be1… --out transaction.bin")
 
-    @Argument(help: "The transaction's id, 64 hexadecimal digits.")
-    var id: String
-
-    @Option(help: "Write the exact bytes (Protobuf) to this file.")
-    var out: String?
-
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "The transaction's id, 64 hexadecimal digits.") var id: String
+    @Option(help: "Write the exact bytes (Protobuf) to this file.") var out: String?
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard Digest(hex: id) != nil else {

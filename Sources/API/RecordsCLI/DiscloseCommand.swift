@@ -25,20 +25,12 @@ struct DiscloseCommand: AsyncParsableCommand {
               cairn verify --disclosure bp.part --trust members.keys
             """)
 
-    @Argument(help: "Type/ID, or a record id of 32 hexadecimal digits.")
-    var record: String
-
-    @Option(parsing: .upToNextOption, help: "Paths of the elements to disclose.")
-    var only: [String]
-
-    @Option(help: "The file to write.")
-    var out: String
-
-    @Option(help: "The record version (default: the latest).")
-    var version: Int?
-
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "Type/ID, or a record id of 32 hexadecimal digits.") var record: String
+    @Option(parsing: .upToNextOption, help: "Paths of the elements to disclose.") var only: [String]
+    @Option(help: "The file to write.") var out: String
+    @Option(help: "The record version (default: the latest).") var version: Int?
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard !only.isEmpty else {

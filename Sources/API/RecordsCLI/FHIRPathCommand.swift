@@ -27,11 +27,9 @@ struct FHIRPathCommand: ParsableCommand {
     // An expression may start with a minus sign, which a plain argument may not.
     @Argument(parsing: .allUnrecognized, help: "The expression, then the resource's file.")
     var operands: [String] = []
-
     @Flag(help: "Skip the check against the type, and let `as` filter a collection.")
     var lenient = false
-
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var output: OutputOptions
 
     func run() throws {
         let operands = operands.filter { $0 != "--" }

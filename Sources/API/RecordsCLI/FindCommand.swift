@@ -18,13 +18,9 @@ struct FindCommand: AsyncParsableCommand {
             """, examples: "4711 --data /var/lib/cairn", "4711 --data /var/lib/cairn > patient.json"
     )
 
-    @Argument(help: "The value of one of the patient's identifiers.")
-    var identifier: String
-
-    @Option(help: "The node's data directory.")
-    var data = "./data"
-
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "The value of one of the patient's identifiers.") var identifier: String
+    @Option(help: "The node's data directory.") var data = "./data"
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let keepers = FragmentClients(hosts: [])

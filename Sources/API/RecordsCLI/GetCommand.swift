@@ -8,14 +8,10 @@ struct GetCommand: AsyncParsableCommand {
         "get", "Read a resource, one of its versions, or the content of a Binary.",
         examples: "Patient/7f3a", "Patient/7f3a/_history/2", "Binary/91c0 > scan.dcm")
 
-    @Argument(help: "Type/ID, with /_history/VERSION for an earlier version.")
-    var resource: String
-
-    @Flag(help: "Print the bytes exactly as the server sends them.")
-    var raw = false
-
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "Type/ID, with /_history/VERSION for an earlier version.") var resource: String
+    @Flag(help: "Print the bytes exactly as the server sends them.") var raw = false
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard case .relative = ReferenceTarget(resource) else {

@@ -26,18 +26,12 @@ struct HandOverGiveCommand: AsyncParsableCommand {
         "hand-over give", "Hand a resource over and wait for acceptance.",
         examples: "MedicationDispense/7f3a --to 90d1… --out batch.file")
 
-    @Argument(help: "Type/ID of a resource of this member.")
-    var resource: String
-
-    @Option(help: "The receiver's key id, as printed by `cairn wallet show FILE`.")
-    var to: String
-
-    @Option(help: "The hand-over file, which the receiver signs and returns.")
-    var out: String
-
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "Type/ID of a resource of this member.") var resource: String
+    @Option(help: "The receiver's key id, as printed by `cairn wallet show FILE`.") var to: String
+    @Option(help: "The hand-over file, which the receiver signs and returns.") var out: String
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard case .relative = ReferenceTarget(resource) else {
@@ -112,14 +106,10 @@ struct HandOverAcceptCommand: ParsableCommand {
         "hand-over accept", "Accept a hand-over to this wallet's key, and optionally hand it on.",
         examples: "batch.file", "batch.file --to 5b7c…")
 
-    @Argument(help: "The hand-over file from the sender.")
-    var file: String
-
-    @Option(help: "The key id of the next receiver.")
-    var to: String?
-
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "The hand-over file from the sender.") var file: String
+    @Option(help: "The key id of the next receiver.") var to: String?
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws { _ = try to.map(ReceiverKey.read) }
 

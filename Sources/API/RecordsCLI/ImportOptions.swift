@@ -16,13 +16,9 @@ struct ImportOptions: ParsableArguments {
 
     @Option(help: "The order of day, month and year in a CSV file: dmy, mdy or ymd.")
     var dateFormat: String?
-
-    @Option(help: "The decimal mark in a CSV file: point or comma.")
-    var decimal: String?
-
+    @Option(help: "The decimal mark in a CSV file: point or comma.") var decimal: String?
     @Option(help: "The UTC offset of a CSV file's times, such as +01:00 (default: the node's).")
     var timeZone: String?
-
     @Option(help: "The URI of the system of a CSV file's patient numbers.")
     var identifierSystem: String?
 

@@ -20,8 +20,7 @@ struct LabelSetCommand: RouteCommand {
         "label set", "Set the sensitivity label of a record and of records derived from it.",
         examples: "Observation/7f3a hiv,psy", "Observation/7f3a none")
 
-    @Argument(help: "Type/ID.")
-    var record: String
+    @Argument(help: "Type/ID.") var record: String
 
     @Argument(
         help: """
@@ -47,8 +46,7 @@ struct LabelShowCommand: RouteCommand {
         "label show", "Show a record's sensitivity labels, who set them and when.",
         examples: "Observation/7f3a")
 
-    @Argument(help: "Type/ID.")
-    var record: String
+    @Argument(help: "Type/ID.") var record: String
 
     func validate() throws {
         guard case .relative(_, _, nil) = ReferenceTarget(record) else {
@@ -67,8 +65,8 @@ struct LabelRenewCommand: AsyncParsableCommand {
             Manually set labels are kept. The command can be interrupted and rerun at any time.
             """, examples: "")
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         try await server.withClient { client, _ in

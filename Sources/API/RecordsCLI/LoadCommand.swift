@@ -34,21 +34,15 @@ struct LoadCommand: AsyncParsableCommand {
               cairn load --as-document --patient 7f3a readings.json
             """)
 
-    @Argument(help: "Files and folders.")
-    var paths: [String]
-
+    @Argument(help: "Files and folders.") var paths: [String]
     @Option(help: "FHIR id of the patient that documents and imported files belong to.")
     var patient: String?
-
     @Flag(help: "Store every file as a document, without reading or importing it.")
     var asDocument = false
-
-    @Option(help: "Number of concurrent requests, 1 to 64.")
-    var concurrency = 4
-
+    @Option(help: "Number of concurrent requests, 1 to 64.") var concurrency = 4
     @OptionGroup var importing: ImportOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard !paths.isEmpty else { throw ValidationError("name a file or folder") }

@@ -21,22 +21,14 @@ struct OpenCommand: ParsableCommand {
               cairn open --proof report.proof --trust genesis.cairn --out report.pdf
             """)
 
-    @Argument(help: "The encrypted file.")
-    var file: String?
-
+    @Argument(help: "The encrypted file.") var file: String?
     @Option(help: "A proof that contains the encrypted file, instead of the file itself.")
     var proof: String?
-
     @Option(help: "With --proof: the genesis file, or a file of checkpoint keys.")
     var trust: String?
-
-    @Option(help: "The file to write.")
-    var out: String
-
-    @Option(help: "The recipient's wallet (CAIRN_WALLET).")
-    var wallet: String?
-
-    @OptionGroup package var output: OutputOptions
+    @Option(help: "The file to write.") var out: String
+    @Option(help: "The recipient's wallet (CAIRN_WALLET).") var wallet: String?
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard (file == nil) != (proof == nil) else {

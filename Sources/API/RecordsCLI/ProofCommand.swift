@@ -33,25 +33,17 @@ struct ProofCommand: AsyncParsableCommand {
               cairn verify --proof patient.proof --trust members.keys
             """)
 
-    @Argument(help: "Type/ID, or a record id of 32 hexadecimal digits.")
-    var record: String?
+    @Argument(help: "Type/ID, or a record id of 32 hexadecimal digits.") var record: String?
 
     @Option(
         parsing: .upToNextOption, help: "Prove a state entry instead of a record: KIND and ID.")
     var state: [String] = []
 
-    @Option(help: "With --state: the block height (default: the latest).")
-    var height: UInt64?
-
-    @Option(help: "The file to write.")
-    var out: String
-
-    @Option(help: "The record version (default: the latest).")
-    var version: Int?
-
+    @Option(help: "With --state: the block height (default: the latest).") var height: UInt64?
+    @Option(help: "The file to write.") var out: String
+    @Option(help: "The record version (default: the latest).") var version: Int?
     @Flag(help: "Include the content and its secret. Anyone with the proof can read it.")
     var withContent = false
-
     @Flag(help: "Include the record's state entry, which shows whether this version is the latest.")
     var withState = false
 
@@ -60,8 +52,8 @@ struct ProofCommand: AsyncParsableCommand {
     var since: String?
 
     @OptionGroup var ledger: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard (record == nil) != state.isEmpty else {

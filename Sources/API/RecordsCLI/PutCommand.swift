@@ -16,20 +16,13 @@ struct PutCommand: AsyncParsableCommand {
             """, examples: "study.dcm", "study.dcm --resume 4f0c66a1d2f84b7fb1c1c3a3a0f3a5d2",
         "--id scan-1 --type image/tiff scan.tif")
 
-    @Argument(help: "The file.")
-    var file: String
-
-    @Option(help: "The Binary's FHIR id; an existing Binary gets a new version.")
-    var id: String?
-
+    @Argument(help: "The file.") var file: String
+    @Option(help: "The Binary's FHIR id; an existing Binary gets a new version.") var id: String?
     @Option(help: "The media type (default: detected from the content and file name).")
     var type: String?
-
-    @Option(help: "The id of an unfinished upload of this file to resume.")
-    var resume: String?
-
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Option(help: "The id of an unfinished upload of this file to resume.") var resume: String?
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         if let id, !ReferenceTarget.isID(id) {

@@ -25,20 +25,12 @@ struct SealCommand: AsyncParsableCommand {
               cairn put report.sealed
             """)
 
-    @Argument(help: "The file.")
-    var file: String
-
-    @Option(help: "A recipient's card; may be repeated.")
-    var to: [String]
-
-    @Option(help: "The file to write.")
-    var out: String
-
-    @Flag(help: "Skip checking that the cards' keys are on the ledger.")
-    var offline = false
-
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "The file.") var file: String
+    @Option(help: "A recipient's card; may be repeated.") var to: [String]
+    @Option(help: "The file to write.") var out: String
+    @Flag(help: "Skip checking that the cards' keys are on the ledger.") var offline = false
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         var cards = [SealingCard]()

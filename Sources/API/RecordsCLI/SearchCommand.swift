@@ -26,12 +26,9 @@ struct SearchCommand: AsyncParsableCommand {
 
     @Argument(help: "The FHIR query: Type?parameters, Patient/ID/Type?parameters or ?parameters.")
     var query: String
-
-    @Flag(help: "Fetch all result pages.")
-    var all = false
-
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Flag(help: "Fetch all result pages.") var all = false
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard !query.isEmpty else {

@@ -34,17 +34,10 @@ struct VerifyCommand: AsyncParsableCommand {
         "--disclosure prescription.disclosure --trust members.keys",
         "--evidence height-9.evidence --trust genesis.cairn")
 
-    @Option(help: "The data directory of a stopped node.")
-    var data: String?
-
-    @Option(help: "The proof file.")
-    var proof: String?
-
-    @Option(help: "The disclosure file.")
-    var disclosure: String?
-
-    @Option(help: "A file of members' checkpoint keys, or the genesis file.")
-    var trust: String?
+    @Option(help: "The data directory of a stopped node.") var data: String?
+    @Option(help: "The proof file.") var proof: String?
+    @Option(help: "The disclosure file.") var disclosure: String?
+    @Option(help: "A file of members' checkpoint keys, or the genesis file.") var trust: String?
 
     @Option(
         help: ArgumentHelp(
@@ -55,8 +48,7 @@ struct VerifyCommand: AsyncParsableCommand {
         transform: VerifyCommand.witnessKey)
     var witness: [NoteKey] = []
 
-    @Option(help: "The expected record id, 32 hexadecimal digits.")
-    var record: String?
+    @Option(help: "The expected record id, 32 hexadecimal digits.") var record: String?
 
     @Option(
         help: "Reject a checkpoint or state older than this, e.g. 2026-01-31T08:00:00Z.",
@@ -65,21 +57,16 @@ struct VerifyCommand: AsyncParsableCommand {
 
     @Option(help: "A saved checkpoint (a signed note) that the proof's log must extend.")
     var checkpoint: String?
-
     @Option(help: "An evidence file from DIR/evidence; --trust must be the genesis file.")
     var evidence: String?
-
     @Option(help: "Require a public anchor: an EVM chain's JSON-RPC URL, or @FILE that holds it.")
     var anchorRPC: String?
-
     @Option(help: "The address of a member's anchor contract; obtain it like the trust file.")
     var anchorContract: String?
-
     @Option(help: "The blocks that make one final. (default: the chain's finalized block)")
     var anchorConfirmations: UInt64?
-
-    @OptionGroup package var keys: KeyOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var keys: KeyOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         if anchorRPC != nil || anchorContract != nil || anchorConfirmations != nil {

@@ -32,11 +32,8 @@ struct AuditDiffCommand: AsyncParsableCommand {
             """, examples: "last-year.note head --trust genesis.cairn", "0 head --json",
         "last-year.note head --data ./data")
 
-    @Argument(help: "The older state: a checkpoint file or a height.")
-    var from: String
-
-    @Argument(help: "The newer state: a checkpoint file, a height or head.")
-    var to: String
+    @Argument(help: "The older state: a checkpoint file or a height.") var from: String
+    @Argument(help: "The newer state: a checkpoint file, a height or head.") var to: String
 
     @Option(
         help: """
@@ -47,12 +44,10 @@ struct AuditDiffCommand: AsyncParsableCommand {
             """)
     var trust: String?
 
-    @Option(help: "The data directory of a stopped node, instead of a server.")
-    var data: String?
-
-    @OptionGroup package var channel: CLIKit.ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Option(help: "The data directory of a stopped node, instead of a server.") var data: String?
+    @OptionGroup var channel: CLIKit.ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard from != "head" else {

@@ -17,12 +17,8 @@ struct AuditErasureCommand: AsyncParsableCommand {
             """, examples: "41.cert --trust genesis.cairn",
         "41.cert --trust genesis.cairn --server https://clinic")
 
-    @Argument(help: "The certificate file.")
-    var certificate: String
-
-    @Option(help: "The genesis file, or a file of checkpoint keys.")
-    var trust: String
-
+    @Argument(help: "The certificate file.") var certificate: String
+    @Option(help: "The genesis file, or a file of checkpoint keys.") var trust: String
     @Option(help: "The address of a node that stored the records; repeat for each node.")
     var server: [String] = []
 
@@ -30,7 +26,7 @@ struct AuditErasureCommand: AsyncParsableCommand {
         help: "The timestamp authority's certificates (PEM); without them no timestamp is trusted.")
     var timestampCertificates: String?
 
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let verifier = ErasureVerifier(

@@ -9,9 +9,9 @@ struct NetworkContractsCommand: AsyncParsableCommand {
         "network contracts", "List the ledger's active contract versions and paused contracts.",
         examples: "")
 
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         try await server.withClient { client, _ in
@@ -75,7 +75,6 @@ struct NetworkActivateCommand: AsyncParsableCommand {
 
     @Option(help: "Blocks until activation; an idle ledger adds the last 1,000, one a second.")
     var after: UInt64 = 10
-
     @Option(help: "The Cairn release that provides these versions. (default: this release)")
     var release: String?
 
@@ -86,7 +85,7 @@ struct NetworkActivateCommand: AsyncParsableCommand {
             """)
     var unknown = false
 
-    @OptionGroup package var acting: Acting
+    @OptionGroup var acting: Acting
 
     func validate() throws {
         guard after > 0, after < 1 << 32 else {
@@ -138,7 +137,7 @@ struct NetworkCancelCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network cancel", "Cancel the pending contract activation.", examples: "")
 
-    @OptionGroup package var acting: Acting
+    @OptionGroup var acting: Acting
 
     func run() async throws {
         try await acting.decide { status, _ in
@@ -157,10 +156,8 @@ struct NetworkPauseCommand: AsyncParsableCommand {
         "network pause", "Pause one contract; reads and other contracts are unaffected.",
         examples: "records")
 
-    @Argument(help: "The contract.")
-    var contract: String
-
-    @OptionGroup package var acting: Acting
+    @Argument(help: "The contract.") var contract: String
+    @OptionGroup var acting: Acting
 
     func run() async throws {
         try await acting.decide { _, _ in Act.pause(contract) }
@@ -171,10 +168,8 @@ struct NetworkResumeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network resume", "Resume a paused contract.", examples: "records")
 
-    @Argument(help: "The contract.")
-    var contract: String
-
-    @OptionGroup package var acting: Acting
+    @Argument(help: "The contract.") var contract: String
+    @OptionGroup var acting: Acting
 
     func run() async throws {
         try await acting.decide { _, _ in Act.resume(contract) }

@@ -15,14 +15,11 @@ struct NetworkAuthoritiesCommand: AsyncParsableCommand {
 
     @Argument(help: "The attribute's name, for example specialty. (default: list all)")
     var attribute: String?
-
     @Argument(help: "The members that can attest it from now on, by name or id.")
     var members: [String] = []
-
     @Flag(help: "Remove the authorities, so that a person's own member attests the attribute.")
     var none = false
-
-    @OptionGroup package var acting: Acting
+    @OptionGroup var acting: Acting
 
     func validate() throws {
         guard let attribute else {

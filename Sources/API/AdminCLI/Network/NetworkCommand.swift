@@ -43,11 +43,8 @@ struct NetworkInviteCommand: AsyncParsableCommand {
 
     @Flag(help: "Wait for a join request with this invitation, then ask whether to admit it.")
     var wait = false
-
-    @Flag(help: "With --wait: admit without asking.")
-    var yes = false
-
-    @OptionGroup package var acting: Acting
+    @Flag(help: "With --wait: admit without asking.") var yes = false
+    @OptionGroup var acting: Acting
 
     func validate() throws {
         guard wait || !yes else { throw ValidationError("--yes requires --wait") }
@@ -81,8 +78,8 @@ struct NetworkRequestsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network requests", "List pending join requests.", examples: "")
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         try await server.withClient { client, _ in
@@ -108,13 +105,9 @@ struct NetworkAdmitCommand: AsyncParsableCommand {
         "Admit a new member, or propose its admission if there are several members.",
         examples: "5d0c…")
 
-    @Argument(help: "The member's id, as `cairn network requests` shows it.")
-    var member: String
-
-    @Flag(help: "Admit without asking.")
-    var yes = false
-
-    @OptionGroup package var acting: Acting
+    @Argument(help: "The member's id, as `cairn network requests` shows it.") var member: String
+    @Flag(help: "Admit without asking.") var yes = false
+    @OptionGroup var acting: Acting
 
     func validate() throws {
         guard Identifier(hex: member) != nil else {

@@ -24,8 +24,8 @@ struct NetworkKeysCommand: AsyncParsableCommand {
               cairn verify --proof patient.proof --trust members.keys
             """)
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         try await server.withClient { client, _ in

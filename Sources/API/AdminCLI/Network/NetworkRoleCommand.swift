@@ -12,16 +12,10 @@ struct NetworkRoleCommand: AsyncParsableCommand {
             until `cairn person revoke`.
             """, examples: "midwife --like nurse", "midwife --retire")
 
-    @Argument(help: "The role's name: lower-case letters, digits and hyphens.")
-    var name: String
-
-    @Option(help: "Add the role, with the permissions of this built-in role.")
-    var like: String?
-
-    @Flag(help: "Retire the role.")
-    var retire = false
-
-    @OptionGroup package var acting: Acting
+    @Argument(help: "The role's name: lower-case letters, digits and hyphens.") var name: String
+    @Option(help: "Add the role, with the permissions of this built-in role.") var like: String?
+    @Flag(help: "Retire the role.") var retire = false
+    @OptionGroup var acting: Acting
 
     func validate() throws {
         guard retire == (like == nil) else {

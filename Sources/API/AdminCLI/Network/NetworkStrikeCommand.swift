@@ -17,11 +17,8 @@ struct NetworkStrikeCommand: AsyncParsableCommand {
 
     @Argument(help: "The member, by name or id; removing your own member needs no other approval.")
     var member: String
-
-    @Flag(help: "Remove the member without asking.")
-    var yes = false
-
-    @OptionGroup package var acting: Acting
+    @Flag(help: "Remove the member without asking.") var yes = false
+    @OptionGroup var acting: Acting
 
     func run() async throws {
         try await acting.server.withClient { client, wallet in

@@ -16,15 +16,10 @@ struct NetworkUsageCommand: AsyncParsableCommand {
 
     @Option(help: ArgumentHelp("The first month to report.", valueName: "yyyy-mm"))
     var from: String?
-
-    @Option(help: ArgumentHelp("The last month to report.", valueName: "yyyy-mm"))
-    var to: String?
-
-    @Flag(help: "Print CSV with exact numbers, one row per member and month.")
-    var csv = false
-
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Option(help: ArgumentHelp("The last month to report.", valueName: "yyyy-mm")) var to: String?
+    @Flag(help: "Print CSV with exact numbers, one row per member and month.") var csv = false
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard !(csv && output.json) else { throw ValidationError("use either --csv or --json") }

@@ -17,19 +17,14 @@ struct NetworkAddNodeCommand: AsyncParsableCommand {
 
             """, examples: "--data ./data --to ./replica")
 
-    @Option(help: "The data directory of a running node of your member.")
-    var data = "./data"
-
-    @Option(help: "The replica's data directory; it must not exist.")
-    var to: String
-
+    @Option(help: "The data directory of a running node of your member.") var data = "./data"
+    @Option(help: "The replica's data directory; it must not exist.") var to: String
     @Flag(help: "Refuse writes while no replica is in sync, instead of keeping keys on one node.")
     var requireReplica = false
-
-    @OptionGroup package var keys: KeyOptions
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var keys: KeyOptions
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         try SecretsCommand.check(DataDirectory(data))
@@ -76,12 +71,10 @@ struct NetworkRetireNodeCommand: AsyncParsableCommand {
 
             """, examples: "5d0c…")
 
-    @Argument(help: "The node's id, as add-node printed it.")
-    var node: String
-
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "The node's id, as add-node printed it.") var node: String
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         guard let node = Identifier(hex: node) else {

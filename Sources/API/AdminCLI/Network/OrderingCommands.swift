@@ -19,9 +19,9 @@ struct OrderingShowCommand: AsyncParsableCommand {
         "Show what orders transactions, since which block, and the finality quorum.",
         examples: "--json")
 
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         try await server.withClient { client, _ in
@@ -60,9 +60,8 @@ struct OrderingEtcdCommand: AsyncParsableCommand {
 
     @Option(help: ArgumentHelp("The client URLs of one etcd cluster.", valueName: "url[,url…]"))
     var endpoints: String
-
     @OptionGroup var check: EtcdCheck
-    @OptionGroup package var acting: Acting
+    @OptionGroup var acting: Acting
 
     func run() async throws {
         let urls = try EtcdEndpoints.parse(
@@ -98,7 +97,7 @@ struct NetworkQuorumCommand: AsyncParsableCommand {
         })
     var quorum: WireFinalityQuorum
 
-    @OptionGroup package var acting: Acting
+    @OptionGroup var acting: Acting
 
     func run() async throws {
         let contract = ("members", Consensus.membersVersion)

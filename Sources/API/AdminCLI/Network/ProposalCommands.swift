@@ -10,9 +10,9 @@ struct NetworkProposalsCommand: AsyncParsableCommand {
         "network proposals", "List the proposals on the ledger that await signatures.", examples: ""
     )
 
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         try await server.withClient { client, _ in
@@ -48,7 +48,7 @@ struct NetworkApproveCommand: AsyncParsableCommand {
         "network approve", "Approve a proposal; the last required approval executes it.",
         examples: "9ac1…")
 
-    @OptionGroup package var answer: ProposalAnswer
+    @OptionGroup var answer: ProposalAnswer
     @OptionGroup var check: EtcdCheck
 
     func run() async throws {
@@ -74,8 +74,7 @@ struct NetworkRefuseCommand: AsyncParsableCommand {
 
     @Option(help: "A reason code, stored on the ledger: lower-case letters, digits, hyphens.")
     var reason: String
-
-    @OptionGroup package var answer: ProposalAnswer
+    @OptionGroup var answer: ProposalAnswer
 
     func validate() throws {
         guard Name.isValid(reason) else {
@@ -95,11 +94,9 @@ struct NetworkStampCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network stamp", "Add the wallet's signature to a transaction file.", examples: "act.file")
 
-    @Argument(help: "The transaction file written by --out.")
-    var file: String
-
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "The transaction file written by --out.") var file: String
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         var act = try ActFile.read(file)
@@ -127,9 +124,8 @@ struct NetworkSubmitCommand: AsyncParsableCommand {
 
     @Argument(help: "The transaction file written by --out and signed by the others.")
     var file: String
-
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let act = try ActFile.read(file)
@@ -155,12 +151,10 @@ enum ActFile {
 
 /// What the commands share that approve or refuse a proposal.
 struct ProposalAnswer: ParsableArguments {
-    @Argument(help: "The proposal's id, as `cairn network proposals` shows it.")
-    var id: String
-
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "The proposal's id, as `cairn network proposals` shows it.") var id: String
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws { _ = try digest() }
 

@@ -16,14 +16,10 @@ struct PersonApplicationsCommand: AsyncParsableCommand {
 
             """, examples: "", "5d0c… --end 07be…")
 
-    @Argument(help: "The person's id, or `me`.")
-    var person = "me"
-
-    @Option(help: "The id of the grant to revoke, as shown in the list.")
-    var end: String?
-
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "The person's id, or `me`.") var person = "me"
+    @Option(help: "The id of the grant to revoke, as shown in the list.") var end: String?
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         if person != "me" { _ = try PeopleChange.person(person) }

@@ -12,7 +12,6 @@ struct PersonEnrolCommand: AsyncParsableCommand {
 
     @Option(help: "The person's wallet file, or the output of `cairn wallet show` for it.")
     var walletPublic: String?
-
     @Option(help: "The person's id, if no wallet file is given. (default: a new id)")
     var person: String?
 
@@ -23,13 +22,9 @@ struct PersonEnrolCommand: AsyncParsableCommand {
             """)
     var key: [String] = []
 
-    @Option(help: "A role; may be repeated.")
-    var role: [String] = []
-
-    @Option(help: "The member's id. (default: the administrator's member)")
-    var member: String?
-
-    @OptionGroup package var change: PeopleChange
+    @Option(help: "A role; may be repeated.") var role: [String] = []
+    @Option(help: "The member's id. (default: the administrator's member)") var member: String?
+    @OptionGroup var change: PeopleChange
 
     func validate() throws {
         guard walletPublic == nil || (person == nil && key.isEmpty) else {

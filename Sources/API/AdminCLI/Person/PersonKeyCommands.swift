@@ -17,19 +17,13 @@ struct PersonAddKeyCommand: AsyncParsableCommand {
             was created for (--relying-party ID), on the listed origins (--origin URL).
             """, examples: "5d0c… ed25519:Xq2…")
 
-    @Argument(help: "The person's id.")
-    var person: String
-
+    @Argument(help: "The person's id.") var person: String
     @Argument(help: "The public key, scheme:base64url, as `cairn wallet show` prints it.")
     var key: String
-
-    @Option(help: "The domain that the passkey was created for.")
-    var relyingParty: String?
-
+    @Option(help: "The domain that the passkey was created for.") var relyingParty: String?
     @Option(help: "An origin (scheme, host, port) where the passkey may sign; may be repeated.")
     var origin: [String] = []
-
-    @OptionGroup package var change: PeopleChange
+    @OptionGroup var change: PeopleChange
 
     func validate() throws {
         _ = try PeopleChange.person(person)
@@ -83,13 +77,9 @@ struct PersonRevokeKeyCommand: AsyncParsableCommand {
             signed and that is not yet active.
             """, examples: "5d0c… 91ab…")
 
-    @Argument(help: "The person's id.")
-    var person: String
-
-    @Argument(help: "The key's id, 64 hexadecimal digits.")
-    var key: String
-
-    @OptionGroup package var change: PeopleChange
+    @Argument(help: "The person's id.") var person: String
+    @Argument(help: "The key's id, 64 hexadecimal digits.") var key: String
+    @OptionGroup var change: PeopleChange
 
     func validate() throws {
         _ = try PeopleChange.person(person)

@@ -12,13 +12,10 @@ struct PersonLeaveCommand: AsyncParsableCommand {
             again.
             """, examples: "5d0c…")
 
-    @Argument(help: "The person's id.")
-    var person: String
-
+    @Argument(help: "The person's id.") var person: String
     @Option(help: "A reason code, stored on the ledger: lower-case letters, digits, hyphens.")
     var reason = "left"
-
-    @OptionGroup package var change: PeopleChange
+    @OptionGroup var change: PeopleChange
 
     func validate() throws {
         _ = try PeopleChange.person(person)

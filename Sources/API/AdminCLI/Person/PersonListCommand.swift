@@ -29,8 +29,7 @@ struct PersonShowCommand: RouteCommand {
         "person show", "Show a person's member, roles, attributes and keys.", examples: "me",
         "5d0c…")
 
-    @Argument(help: "The person's id, or `me`.")
-    var person = "me"
+    @Argument(help: "The person's id, or `me`.") var person = "me"
 
     func validate() throws {
         if person != "me" { _ = try PeopleChange.person(person) }

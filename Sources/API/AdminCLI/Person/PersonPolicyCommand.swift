@@ -49,7 +49,6 @@ struct PersonPolicyCommand: AsyncParsableCommand {
 
     @Option(help: "The classes of records that no rule can classify; same values as --restrict.")
     var unknown: String?
-
     @Option(help: "How patients see who read their records: name, role or department.")
     var readers: String?
 
@@ -67,9 +66,9 @@ struct PersonPolicyCommand: AsyncParsableCommand {
             """)
     var writeBy: String?
 
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         var policy = WireAccessPolicy()

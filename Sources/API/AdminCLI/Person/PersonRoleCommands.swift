@@ -12,8 +12,8 @@ struct PersonGrantCommand: AsyncParsableCommand {
             has designated authorities for them; see `cairn network authorities`.
             """, examples: "nurse 5d0c…", "specialty=cardiology 5d0c…")
 
-    @OptionGroup package var target: PersonRole
-    @OptionGroup package var change: PeopleChange
+    @OptionGroup var target: PersonRole
+    @OptionGroup var change: PeopleChange
 
     func run() async throws {
         let person = try PeopleChange.person(target.person)
@@ -31,8 +31,8 @@ struct PersonRevokeCommand: AsyncParsableCommand {
         "person revoke", "Revoke a person's role or attribute.", examples: "nurse 5d0c…",
         "specialty=cardiology 5d0c…")
 
-    @OptionGroup package var target: PersonRole
-    @OptionGroup package var change: PeopleChange
+    @OptionGroup var target: PersonRole
+    @OptionGroup var change: PeopleChange
 
     func run() async throws {
         let person = try PeopleChange.person(target.person)
@@ -49,9 +49,7 @@ struct PersonRevokeCommand: AsyncParsableCommand {
 struct PersonRole: ParsableArguments {
     @Argument(help: "The role, for example practitioner, or an attribute, NAME=VALUE.")
     var role: String
-
-    @Argument(help: "The person's id.")
-    var person: String
+    @Argument(help: "The person's id.") var person: String
 
     func validate() throws {
         _ = try PeopleChange.person(person)

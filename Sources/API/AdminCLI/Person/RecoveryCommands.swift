@@ -23,19 +23,12 @@ struct PersonPlanRecoveryCommand: AsyncParsableCommand {
     /// Longest delay that the ledger takes.
     private static let daysMax: UInt64 = 365
 
-    @Option(help: "A person's id; may be repeated.")
-    var trustee: [String] = []
-
-    @Option(help: "A member's id; may be repeated.")
-    var member: [String] = []
-
-    @Option(help: "How many of them must approve. (default: all)")
-    var needed: UInt32?
-
+    @Option(help: "A person's id; may be repeated.") var trustee: [String] = []
+    @Option(help: "A member's id; may be repeated.") var member: [String] = []
+    @Option(help: "How many of them must approve. (default: all)") var needed: UInt32?
     @Option(help: "Days before a new key becomes valid, during which you can revoke it.")
     var days: UInt64 = 3
-
-    @OptionGroup package var change: PeopleChange
+    @OptionGroup var change: PeopleChange
 
     func validate() throws {
         let all = try trustee.map(PeopleChange.person) + members()
@@ -87,13 +80,10 @@ struct PersonRecoverCommand: AsyncParsableCommand {
             directly.
             """, examples: "5d0c… ed25519:Xq2…")
 
-    @Argument(help: "The person's id.")
-    var person: String
-
+    @Argument(help: "The person's id.") var person: String
     @Argument(help: "The new public key, scheme:base64url, as `cairn wallet show` prints it.")
     var key: String
-
-    @OptionGroup package var change: PeopleChange
+    @OptionGroup var change: PeopleChange
 
     func validate() throws {
         _ = try PeopleChange.person(person)

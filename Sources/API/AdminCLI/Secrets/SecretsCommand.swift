@@ -30,10 +30,8 @@ struct SecretsStatusCommand: AsyncParsableCommand {
         "secrets status", "Show how the node's keys are protected and when each was last rotated.",
         examples: "--data /var/lib/cairn")
 
-    @Option(help: "The node's data directory.")
-    var data = "./data"
-
-    @OptionGroup package var output: OutputOptions
+    @Option(help: "The node's data directory.") var data = "./data"
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let directory = DataDirectory(data)

@@ -26,11 +26,8 @@ struct SecretsProtectCommand: AsyncParsableCommand {
               cairn secrets protect --plain
             """)
 
-    @Option(help: "The node's data directory.")
-    var data = "./data"
-
-    @Flag(help: "Encrypt the keys with a passphrase.")
-    var passphrase = false
+    @Option(help: "The node's data directory.") var data = "./data"
+    @Flag(help: "Encrypt the keys with a passphrase.") var passphrase = false
 
     @Option(
         help: """
@@ -41,15 +38,12 @@ struct SecretsProtectCommand: AsyncParsableCommand {
 
     @Option(help: "With --pkcs11: the token's label, if there are several tokens.")
     var label: String?
-
     @Flag(help: "Rely on file permissions only, as a new node does; the node can start unattended.")
     var plain = false
-
     @Option(help: "A file with the new passphrase or the token's PIN; may be /dev/fd/N.")
     var newFrom: String?
-
-    @OptionGroup package var keys: KeyOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var keys: KeyOptions
+    @OptionGroup var output: OutputOptions
 
     /// Ample, since the node polls several times a second.
     private static let waitMs = 10_000

@@ -25,13 +25,10 @@ struct SecretsRotateCommand: AsyncParsableCommand {
 
     @Argument(help: "stamp, transport, sealing, checkpoint, authority, token, claim or storage.")
     var kind: NodeKeys.Kind
-
-    @Option(help: "The node's data directory.")
-    var data = "./data"
-
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Option(help: "The node's data directory.") var data = "./data"
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     /// Rotating the storage key rewrites the whole index.
     private static let waitMs = 300_000

@@ -36,13 +36,9 @@ struct ProviderListCommand: RouteCommand {
 
 /// Options of the commands that change a node's providers.
 struct ProviderEditing: ParsableArguments {
-    @Argument(help: "The storage backend's name.")
-    var name: String
-
-    @Option(help: "The node's data directory.")
-    var data = "./data"
-
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "The storage backend's name.") var name: String
+    @Option(help: "The node's data directory.") var data = "./data"
+    @OptionGroup var output: OutputOptions
 
     /// Changes the file, and says what is done.
     func edit(
@@ -68,41 +64,21 @@ struct ProviderAddCommand: AsyncParsableCommand {
             """, examples: "7 --directory /disk7/cairn --jurisdiction DE",
         "b --bucket c --endpoint URL --region fr-par", "i --ipfs http://127.0.0.1:5001")
 
-    @OptionGroup package var editing: ProviderEditing
-
+    @OptionGroup var editing: ProviderEditing
     @Option(help: "A directory; a relative path is resolved against the data directory.")
     var directory: String?
-
-    @Option(help: "A bucket at an S3-compatible service.")
-    var bucket: String?
-
-    @Option(help: "The service's URL.")
-    var endpoint: String?
-
-    @Option(help: "The service's region.")
-    var region: String?
-
-    @Option(help: "The URL of the RPC API of kubo, an IPFS node.")
-    var ipfs: String?
-
+    @Option(help: "A bucket at an S3-compatible service.") var bucket: String?
+    @Option(help: "The service's URL.") var endpoint: String?
+    @Option(help: "The service's region.") var region: String?
+    @Option(help: "The URL of the RPC API of kubo, an IPFS node.") var ipfs: String?
     @Option(help: "A key prefix within the bucket, or a prefix for kubo's pin names.")
     var prefix: String?
-
-    @Option(help: "The bucket addressing style: path or host.")
-    var addressing: String?
-
+    @Option(help: "The bucket addressing style: path or host.") var addressing: String?
     @Option(help: "The file with the account's access key, or with kubo's bearer token.")
     var credentials: String?
-
-    @Option(help: "The https address of another member's node.")
-    var peer: String?
-
-    @Option(help: "That member's id.")
-    var member: String?
-
-    @Option(help: "The storage tier: hot, or cold for data that is not in use.")
-    var tier: String?
-
+    @Option(help: "The https address of another member's node.") var peer: String?
+    @Option(help: "That member's id.") var member: String?
+    @Option(help: "The storage tier: hot, or cold for data that is not in use.") var tier: String?
     @Option(help: "The backend's jurisdiction: an ISO 3166-1 code such as DE.")
     var jurisdiction: String?
 
@@ -133,7 +109,7 @@ struct ProviderDrainCommand: AsyncParsableCommand {
 
             """, examples: "2")
 
-    @OptionGroup package var editing: ProviderEditing
+    @OptionGroup var editing: ProviderEditing
 
     private static let pauseMilliseconds = 200
     /// If draining has not begun by then, no node is running or it refused the file.
@@ -173,7 +149,7 @@ struct ProviderRemoveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "vault provider remove", "Remove a drained storage backend.", examples: "2")
 
-    @OptionGroup package var editing: ProviderEditing
+    @OptionGroup var editing: ProviderEditing
 
     func run() async throws {
         let name = editing.name

@@ -22,11 +22,8 @@ struct VaultWhereCommand: RouteCommand {
             fragments, and encrypted packs also contain other patients' records.
             """, examples: "41", "--record DocumentReference/7f3a")
 
-    @Argument(help: "A patient's id, to cover all of their records.")
-    var subject: String?
-
-    @Option(help: "Type/ID, or a record's 32 hexadecimal digits.")
-    var record: String?
+    @Argument(help: "A patient's id, to cover all of their records.") var subject: String?
+    @Option(help: "Type/ID, or a record's 32 hexadecimal digits.") var record: String?
 
     func validate() throws {
         guard (record == nil) != (subject == nil) else {

@@ -14,10 +14,8 @@ struct VaultRebuildCommand: AsyncParsableCommand {
             no catalogue, if unavailable storage backends may hold missing packs.
             """, examples: "--data /var/lib/cairn")
 
-    @Option(help: "The node's data directory.")
-    var data = "./data"
-
-    @OptionGroup package var output: OutputOptions
+    @Option(help: "The node's data directory.") var data = "./data"
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let keepers = FragmentClients(hosts: [])

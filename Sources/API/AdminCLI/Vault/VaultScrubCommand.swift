@@ -14,8 +14,8 @@ struct VaultScrubCommand: AsyncParsableCommand {
 
             """, examples: "")
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     private static let pauseMilliseconds = 300
 

@@ -11,11 +11,8 @@ struct WalletCardCommand: ParsableCommand {
 
             """, examples: "--out ada.card", "--wallet ada.wallet --out ada.card")
 
-    @Option(help: "The wallet (CAIRN_WALLET).")
-    var wallet: String?
-
-    @Option(help: "The file to write.")
-    var out: String
+    @Option(help: "The wallet (CAIRN_WALLET).") var wallet: String?
+    @Option(help: "The file to write.") var out: String
 
     @Flag(
         name: .customLong("x25519"),
@@ -25,7 +22,7 @@ struct WalletCardCommand: ParsableCommand {
             """)
     var usesX25519 = false
 
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var output: OutputOptions
 
     func run() throws {
         let card = try SealingCard(

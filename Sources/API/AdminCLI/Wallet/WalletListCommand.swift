@@ -8,10 +8,8 @@ struct WalletListCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "wallet list", "List the wallets in a folder.", examples: "", "~/wallets --json")
 
-    @Argument(help: "The folder.")
-    var folder = "./data/wallets"
-
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "The folder.") var folder = "./data/wallets"
+    @OptionGroup var output: OutputOptions
 
     func run() throws {
         guard let names = try? FileManager.default.contentsOfDirectory(atPath: folder) else {

@@ -12,28 +12,16 @@ struct WalletNewCommand: AsyncParsableCommand {
             """, examples: "--out ada.wallet --label 'Ada Byron'",
         "--out ada.wallet --genesis genesis.cairn --passphrase")
 
-    @Option(help: "The file to write.")
-    var out = "./cairn.wallet"
-
-    @Option(help: "The signature scheme: ed25519 or p256.")
-    var scheme = "ed25519"
-
-    @Option(help: "A label for the wallet.")
-    var label = "wallet"
-
+    @Option(help: "The file to write.") var out = "./cairn.wallet"
+    @Option(help: "The signature scheme: ed25519 or p256.") var scheme = "ed25519"
+    @Option(help: "A label for the wallet.") var label = "wallet"
     @Option(help: "The person's id, if they already have one. (default: a new id)")
     var person: String?
-
     @Option(help: "The network's genesis file; if omitted, the server is queried.")
     var genesis: String?
-
-    @Option(help: "The node's address (CAIRN_SERVER).")
-    var server: String?
-
-    @Flag(help: "Encrypt the keys with a passphrase.")
-    var passphrase = false
-
-    @OptionGroup package var output: OutputOptions
+    @Option(help: "The node's address (CAIRN_SERVER).") var server: String?
+    @Flag(help: "Encrypt the keys with a passphrase.") var passphrase = false
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard KeyScheme(name: scheme) != nil else {

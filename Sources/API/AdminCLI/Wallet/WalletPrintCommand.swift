@@ -14,13 +14,9 @@ struct WalletPrintCommand: ParsableCommand {
             limit.
             """, examples: "--wallet paper.wallet --out paper.html")
 
-    @Option(help: "The wallet (CAIRN_WALLET).")
-    var wallet: String?
-
-    @Option(help: "The page to write; nothing is overwritten.")
-    var out: String
-
-    @OptionGroup package var output: OutputOptions
+    @Option(help: "The wallet (CAIRN_WALLET).") var wallet: String?
+    @Option(help: "The page to write; nothing is overwritten.") var out: String
+    @OptionGroup var output: OutputOptions
 
     func run() throws {
         let wallet = try ServerOptions.openWallet(wallet)

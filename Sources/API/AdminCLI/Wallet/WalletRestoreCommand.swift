@@ -13,22 +13,12 @@ struct WalletRestoreCommand: ParsableCommand {
     /// Ten times the size of a wallet with the most keys.
     private static let fileBytesMax = 16 * 1024
 
-    @Argument(help: "The file with the digits.")
-    var file: String
-
-    @Option(help: "The wallet to write; nothing is overwritten.")
-    var out: String
-
-    @Option(help: "A label for the wallet.")
-    var label = "wallet"
-
-    @Option(help: "The node's address, to store in the wallet.")
-    var server: String?
-
-    @Flag(help: "Encrypt the keys with a passphrase.")
-    var passphrase = false
-
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "The file with the digits.") var file: String
+    @Option(help: "The wallet to write; nothing is overwritten.") var out: String
+    @Option(help: "A label for the wallet.") var label = "wallet"
+    @Option(help: "The node's address, to store in the wallet.") var server: String?
+    @Flag(help: "Encrypt the keys with a passphrase.") var passphrase = false
+    @OptionGroup var output: OutputOptions
 
     func run() throws {
         let bytes = try FileWriting.read(file, bytesMax: Self.fileBytesMax)

@@ -9,10 +9,8 @@ struct WalletShowCommand: ParsableCommand {
         "wallet show", "Show a wallet's public part, which an administrator needs for enrolment.",
         examples: "ada.wallet > ada.public")
 
-    @Argument(help: "The wallet file.")
-    var file: String
-
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "The wallet file.") var file: String
+    @OptionGroup var output: OutputOptions
 
     func run() throws {
         WalletPrinting.show(try WalletFile.read(file), path: file, asJSON: output.json)

@@ -18,11 +18,9 @@ struct DirectoryCommand: AsyncParsableCommand {
 
             """, examples: "okafor", "cardiology")
 
-    @Argument(help: "Part of a name, role or attribute. (default: all)")
-    var text: String?
-
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @Argument(help: "Part of a name, role or attribute. (default: all)") var text: String?
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let (text, asJSON) = (text ?? "", output.json)

@@ -16,8 +16,7 @@ struct InboxCommand: RouteCommand {
 
             """, examples: "--days 7")
 
-    @Option(help: "Number of days to show, 1 to 365.")
-    var days: UInt64 = 30
+    @Option(help: "Number of days to show, 1 to 365.") var days: UInt64 = 30
 
     func validate() throws {
         guard (1...365).contains(days) else {

@@ -20,8 +20,7 @@ struct TestCatalogueCommand: ParsableCommand {
         subcommands: [Starter.self, Validate.self, Export.self, Import.self])
 
     struct Site: ParsableArguments {
-        @Option(help: "The node's data directory.")
-        var data = "./data"
+        @Option(help: "The node's data directory.") var data = "./data"
 
         func path() throws -> String {
             guard FileSystem.exists(DataDirectory(data).chain) else {
@@ -44,9 +43,7 @@ struct TestCatalogueCommand: ParsableCommand {
             "test-catalogue validate", "Check a catalogue's format, not its clinical content.",
             examples: "tests.txt")
 
-        @Argument(help: "The whole catalogue.")
-        var file: String
-
+        @Argument(help: "The whole catalogue.") var file: String
         @OptionGroup var output: OutputOptions
 
         func run() throws { try check(file, savingTo: nil, output) }
@@ -77,9 +74,7 @@ struct TestCatalogueCommand: ParsableCommand {
             discussion: "A running node uses it at once. An invalid file changes nothing.",
             examples: "tests.txt --data /var/lib/cairn")
 
-        @Argument(help: "The whole catalogue.")
-        var file: String
-
+        @Argument(help: "The whole catalogue.") var file: String
         @OptionGroup var site: Site
         @OptionGroup var output: OutputOptions
 

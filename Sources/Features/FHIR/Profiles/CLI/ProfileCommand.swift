@@ -21,8 +21,7 @@ struct ProfileCommand: AsyncParsableCommand {
             "profile list", "List installed packages and required profiles.",
             examples: "--available")
 
-        @Flag(help: "List the profiles that can be required.")
-        var available = false
+        @Flag(help: "List the profiles that can be required.") var available = false
 
         func call() throws -> PrintedCall {
             guard available else {
@@ -39,7 +38,6 @@ struct ProfileCommand: AsyncParsableCommand {
     struct Selection: ParsableArguments {
         @Argument(help: "Canonical URLs or their last parts, optionally with |VERSION.")
         var profiles: [String] = []
-
         @Flag(help: "The profiles that each resource declares in meta.profile.")
         var declared = false
 

@@ -13,8 +13,7 @@ struct ValidateCommand: ParsableCommand {
             """, examples: "patient.json --package us-core.tgz",
         "summary.json --package ips.tgz --profile Bundle-uv-ips")
 
-    @Argument(help: "Files of FHIR JSON, NDJSON or XML, and folders of them.")
-    var paths: [String]
+    @Argument(help: "Files of FHIR JSON, NDJSON or XML, and folders of them.") var paths: [String]
 
     @Option(
         name: .customLong("package"),

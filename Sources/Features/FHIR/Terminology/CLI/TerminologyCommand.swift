@@ -28,7 +28,6 @@ struct TerminologyCommand: AsyncParsableCommand {
 
         @Argument(help: "The release as downloaded: a file, a folder or a zip file.")
         var file: String
-
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
 
@@ -59,11 +58,8 @@ struct TerminologyCommand: AsyncParsableCommand {
             "terminology search", "Find codes by name, as the console's fields do.",
             examples: "type 2 diabetes", "amoxil --kind medicine")
 
-        @Argument(help: "Words of the name, or the start of a code.")
-        var words: [String]
-
-        @Option(help: "What to look for.")
-        var kind = TermKind.diagnosis
+        @Argument(help: "Words of the name, or the start of a code.") var words: [String]
+        @Option(help: "What to look for.") var kind = TermKind.diagnosis
 
         func call() throws -> PrintedCall {
             let search = TermSearch(text: words.joined(separator: " "), kind: kind)

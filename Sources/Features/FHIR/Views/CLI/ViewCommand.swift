@@ -39,20 +39,15 @@ struct ViewRunCommand: ParsableCommand {
               gunzip -c export.ndjson.gz | cairn view run results.json -
             """)
 
-    @Argument(help: "The ViewDefinition, a JSON file.", completion: .file())
-    var view: String
+    @Argument(help: "The ViewDefinition, a JSON file.", completion: .file()) var view: String
 
     @Argument(
         help: "Files, folders of .json, .ndjson and .jsonl files, or - for standard input.",
         completion: .file())
     var files: [String]
 
-    @Option(help: "The table's format; csv unless --json is given.")
-    var format: TableFormat?
-
-    @Flag(help: "Leave out the header row of CSV.")
-    var noHeader = false
-
+    @Option(help: "The table's format; csv unless --json is given.") var format: TableFormat?
+    @Flag(help: "Leave out the header row of CSV.") var noHeader = false
     @OptionGroup var output: OutputOptions
 
     func run() throws {

@@ -145,8 +145,8 @@ struct PolicyCommand: ParsableCommand {
         var subject: String
         @Option(help: "The insurer's name or id.") var insurer: String?
         @Option(help: "With Patient/ID: the code of a service.") var code: [String] = []
-        @Option(help: "With Patient/ID: the day of the service; today by default.") var date:
-            String?
+        @Option(help: "With Patient/ID: the day of the service; today by default.")
+        var date: String?
 
         func call() throws -> PrintedCall {
             try APICall.untyped(request()).printing { response in
@@ -182,8 +182,8 @@ struct PolicyCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             "policy plans", "List an insurer's plans.", examples: #"--insurer "Meridian Health""#)
 
-        @Option(help: "The insurer's name or id; by default the officer's own.") var insurer:
-            String?
+        @Option(help: "The insurer's name or id; by default the officer's own.")
+        var insurer: String?
 
         func call() throws -> PrintedCall {
             let target = InsuranceRoutes.plansPath + RequestTarget.query(["insurer": insurer])

@@ -22,21 +22,13 @@ struct BackupCommand: AsyncParsableCommand {
             """, examples: "--data ./data --to ../backup --keys ../safe/cairn.keys",
         "--data ./data --to ../backup --escrow")
 
-    @Option(help: "The node's data directory.")
-    var data = "./data"
-
-    @Option(help: "The backup directory, created if absent.")
-    var to: String
-
-    @Option(help: "The encrypted key file, outside the backup directory.")
-    var keys: String?
-
+    @Option(help: "The node's data directory.") var data = "./data"
+    @Option(help: "The backup directory, created if absent.") var to: String
+    @Option(help: "The encrypted key file, outside the backup directory.") var keys: String?
     @Option(help: "With --keys: the public offline key to use instead of a passphrase.")
     var offlineKey: String?
-
     @Flag(help: "Instead of --keys: send the current keys to the escrow holders.")
     var escrow = false
-
     @OptionGroup var node: KeyOptions
     @OptionGroup var output: OutputOptions
 
@@ -106,18 +98,10 @@ struct RestoreCommand: AsyncParsableCommand {
 
             """, examples: "--from ../backup --keys ../safe/cairn.keys --data ./data")
 
-    @Option(help: "The backup directory.")
-    var from: String
-
-    @Option(help: "The encrypted key file.")
-    var keys: String
-
-    @Option(help: "The private offline key that decrypts the key file.")
-    var offlineKey: String?
-
-    @Option(help: "The data directory to create; it must be absent or empty.")
-    var data: String
-
+    @Option(help: "The backup directory.") var from: String
+    @Option(help: "The encrypted key file.") var keys: String
+    @Option(help: "The private offline key that decrypts the key file.") var offlineKey: String?
+    @Option(help: "The data directory to create; it must be absent or empty.") var data: String
     @OptionGroup var output: OutputOptions
 
     func run() async throws {

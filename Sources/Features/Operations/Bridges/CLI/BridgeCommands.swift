@@ -27,9 +27,7 @@ struct BridgeCommands: ParsableCommand {
 
 /// What the commands that take a vote share.
 struct BridgeVote: ParsableArguments {
-    @Argument(help: "What this network calls the other.")
-    var name: String
-
+    @Argument(help: "What this network calls the other.") var name: String
     @OptionGroup var acting: Acting
 
     func validate() throws {

@@ -29,9 +29,7 @@ struct PrivateChannelCommand: ParsableCommand {
 
 /// What the commands that change a channel share.
 struct AgreementOptions: ParsableArguments {
-    @Argument(help: "The channel's name.")
-    var name: String
-
+    @Argument(help: "The channel's name.") var name: String
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
 
@@ -81,10 +79,8 @@ struct ChannelCreateCommand: AsyncParsableCommand {
         examples: "trade --member Maker --member Pharmacy")
 
     @OptionGroup var agreement: AgreementOptions
-
     @Option(help: "A member's name or id; repeat it for each. Your own is always included.")
     var member: [String] = []
-
     @Option(help: "How long an exit from the stopped channel can be challenged.")
     var challengeSeconds = UInt32(ChannelCommand.challengeMsDefault / 1_000)
 
@@ -144,9 +140,7 @@ struct ChannelAddMemberCommand: AsyncParsableCommand {
         examples: "trade Wholesaler")
 
     @OptionGroup var agreement: AgreementOptions
-
-    @Argument(help: "The new member's name or id.")
-    var member: String
+    @Argument(help: "The new member's name or id.") var member: String
 
     func run() async throws {
         try await agreement.submit { [name = agreement.name, member] list in

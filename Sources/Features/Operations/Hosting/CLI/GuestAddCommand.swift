@@ -21,19 +21,12 @@ struct GuestAddCommand: AsyncParsableCommand {
         "valle --member 'Clínica del Valle' --config valle.json")
 
     @OptionGroup var local: GuestCommand.Local
-
-    @Option(help: "The member's name, which cannot change after its admission.")
-    var member: String
-
-    @Option(help: "HOST:PORT on which the guest's node listens.")
-    var listen: String?
-
+    @Option(help: "The member's name, which cannot change after its admission.") var member: String
+    @Option(help: "HOST:PORT on which the guest's node listens.") var listen: String?
     @Option(help: "The https URL for the guest's people, with a host name of its own.")
     var publicURL: String?
-
     @Option(help: "A file with more of the guest's settings, as for `cairn serve`. It is copied.")
     var config: String?
-
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
 

@@ -28,9 +28,7 @@ struct GuestCommand: ParsableCommand {
     struct Local: ParsableArguments {
         @Argument(help: "The guest's short name: lower-case letters, digits and hyphens.")
         var name: String
-
-        @Option(help: "The host's data directory.")
-        var data = "./data"
+        @Option(help: "The host's data directory.") var data = "./data"
 
         /// Refuses other users, whose files the node could not read.
         func host() throws -> DataDirectory {
@@ -47,8 +45,7 @@ struct GuestCommand: ParsableCommand {
 
     /// Of the commands that ask the host's node.
     struct Remote: ParsableArguments {
-        @Argument(help: "The guest's short name.")
-        var name: String
+        @Argument(help: "The guest's short name.") var name: String
 
         func call(_ route: Route<NoBody, GuestReport.Entry>, saying: String? = nil) throws
             -> PrintedCall

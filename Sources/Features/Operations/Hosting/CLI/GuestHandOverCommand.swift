@@ -16,16 +16,10 @@ struct GuestHandOverCommand: AsyncParsableCommand {
             """, examples: "valle --to backup --keys keys --offline-key valle.pub")
 
     @OptionGroup var local: GuestCommand.Local
-
-    @Option(help: "The backup directory, created if absent.")
-    var to: String
-
-    @Option(help: "The encrypted key file, outside the backup directory.")
-    var keys: String
-
+    @Option(help: "The backup directory, created if absent.") var to: String
+    @Option(help: "The encrypted key file, outside the backup directory.") var keys: String
     @Option(help: "The guest's public key, from `cairn escrow offline-key create`.")
     var offlineKey: String
-
     @OptionGroup var output: OutputOptions
 
     func run() async throws {

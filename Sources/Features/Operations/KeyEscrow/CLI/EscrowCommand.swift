@@ -40,12 +40,9 @@ struct EscrowSetCommand: AsyncParsableCommand {
 
             """, examples: "--holder https://a --holder https://b --holder https://c")
 
-    @Option(help: "The node's data directory.")
-    var data = "./data"
-
+    @Option(help: "The node's data directory.") var data = "./data"
     @Option(help: "The number of holders needed to recover the keys: at least 2, and not all.")
     var threshold = 2
-
     @Option(help: "The https address of another member's node; repeat for each holder.")
     var holder: [String]
 
@@ -81,9 +78,7 @@ struct EscrowStatusCommand: AsyncParsableCommand {
         "escrow status", "Show the escrow holders and how current their keys are.",
         examples: "--data ./data")
 
-    @Option(help: "The node's data directory.")
-    var data = "./data"
-
+    @Option(help: "The node's data directory.") var data = "./data"
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
@@ -98,9 +93,7 @@ struct EscrowEndCommand: AsyncParsableCommand {
         "escrow end", "End escrow and have all holders destroy their copies of the keys.",
         examples: "--data ./data")
 
-    @Option(help: "The node's data directory.")
-    var data = "./data"
-
+    @Option(help: "The node's data directory.") var data = "./data"
     @OptionGroup var output: OutputOptions
 
     func run() async throws {

@@ -18,15 +18,10 @@ struct EscrowRecoverCommand: AsyncParsableCommand {
 
             """, examples: "--from ../backup --data ./data")
 
-    @Option(help: "The directory of a backup made with --escrow.")
-    var from: String
-
-    @Option(help: "The data directory to create; it must be absent or empty.")
-    var data: String
-
+    @Option(help: "The directory of a backup made with --escrow.") var from: String
+    @Option(help: "The data directory to create; it must be absent or empty.") var data: String
     @Option(help: "The https address of a holder's node that has moved; repeat for each.")
     var holder: [String] = []
-
     @OptionGroup var output: OutputOptions
 
     func validate() throws {

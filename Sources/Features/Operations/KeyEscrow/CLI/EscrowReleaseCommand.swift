@@ -15,18 +15,11 @@ struct EscrowReleaseCommand: AsyncParsableCommand {
             recorded on the ledger, visible to every member.
             """, examples: "5d0c… 91ab…", "5d0c… 91ab… --withdraw")
 
-    @Argument(help: "The id of the member that owns the keys.")
-    var member: String
-
-    @Argument(help: "The recovery key to release the share to.")
-    var key: String
-
+    @Argument(help: "The id of the member that owns the keys.") var member: String
+    @Argument(help: "The recovery key to release the share to.") var key: String
     @Flag(help: "Withdraw the release. This does not recall a share that was already fetched.")
     var withdraw = false
-
-    @Flag(help: "Do not ask for confirmation that the key was compared.")
-    var yes = false
-
+    @Flag(help: "Do not ask for confirmation that the key was compared.") var yes = false
     @OptionGroup var change: PeopleChange
 
     func validate() throws {

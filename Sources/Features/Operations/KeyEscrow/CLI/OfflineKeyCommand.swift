@@ -19,12 +19,9 @@ struct OfflineKeyCreateCommand: AsyncParsableCommand {
             FILE --offline-key safe.key` decrypts them.
             """, examples: "--out safe.key --public offline.pub")
 
-    @Option(help: "The file for the private key; it must not exist.")
-    var out: String
-
+    @Option(help: "The file for the private key; it must not exist.") var out: String
     @Option(name: .customLong("public"), help: "The file for the public key.")
     var publicFile: String
-
     @OptionGroup var output: OutputOptions
 
     func run() async throws {

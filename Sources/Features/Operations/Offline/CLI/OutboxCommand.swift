@@ -64,9 +64,7 @@ struct OutboxReleaseCommand: AsyncParsableCommand {
         "outbox release", "Sign held writes, so that they go to the ledger.",
         examples: "07be… 90d1…")
 
-    @Argument(help: "The writes' ids, from `cairn outbox list`.")
-    var ids: [String]
-
+    @Argument(help: "The writes' ids, from `cairn outbox list`.") var ids: [String]
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
 
@@ -89,12 +87,9 @@ struct OutboxDiscardCommand: AsyncParsableCommand {
         "outbox discard", "Destroy a held write. This cannot be undone.",
         examples: "07be… --dependents 2")
 
-    @Argument(help: "The write's id, from `cairn outbox list`.")
-    var id: String
-
+    @Argument(help: "The write's id, from `cairn outbox list`.") var id: String
     @Option(help: "Confirms the number of later writes that are destroyed with it.")
     var dependents = 0
-
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
 

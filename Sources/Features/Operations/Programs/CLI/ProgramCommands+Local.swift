@@ -13,12 +13,8 @@ extension ProgramCommands {
             "program new", "Write a small working project into a new folder.",
             examples: "counter --language swift", "counter --language rust")
 
-        @Argument(help: "The new folder. Its name becomes the program's.")
-        var name: String
-
-        @Option(help: "The project's language.")
-        var language = ProjectTemplate.swift
-
+        @Argument(help: "The new folder. Its name becomes the program's.") var name: String
+        @Option(help: "The project's language.") var language = ProjectTemplate.swift
         @OptionGroup var output: OutputOptions
 
         func run() throws {
@@ -48,12 +44,9 @@ extension ProgramCommands {
             "program test", "Run a program's tests through the ledger's contract, in memory.",
             examples: "counter.wasm", "counter.wasm --tests overflow.json")
 
-        @Argument(help: "The WebAssembly module.")
-        var file: String
-
+        @Argument(help: "The WebAssembly module.") var file: String
         @Option(help: "The steps to run; tests.json beside the module by default.")
         var tests: String?
-
         @OptionGroup var output: OutputOptions
 
         /// Some ten thousand steps.

@@ -10,17 +10,10 @@ import ProgramsContract
 /// The commands that call and read a deployed program.
 extension ProgramCommands {
     struct Invocation: ParsableArguments {
-        @Argument(help: "The program.")
-        var name: String
-
-        @Argument(help: "One of its methods.")
-        var method: String
-
-        @Argument(help: "The input. Several words are joined by spaces.")
-        var input: [String] = []
-
-        @Flag(help: "Read the input as hexadecimal digits.")
-        var hex = false
+        @Argument(help: "The program.") var name: String
+        @Argument(help: "One of its methods.") var method: String
+        @Argument(help: "The input. Several words are joined by spaces.") var input: [String] = []
+        @Flag(help: "Read the input as hexadecimal digits.") var hex = false
 
         func bytes() throws -> [UInt8] {
             let text = Array(input.joined(separator: " ").utf8)
@@ -117,9 +110,7 @@ extension ProgramCommands {
             "program state", "Print a program's entries; with --json, one page a line.",
             examples: "counter")
 
-        @Argument(help: "The program.")
-        var name: String
-
+        @Argument(help: "The program.") var name: String
         @OptionGroup var options: SigningOptions
 
         func run() async throws {
@@ -146,9 +137,7 @@ extension ProgramCommands {
         static let configuration = CommandConfiguration(
             "program events", "Print a program's latest events, oldest first.", examples: "counter")
 
-        @Argument(help: "The program.")
-        var name: String
-
+        @Argument(help: "The program.") var name: String
         @OptionGroup var ledger: ChannelOptions
 
         func call() throws -> PrintedCall {

@@ -18,12 +18,8 @@ extension ProgramCommands {
                 """,
             examples: "counter.wasm", "v2.wasm --name rebate --channel trade")
 
-        @Argument(help: "The WebAssembly module.")
-        var file: String
-
-        @Option(help: "The program's name; the file's by default.")
-        var name: String?
-
+        @Argument(help: "The WebAssembly module.") var file: String
+        @Option(help: "The program's name; the file's by default.") var name: String?
         @OptionGroup var acting: Acting
 
         func run() async throws {
@@ -52,9 +48,7 @@ extension ProgramCommands {
         static let configuration = CommandConfiguration(
             "program pause", "Propose that a program take no calls.", examples: "counter")
 
-        @Argument(help: "The program.")
-        var name: String
-
+        @Argument(help: "The program.") var name: String
         @OptionGroup var acting: Acting
 
         func run() async throws {
@@ -70,9 +64,7 @@ extension ProgramCommands {
             "program resume", "Propose that a paused program take calls again.", examples: "counter"
         )
 
-        @Argument(help: "The program.")
-        var name: String
-
+        @Argument(help: "The program.") var name: String
         @OptionGroup var acting: Acting
 
         func run() async throws {

@@ -26,12 +26,8 @@ struct CaptureCommand: AsyncParsableCommand {
 
             """, examples: "shipment.jsonld", "--proceed events/*.jsonld")
 
-    @Argument(help: "The documents.", completion: .file())
-    var files: [String]
-
-    @Flag(help: "Store a document's other events when some are refused.")
-    var proceed = false
-
+    @Argument(help: "The documents.", completion: .file()) var files: [String]
+    @Flag(help: "Store a document's other events when some are refused.") var proceed = false
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
 

@@ -12,12 +12,8 @@ struct EventsCommand: AsyncParsableCommand {
             """, examples: "--epc urn:epc:id:sgtin:0614141.107346.2018",
         "EQ_bizStep=shipping GE_eventTime=2026-03-01")
 
-    @Argument(help: "Standard query parameters, each as NAME=VALUE.")
-    var parameters: [String] = []
-
-    @Option(help: "Only events about this EPC URN, pattern or Digital Link.")
-    var epc: String?
-
+    @Argument(help: "Standard query parameters, each as NAME=VALUE.") var parameters: [String] = []
+    @Option(help: "Only events about this EPC URN, pattern or Digital Link.") var epc: String?
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
 

@@ -31,9 +31,7 @@ struct FormularyCommand: AsyncParsableCommand {
             "formulary validate", "Check a formulary's format, not its clinical content.",
             examples: "formulary.txt")
 
-        @Argument(help: "The formulary file.")
-        var file: String
-
+        @Argument(help: "The formulary file.") var file: String
         @OptionGroup var output: OutputOptions
 
         func run() async throws {

@@ -132,8 +132,7 @@ extension PackCommand {
             .temperature, example: "095212340000000013 --celsius 5.5")
 
         @OptionGroup var codes: Codes
-        @Option(parsing: .unconditional, help: "The temperature, in °C.")
-        var celsius: Temperature
+        @Option(parsing: .unconditional, help: "The temperature, in °C.") var celsius: Temperature
         @Option(help: "When it was measured, such as 2027-03-01T14:00:00Z. (default: now)")
         var time: String?
         @OptionGroup var change: Change

@@ -33,7 +33,6 @@ struct PackCommand: AsyncParsableCommand {
     struct Change: ParsableArguments {
         @Option(help: "Repeating the command with the same key changes nothing more.")
         var idempotencyKey: String?
-
         @OptionGroup var ledger: ChannelOptions
 
         func call(_ action: PackAction, _ fill: (inout PackRequest) throws -> Void) throws
@@ -61,8 +60,7 @@ struct PackCommand: AsyncParsableCommand {
             help: "Codes; for commission, serial numbers; for receive and cancel, or a shipment.")
         var codes: [String] = []
 
-        @Option(help: "Read more of them from this file, one on each line.")
-        var file: String?
+        @Option(help: "Read more of them from this file, one on each line.") var file: String?
 
         /// `PackRequest.packsMax` Digital Links.
         private static let fileBytesMax = 4 << 20

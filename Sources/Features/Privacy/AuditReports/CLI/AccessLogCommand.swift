@@ -25,11 +25,8 @@ struct AccessListCommand: RouteCommand {
         "access-log list", "List the newest reads of a patient's records.",
         examples: "41 --count 20")
 
-    @Argument(help: "The patient's id.")
-    var patient: String
-
-    @Option(help: "The maximum number of audit events to list.")
-    var count = 50
+    @Argument(help: "The patient's id.") var patient: String
+    @Option(help: "The maximum number of audit events to list.") var count = 50
 
     func validate() throws {
         guard (1...500).contains(count) else {
@@ -70,12 +67,8 @@ struct AccessSaveCommand: AsyncParsableCommand {
         "access-log save", "Save a patient's audit events with a proof of completeness.",
         examples: "41 --out 41.access")
 
-    @Argument(help: "The patient's id.")
-    var patient: String
-
-    @Option(help: "The file to write.")
-    var out: String
-
+    @Argument(help: "The patient's id.") var patient: String
+    @Option(help: "The file to write.") var out: String
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
 
@@ -99,15 +92,10 @@ struct AccessCheckCommand: ParsableCommand {
         examples: "41.access --trust members.keys",
         "41.access --earlier may.access --trust members.keys")
 
-    @Argument(help: "The saved list.")
-    var file: String
-
+    @Argument(help: "The saved list.") var file: String
     @Option(help: "An earlier saved list, all of whose events must be in this one.")
     var earlier: String?
-
-    @Option(help: "A file of members' checkpoint keys, or the genesis file.")
-    var trust: String
-
+    @Option(help: "A file of members' checkpoint keys, or the genesis file.") var trust: String
     @OptionGroup var output: OutputOptions
 
     func run() throws {
@@ -188,8 +176,7 @@ struct AccessReportCommand: RouteCommand {
 
             """, examples: "--days 30")
 
-    @Option(help: "The number of days to cover, up to 31.")
-    var days = 7
+    @Option(help: "The number of days to cover, up to 31.") var days = 7
 
     func validate() throws {
         guard (1...31).contains(days) else {

@@ -42,9 +42,7 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
 
     @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
     var reason: String
-
-    @Option(help: "The patient's date of birth, such as 1980-05-17.")
-    var born: String?
+    @Option(help: "The patient's date of birth, such as 1980-05-17.") var born: String?
 
     @Option(
         name: .customLong("at"),
@@ -112,12 +110,8 @@ struct EmergencyReviewCommand: AsyncParsableCommand {
             who opened the records.
             """, examples: "07be… --finding justified")
 
-    @Argument(help: "The access's id, from `cairn emergency list`.")
-    var id: String
-
-    @Option(help: "justified or not-justified.")
-    var finding: String
-
+    @Argument(help: "The access's id, from `cairn emergency list`.") var id: String
+    @Option(help: "justified or not-justified.") var finding: String
     @OptionGroup var signing: SigningOptions
 
     func validate() throws {

@@ -37,7 +37,6 @@ struct ConsentGiveCommand: AsyncParsableCommand {
     @OptionGroup var consent: ConsentOptions
     @Option(help: "The witness's wallet, when staff record the patient's decision.")
     var witness: String?
-
     @OptionGroup var signing: SigningOptions
 
     func validate() throws { _ = try consent.draft(forbids: false) }
@@ -60,7 +59,6 @@ struct ConsentRefuseCommand: AsyncParsableCommand {
     @OptionGroup var consent: ConsentOptions
     @Option(help: "The witness's wallet, when staff record the patient's decision.")
     var witness: String?
-
     @OptionGroup var signing: SigningOptions
 
     func validate() throws { _ = try consent.draft(forbids: true) }
@@ -75,8 +73,7 @@ struct ConsentListCommand: RouteCommand {
         "consent list", "List a patient's consents and objections as FHIR Consents.", examples: "41"
     )
 
-    @Argument(help: "The patient's id.")
-    var subject: String
+    @Argument(help: "The patient's id.") var subject: String
 
     func call() throws -> PrintedCall {
         APICall.get("/api/v1/consents?subject=\(RequestTarget.segment(subject))").printingFields()
@@ -92,15 +89,10 @@ struct ConsentEndCommand: AsyncParsableCommand {
 
             """, examples: "07be…")
 
-    @Argument(help: "The consent's id, from `cairn consent list`.")
-    var id: String
-
+    @Argument(help: "The consent's id, from `cairn consent list`.") var id: String
     @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
     var reason = "withdrawn"
-
-    @Option(help: "The witness's wallet, when staff act for the patient.")
-    var witness: String?
-
+    @Option(help: "The witness's wallet, when staff act for the patient.") var witness: String?
     @OptionGroup var signing: SigningOptions
 
     func validate() throws {

@@ -7,8 +7,7 @@ import LedgerCore
 
 /// What somebody permits or forbids, to whom, and for how long.
 struct ConsentOptions: ParsableArguments {
-    @Argument(help: "The patient's id.")
-    var subject: String
+    @Argument(help: "The patient's id.") var subject: String
 
     @Option(
         name: .customLong("for"),
@@ -57,7 +56,6 @@ struct ConsentOptions: ParsableArguments {
 
     @Option(help: "The first day, such as 2027-01-01 (UTC). (default: immediately)")
     var from: String?
-
     @Option(help: "The last day, such as 2027-06-30 (UTC). (default: no end date)")
     var until: String?
 

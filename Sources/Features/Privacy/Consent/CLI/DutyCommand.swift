@@ -21,9 +21,7 @@ struct DutyOpenCommand: AsyncParsableCommand {
         "duty open", "Grant access to a patient's records that a statute requires.",
         examples: "41 --statute ifsg-7 --for 'Health Office'")
 
-    @Option(help: "The statute's code: lower-case letters, digits, hyphens.")
-    var statute: String
-
+    @Option(help: "The statute's code: lower-case letters, digits, hyphens.") var statute: String
     @OptionGroup var terms: ConsentOptions
     @OptionGroup var signing: SigningOptions
 
@@ -50,12 +48,9 @@ struct DutyEndCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "duty end", "End a legal duty that is fulfilled or no longer applies.", examples: "07be…")
 
-    @Argument(help: "The duty's id, from `cairn duty list`.")
-    var id: String
-
+    @Argument(help: "The duty's id, from `cairn duty list`.") var id: String
     @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
     var reason = "met"
-
     @OptionGroup var signing: SigningOptions
 
     func validate() throws {

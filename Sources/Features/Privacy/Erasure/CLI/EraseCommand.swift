@@ -30,19 +30,11 @@ struct EraseCommand: AsyncParsableCommand {
             """)
 
     @OptionGroup var choice: RecordChoice
-
-    @Option(help: "The ground for erasure, from the list above.")
-    var ground: String
-
-    @Option(help: "The file to write the certificate to.")
-    var out: String?
-
+    @Option(help: "The ground for erasure, from the list above.") var ground: String
+    @Option(help: "The file to write the certificate to.") var out: String?
     @Option(help: "The decision's reason code for the ledger. (default: the ground)")
     var reason: String?
-
-    @Flag(help: "Only request the erasure; a privacy officer decides.")
-    var ask = false
-
+    @Flag(help: "Only request the erasure; a privacy officer decides.") var ask = false
     @OptionGroup var erasing: SigningOptions
 
     func validate() throws {

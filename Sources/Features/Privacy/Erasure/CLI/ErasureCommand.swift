@@ -38,10 +38,7 @@ struct ErasureApproveCommand: AsyncParsableCommand {
 
     @OptionGroup var which: ErasureChoice
     @OptionGroup var why: ErasureReason
-
-    @Option(help: "The file to write the certificate to.")
-    var out: String
-
+    @Option(help: "The file to write the certificate to.") var out: String
     @OptionGroup var erasing: SigningOptions
 
     func run() async throws {
@@ -89,10 +86,7 @@ struct ErasureCertificateCommand: AsyncParsableCommand {
         examples: "9ac1… --out 41.cert")
 
     @OptionGroup var which: ErasureChoice
-
-    @Option(help: "The file to write.")
-    var out: String
-
+    @Option(help: "The file to write.") var out: String
     @OptionGroup var erasing: SigningOptions
 
     func run() async throws {

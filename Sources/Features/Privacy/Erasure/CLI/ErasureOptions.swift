@@ -23,11 +23,8 @@ extension SigningOptions {
 
 /// Records on the command line: one with its files, or all of a patient.
 struct RecordChoice: ParsableArguments {
-    @Argument(help: "Type/ID, or a record's 32 hexadecimal digits.")
-    var record: String?
-
-    @Option(help: "A patient's id; selects all their records.")
-    var subject: String?
+    @Argument(help: "Type/ID, or a record's 32 hexadecimal digits.") var record: String?
+    @Option(help: "A patient's id; selects all their records.") var subject: String?
 
     func validate() throws {
         guard (record == nil) != (subject == nil) else {
@@ -63,8 +60,7 @@ struct RecordChoice: ParsableArguments {
 
 /// An erasure or a hold on the command line.
 struct ErasureChoice: ParsableArguments {
-    @Argument(help: "The id, from `cairn erasure list`.")
-    var id: String
+    @Argument(help: "The id, from `cairn erasure list`.") var id: String
 
     func validate() throws { _ = try digest() }
 

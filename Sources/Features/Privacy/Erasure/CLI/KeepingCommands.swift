@@ -54,9 +54,7 @@ struct ErasureRetentionCommand: AsyncParsableCommand {
               imagingstudy de change 30
             """, examples: "schedule.txt")
 
-    @Argument(help: "The file with the rules.")
-    var file: String
-
+    @Argument(help: "The file with the rules.") var file: String
     @OptionGroup var erasing: SigningOptions
 
     func run() async throws {

@@ -29,21 +29,13 @@ struct PortalKeyCommand: AsyncParsableCommand {
         "portal key", "Show the person id and public key for another member to enrol.",
         examples: "Clinic", "Clinic --out clinic.wallet")
 
-    @Argument(help: "The other member: its name or id.")
-    var member: String
-
+    @Argument(help: "The other member: its name or id.") var member: String
     @Option(help: "Your person id there, if you already have one. (default: a derived id)")
     var person: String?
-
     @Option(help: "Also write a wallet with this key, for commands sent to that member.")
     var out: String?
-
-    @Option(help: "That member's address, to store in the wallet.")
-    var memberServer: String?
-
-    @Flag(help: "Encrypt that wallet with a passphrase.")
-    var passphrase = false
-
+    @Option(help: "That member's address, to store in the wallet.") var memberServer: String?
+    @Flag(help: "Encrypt that wallet with a passphrase.") var passphrase = false
     @OptionGroup var signing: SigningOptions
 
     func validate() throws {
@@ -79,12 +71,9 @@ struct PortalConnectCommand: AsyncParsableCommand {
 
             """, examples: "Clinic", "Clinic --patient 41")
 
-    @Argument(help: "The other member: its name or id.")
-    var member: String
-
+    @Argument(help: "The other member: its name or id.") var member: String
     @Option(help: "The patient's id here, for guardians. (default: yourself, or your only ward)")
     var patient: String?
-
     @OptionGroup var signing: SigningOptions
 
     /// How long the first records may take to arrive, and how often that is checked.

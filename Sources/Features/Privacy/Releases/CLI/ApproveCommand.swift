@@ -12,8 +12,7 @@ struct ApproveCommand: AsyncParsableCommand {
             `cairn network approve`.
             """, examples: "07be…", "07be… --refuse not-needed")
 
-    @Argument(help: "The release's id.")
-    var id: String
+    @Argument(help: "The release's id.") var id: String
 
     @Option(
         help: """

@@ -35,16 +35,13 @@ struct ReleaseAskCommand: AsyncParsableCommand {
         "release ask", "Request a file or the current version of a record.",
         examples: "Binary/91c0 --purpose treat", "Binary/91c0 --purpose hresch --at https://clinic")
 
-    @Argument(help: "Type/ID.")
-    var record: String
+    @Argument(help: "Type/ID.") var record: String
 
     @Option(
         help: "The purpose: \(PurposeOfUse.allCases.map(\.rawValue).joined(separator: ", ")).")
     var purpose = PurposeOfUse.treat.rawValue
 
-    @Option(help: "Days that approvers have to respond, 1 to 30.")
-    var days: UInt64 = 7
-
+    @Option(help: "Days that approvers have to respond, 1 to 30.") var days: UInt64 = 7
     @OptionGroup var holder: HolderOptions
     @OptionGroup var signing: SigningOptions
 
@@ -94,12 +91,8 @@ struct ReleaseFetchCommand: AsyncParsableCommand {
               cairn open report.sealed --out report.pdf
             """)
 
-    @Argument(help: "The release's id, from `cairn release list`.")
-    var id: String
-
-    @Option(help: "The file to write; decrypt it with `cairn open`.")
-    var out: String
-
+    @Argument(help: "The release's id, from `cairn release list`.") var id: String
+    @Option(help: "The file to write; decrypt it with `cairn open`.") var out: String
     @OptionGroup var holder: HolderOptions
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
@@ -131,12 +124,9 @@ struct ReleasePolicyCommand: AsyncParsableCommand {
 
             """, examples: #""and(role:patient, role:administrator)""#)
 
-    @Argument(help: "The signature policy that a release must satisfy.")
-    var policy: String
-
+    @Argument(help: "The signature policy that a release must satisfy.") var policy: String
     @Option(help: "How many days an approved file can be fetched, 1 to 30.")
     var openDays: UInt64 = 1
-
     @OptionGroup var signing: SigningOptions
 
     func validate() throws {

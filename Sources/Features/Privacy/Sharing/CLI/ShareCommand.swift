@@ -38,21 +38,14 @@ struct ShareOpenCommand: AsyncParsableCommand {
               cairn share 41 --with Clinic --records Observation/7f3a,Condition/9c01
             """)
 
-    @Argument(help: "The patient's id.")
-    var subject: String
-
-    @Option(name: .customLong("with"), help: "The other member: its name or id.")
-    var member: String
-
+    @Argument(help: "The patient's id.") var subject: String
+    @Option(name: .customLong("with"), help: "The other member: its name or id.") var member: String
     @Option(help: "Only these records and their files: Type/ID, comma-separated.")
     var records: String?
-
     @Option(help: "The last day, such as 2027-06-30 (UTC). (default: no end date)")
     var until: String?
-
     @Option(help: "The purpose: \(SharePurpose.allCases.map(\.rawValue).joined(separator: ", ")).")
     var purpose = SharePurpose.treat.rawValue
-
     @OptionGroup var signing: SigningOptions
 
     func validate() throws {
@@ -105,12 +98,9 @@ struct ShareEndCommand: AsyncParsableCommand {
 
             """, examples: "07be… --reason moved-away")
 
-    @Argument(help: "The share's id, from `cairn share list`.")
-    var id: String
-
+    @Argument(help: "The share's id, from `cairn share list`.") var id: String
     @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
     var reason = "withdrawn"
-
     @OptionGroup var signing: SigningOptions
 
     func validate() throws {

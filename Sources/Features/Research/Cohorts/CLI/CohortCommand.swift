@@ -25,7 +25,6 @@ struct CohortCommand: AsyncParsableCommand {
 
         @Argument(help: ArgumentHelp("FHIR searches that a patient meets.", valueName: "criterion"))
         var criteria: [String] = []
-
         @Option(help: ArgumentHelp("Leave out patients who meet this.", valueName: "criterion"))
         var exclude: [String] = []
 
@@ -37,9 +36,7 @@ struct CohortCommand: AsyncParsableCommand {
 
         @Option(help: "The regions of --by region, with commas. Default: the large ones.")
         var regions: [String] = []
-
-        @Option(help: "The study, if you have more than one.")
-        var study: String?
+        @Option(help: "The study, if you have more than one.") var study: String?
 
         @Option(
             name: [.long, .customLong("mean"), .customLong("histogram")],
@@ -51,11 +48,8 @@ struct CohortCommand: AsyncParsableCommand {
             help: ArgumentHelp("Clamp the measure's values to this range.", valueName: "min:max"))
         var range: String?
 
-        @Option(help: "Convert the measure's values to this UCUM unit.")
-        var unit: String?
-
-        @Option(help: "The histogram's number of bins. Default: 10.")
-        var bins: Int?
+        @Option(help: "Convert the measure's values to this UCUM unit.") var unit: String?
+        @Option(help: "The histogram's number of bins. Default: 10.") var bins: Int?
 
         @Option(
             help: """

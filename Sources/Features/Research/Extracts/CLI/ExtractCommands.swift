@@ -25,8 +25,7 @@ struct ExtractCommand: AsyncParsableCommand {
     @Argument(help: ArgumentHelp("The study, if you have more than one.", valueName: "study"))
     var name: String?
     @Option(help: .hidden) var study: String?
-    @Option(help: ArgumentHelp("A new or empty folder.", valueName: "folder"))
-    var out: String
+    @Option(help: ArgumentHelp("A new or empty folder.", valueName: "folder")) var out: String
     @Option(
         name: .customLong("view"), parsing: .upToNextOption,
         help: ArgumentHelp("ViewDefinitions; by default, the usual tables.", valueName: "file"))

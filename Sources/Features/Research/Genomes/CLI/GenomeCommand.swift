@@ -23,17 +23,11 @@ struct GenomeCommand: AsyncParsableCommand {
             examples: "--patient example exome.vcf.gz",
             "--patient example --sample NA12878 trio.vcf")
 
-        @Argument(help: "A VCF file: plain, gzip or bgzip.")
-        var file: String
-
-        @Option(help: "The patient's id.")
-        var patient: String
-
+        @Argument(help: "A VCF file: plain, gzip or bgzip.") var file: String
+        @Option(help: "The patient's id.") var patient: String
         @Option(help: "The patient's sample, if the file has several. No other is stored.")
         var sample: String?
-
-        @Option(help: "GRCh37 or GRCh38, if the file's header does not say.")
-        var assembly: String?
+        @Option(help: "GRCh37 or GRCh38, if the file's header does not say.") var assembly: String?
 
         func call() throws -> PrintedCall {
             var bytes: [UInt8]
@@ -73,13 +67,8 @@ struct GenomeCommand: AsyncParsableCommand {
 
         @Argument(help: "A chromosome, a position or a range; 1-based, with both ends.")
         var region: String?
-
-        @Option(name: .customLong("region"), help: .hidden)
-        var regionOption: String?
-
-        @Option(help: "The patient's id.")
-        var patient: String
-
+        @Option(name: .customLong("region"), help: .hidden) var regionOption: String?
+        @Option(help: "The patient's id.") var patient: String
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
 
@@ -125,19 +114,13 @@ struct GenomeCommand: AsyncParsableCommand {
 
         @Argument(help: "CHROM:POS:REF:ALT, or a region in which any variant counts.")
         var variant: String
-
         @Option(help: "Count only genomes of GRCh37 or GRCh38. Default: all genomes.")
         var assembly: String?
-
         @Option(help: "Count only variants of this type, such as SNP, DEL or DUP.")
         var type: String?
-
-        @Option(help: "The study, if you have more than one.")
-        var study: String?
-
+        @Option(help: "The study, if you have more than one.") var study: String?
         @Option(help: "The privacy loss, 0.001 to 1. Default: a tenth of the budget, up to 0.5.")
         var epsilon: String?
-
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
 

@@ -45,10 +45,8 @@ struct FitCommand: RouteCommand {
             of the study's budget.
             """)
     var epsilon: Double?
-    @Option(help: "The most rounds of a logistic regression, 1 to 12. Default: 6.")
-    var rounds: Int?
-    @Option(help: "The study, if you have more than one.")
-    var study: String?
+    @Option(help: "The most rounds of a logistic regression, 1 to 12. Default: 6.") var rounds: Int?
+    @Option(help: "The study, if you have more than one.") var study: String?
 
     func validate() throws {
         guard epsilon?.isFinite ?? true else {

@@ -25,9 +25,7 @@ struct PublicHealthCommand: ParsableCommand {
             "Start or change reporting to an authority, as a privacy officer.",
             examples: "--authority Office --statute ifsg-6")
 
-        @Option(help: "The member that receives the reports, by name or id.")
-        var authority: String
-
+        @Option(help: "The member that receives the reports, by name or id.") var authority: String
         @Option(help: "The statute's code: lower-case letters, digits, hyphens.")
         var statute: String
 
@@ -79,9 +77,7 @@ struct PublicHealthCommand: ParsableCommand {
             "public-health disable", "Stop reporting to an authority.",
             examples: "--authority Office")
 
-        @Option(help: "The member that receives the reports, by name or id.")
-        var authority: String
-
+        @Option(help: "The member that receives the reports, by name or id.") var authority: String
         @OptionGroup var options: SigningOptions
 
         func run() async throws {
@@ -122,9 +118,7 @@ struct PublicHealthCommand: ParsableCommand {
             "public-health conditions", "Print the notifiable conditions as a FHIR ValueSet.",
             examples: "> list.json")
 
-        @Option(help: "The authority, if there are several.")
-        var authority: String?
-
+        @Option(help: "The authority, if there are several.") var authority: String?
         @OptionGroup var options: SigningOptions
 
         func run() async throws {
@@ -159,8 +153,7 @@ struct PublicHealthCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             "public-health case", "Show one case report.", examples: "07be…")
 
-        @Argument(help: "The report's id, from `cairn public-health cases`.")
-        var id: String
+        @Argument(help: "The report's id, from `cairn public-health cases`.") var id: String
 
         func validate() throws {
             guard Identifier(hex: id) != nil else {

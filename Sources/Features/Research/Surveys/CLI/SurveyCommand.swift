@@ -46,8 +46,8 @@ struct SurveyCommand: ParsableCommand {
         @Option(help: "Ask only those who were dispensed this SYSTEM|CODE.") var medicine: String?
         @Option(help: "A side effect to offer; repeatable. Without any, patients rate from 1 to 5.")
         var effect: [String] = []
-        @Option(help: "Publish answers this many at a time.") var batch = SurveyQuestion
-            .batchDefault
+        @Option(help: "Publish answers this many at a time.")
+        var batch = SurveyQuestion.batchDefault
 
         func call() throws -> PrintedCall {
             let body = SurveyQuestion(
@@ -137,8 +137,8 @@ struct SurveyCommand: ParsableCommand {
             examples: "stay.token 4", "statin.token Headache Nausea")
 
         @Argument(help: "The token's file.") var file: String
-        @Argument(help: "A rating from 1 (very poor) to 5, side effects, or None.") var choices:
-            [String]
+        @Argument(help: "A rating from 1 (very poor) to 5, side effects, or None.")
+        var choices: [String]
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
 
