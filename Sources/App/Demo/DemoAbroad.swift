@@ -18,7 +18,7 @@ struct DemoAbroad: DemoSetup {
         let people = DemoPeople(layout: layout)
         try await concurrently(layout.users, people.enrol)
         try await layout.step("names") { try await concurrently(layout.users, recordName) }
-        try people.offerLogins(prescriptionToken: prescriptionToken)
+        try people.offerLogins(layout.users, prescriptionToken: prescriptionToken)
         for (own, other, name) in [(home, layout, "spain"), (layout, home, "home")] {
             let file = try await other.run(["network", "keys"], at: other.founder)
             guard case .keys(let keys, let quorum) = try ProofTrust(file: Array(file.utf8)),

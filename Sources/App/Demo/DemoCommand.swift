@@ -104,33 +104,37 @@ package struct DemoCommand: AsyncParsableCommand {
         let network = try DemoNetwork(layout)
         defer { network.stop() }
         let (sample, people) = (DemoSample(layout: layout), DemoPeople(layout: layout))
+        let progress = DemoProgress(layout: layout, withAbroad: withAbroad, prints: !asJSON)
         let isNew = !FileManager.default.fileExists(atPath: layout.genesis(.hospital))
         async let generated: Void = isNew ? sample.generate() : ()
-        try await network.start()
+        try await network.start(founderIsReady: progress.begin)
         try await generated
+        try progress.show(.patients)
         // People are enrolled after the load. Loading again would undo corrections and erasures.
         if try await !people.isEnrolled(layout.users[0]) {
             try await sample.load(showingProgress: !asJSON)
         }
         let commerce = layout.isBasic ? nil : try DemoCommerce(layout: layout)
         let research = layout.isBasic ? nil : try DemoResearch(layout: layout)
+        try progress.show(.people)
         if let research {
             try await layout.step("contracts-3", DemoGovernance(layout: layout).activateContracts)
             try await research.defineRole()
         }
         try await concurrently(layout.users, people.enrol)
-        async let isSetUp: Void? = commerce?.setUp()
-        async let hasStudy: Void? = research?.setUpStudy()
-        try await DemoStory(layout: layout).tell()
-        _ = try await (isSetUp, hasStudy)
-        try await research?.setUpWork()
+        // The others need what the next step prepares, such as the patient's second account.
+        if isNew { try people.offerLogins(DemoUser.clinical.filter { $0.role != "patient" }) }
+        try progress.show(.work)
+        try await prepareWork(layout, commerce, research)
         let prescription = await commerce?.prescriptionToTry()
-        try people.offerLogins(prescriptionToken: prescription?.token)
+        try people.offerLogins(layout.users, prescriptionToken: prescription?.token)
+        if withAbroad { try progress.show(.abroad) }
         let abroad = withAbroad ? try DemoAbroad(home: layout) : nil
         let second = try abroad.map { try DemoNetwork($0.layout) }
         defer { second?.stop() }
         try await second?.start()
         try await abroad?.setUp(prescriptionToken: prescription?.token)
+        try progress.end()
         var report = DemoReport(
             layout: layout, members: network.processes, etcd: network.etcdServers,
             prescription: prescription, people: asJSON ? try await people.withLinks() : [],
@@ -143,5 +147,15 @@ package struct DemoCommand: AsyncParsableCommand {
         async let _ = research?.runWearable()
         async let _ = commerce?.setUpPrivateTrade()
         try await network.supervise()
+    }
+
+    private static func prepareWork(
+        _ layout: DemoLayout, _ commerce: DemoCommerce?, _ research: DemoResearch?
+    ) async throws {
+        async let isSetUp: Void? = commerce?.setUp()
+        async let hasStudy: Void? = research?.setUpStudy()
+        try await DemoStory(layout: layout).tell()
+        _ = try await (isSetUp, hasStudy)
+        try await research?.setUpWork()
     }
 }

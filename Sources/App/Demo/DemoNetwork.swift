@@ -54,13 +54,16 @@ final class DemoNetwork {
     }
 
     /// Starts every member and returns when all of them accept requests.
-    func start() async throws {
+    ///
+    /// - Parameter founderIsReady: Called as soon as the first one does.
+    func start(founderIsReady: () throws -> Void = {}) async throws {
         if layout.usesEtcd { try await startEtcd() }
         if let port = layout.connectorPorts?.mllp {
             let json = #"{"channels": {"laboratory": {"listen": "127.0.0.1:\#(port)"}}}"#
             try Data(json.utf8).write(to: URL(filePath: layout.hospitalConfiguration))
         }
         try await waitUntilReady(try launch(layout.founder, arguments(layout.founder)))
+        try founderIsReady()
         let governance = DemoGovernance(layout: layout)
         var applicants: [(member: DemoMember, node: DemoProcess)] = []
         for member in layout.members.dropFirst() {

@@ -101,10 +101,10 @@ struct DemoPeople {
         }
     }
 
-    /// Puts everybody on each member's start page. The ports can differ from the previous run.
-    func offerLogins(prescriptionToken: String?) throws {
+    /// Puts people on each member's login page. The ports can differ from the previous run.
+    func offerLogins(_ users: [DemoUser], prescriptionToken: String? = nil) throws {
         for member in layout.members {
-            let logins = layout.users.map { user in
+            let logins = users.map { user in
                 let home = user.member
                 let title = user.title.prefix(1).uppercased() + user.title.dropFirst()
                 // The patient signs for her account at the clinic in the same browser.

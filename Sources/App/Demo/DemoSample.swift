@@ -17,7 +17,6 @@ struct DemoSample {
 
     /// Loads the sample. After an interruption, it stores only what is missing.
     func load(showingProgress: Bool) async throws {
-        if showingProgress { Output.line("Loading sixty invented patients:") }
         try await generate()
         try await concurrently(DemoMember.sampled) { member in
             let output = try await layout.run(

@@ -12,7 +12,13 @@ final class SampleNetwork: Sendable {
         let script = try ChildProcess(
             try CairnBinary.path(), ["demo", "--basic"],
             environment: ["CAIRN_DATA": folder, "CAIRN_PORT": "\(port)"])
+        let home = HTTPClient(url: "http://localhost:\(port)")
+        try await script.waitForDemo(in: folder) { $0.contains("[1/4]") }
+        let early = try await home.get("/console/sample").text
         try await script.waitForDemo(in: folder) { $0.contains("Ctrl-C stops both") }
+        let late = try await home.get("/console/sample").text
+        #expect(early.contains("<progress") && early.contains(" of 4: "), "\(early)")
+        #expect(!late.contains("<progress") && late.contains("#as=patient"), "\(late)")
         return SampleNetwork(port: port, folder: folder, script: script)
     }
 

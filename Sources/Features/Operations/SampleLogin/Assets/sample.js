@@ -31,5 +31,19 @@ async function logIn() {
   }
 }
 
+/** While the demo is being set up, shows its progress and the people who are ready. */
+async function followSetUp() {
+  while (document.querySelector("#sample-progress progress")) {
+    await new Promise((resolve) => setTimeout(resolve, 1_000));
+    const text = await ask("/console/sample").then((answer) => answer.text()).catch(() => "");
+    const page = new DOMParser().parseFromString(text, "text/html");
+    for (const selector of ["#sample-link", "#sample-progress", ".sample-people"]) {
+      const [shown, current] = [document, page].map((root) => root.querySelector(selector));
+      if (current && current.innerHTML !== shown.innerHTML) shown.replaceChildren(...current.childNodes);
+    }
+  }
+}
+
 addEventListener("hashchange", logIn);
+followSetUp();
 logIn();

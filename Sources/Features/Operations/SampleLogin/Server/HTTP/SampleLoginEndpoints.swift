@@ -40,10 +40,20 @@ extension SampleLoginFeature: EndpointProvider {
 
     /// The people whom this request may log in as without a credential.
     static func logins(for head: HTTPRequest, _ handlers: Handlers) throws -> [LoginChoice] {
+        try demoDirectory(for: head, handlers).map(LoginChoice.read) ?? []
+    }
+
+    /// The step that the demo's set-up has reached, while it lasts.
+    static func progress(for head: HTTPRequest, _ handlers: Handlers) throws -> SampleProgress? {
+        try demoDirectory(for: head, handlers).flatMap(SampleProgress.read)
+    }
+
+    /// The node's data directory, if it belongs to a demo and the request comes from this machine.
+    private static func demoDirectory(for head: HTTPRequest, _ handlers: Handlers) -> String? {
         let node = handlers.node
-        guard node.identity.genesis.body.parameters.sample, handlers.configuration.isLocal(head)
-        else { return [] }
-        return try LoginChoice.read(fromDirectory: node.configuration.directory.path)
+        let isDemo = node.identity.genesis.body.parameters.sample
+        return isDemo && handlers.configuration.isLocal(head)
+            ? node.configuration.directory.path : nil
     }
 }
 
@@ -84,7 +94,10 @@ private struct SampleLoginHandler: RouteHandler {
 
     /// GET /console/sample
     func samplePeople() throws -> Response {
-        _ = try requireSampleLogins()
+        try requireNoQuery()
+        if try SampleLoginFeature.progress(for: call.head, handlers) == nil {
+            _ = try requireSampleLogins()
+        }
         return LogInPage.answer(
             network: node.identity.genesis.body.name, accountLink: handlers.accountLink(),
             sections: handlers.logInSections(for: call.head))

@@ -19,7 +19,10 @@ extension SampleLoginFeature: PageContributor, LogInPageContributor {
         let all = FailureLog.attempt("reading sample logins") {
             try self.logins(for: head, handlers)
         }
-        guard let logins = all, !logins.isEmpty else { return nil }
+        let progress = FailureLog.attempt("reading the demo's progress") {
+            try self.progress(for: head, handlers)
+        }
+        guard let logins = all, !logins.isEmpty || progress != nil else { return nil }
         let clinic = FailureLog.attempt("reading the sample link") {
             try SampleLink.read(fromDirectory: handlers.node.configuration.directory.path)
         }
@@ -33,17 +36,30 @@ extension SampleLoginFeature: PageContributor, LogInPageContributor {
                     This is a demo, and everyone in it is invented. Choose a person to log in \
                     as, and log out to choose another.
                     """))
-            if let clinic {
+            html.element("p", [("id", "sample-link")]) { html in
+                guard let clinic, progress == nil else { return }
                 let base = if case .remote(let url) = clinic { url } else { "" }
-                html.element("p") {
-                    $0.link(
-                        localized("Cut the clinic's link, and see it work offline"),
-                        base + SampleLink.path)
-                }
+                html.link(
+                    localized("Cut the clinic's link, and see it work offline"),
+                    base + SampleLink.path)
+            }
+            html.element("div", [("id", "sample-progress"), ("role", "status"), ("lang", "en")]) {
+                if let progress { show(progress, &$0) }
             }
             html.element("ul", [("class", "sample-people")]) { html in
                 for login in logins { html.element("li") { link(login, &$0) } }
             }
+        }
+    }
+
+    private static func show(_ progress: SampleProgress, _ html: inout HTML) {
+        html.element("label") { html in
+            html.text(
+                "Step \(progress.step) of \(progress.stepCount): \(progress.activity). "
+                    + "People appear below as they become ready.")
+            html.element(
+                "progress", [("value", "\(progress.step - 1)"), ("max", "\(progress.stepCount)")],
+                "")
         }
     }
 
