@@ -25,6 +25,17 @@ package enum Installation {
     /// contract activations use it.
     package static let release = "0.6.0"
 
+    #if QUICK_BUILD
+        /// Whether most of the program is unoptimised, as `make run` and `make test` build it.
+        package static let isQuickBuild = true
+    #else
+        package static let isQuickBuild = false
+    #endif
+
+    /// What `serve` and `bench` say if this is a quick build.
+    package static let quickBuildWarning =
+        "this is a quick build, several times slower than the one that `make build` makes"
+
     /// The features of the running command. The argument parser makes commands without arguments,
     /// so `CommandRun` binds them here.
     @TaskLocal package static var current: [any Feature.Type] = []

@@ -191,6 +191,9 @@ package struct BenchCommand: AsyncParsableCommand {
     private static let prefillMax = 100_000_000
 
     package func run() async throws {
+        if Installation.isQuickBuild {
+            Output.error("warning: \(Installation.quickBuildWarning)\n")
+        }
         OpenFiles.raiseLimit()
         let folder = try BenchFolder()
         defer { folder.remove() }

@@ -1,3 +1,4 @@
+import CLIKit
 import Foundation
 import Glibc
 
@@ -14,6 +15,7 @@ enum Machine {
             String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
         }
         return "\(processor), \(cores) cores, \(memory), Linux \(release)"
+            + (Installation.isQuickBuild ? ", quick build" : "")
     }()
 
     /// Processor time that this process has used.

@@ -214,6 +214,7 @@ package struct ServeCommand: AsyncParsableCommand {
         _ address: ListenAddress, _ directory: DataDirectory, _ unheeded: [String],
         _ logger: Logger
     ) throws {
+        if Installation.isQuickBuild { logger.warning("\(Installation.quickBuildWarning)") }
         if !unheeded.isEmpty {
             logger.warning(
                 "these settings are ignored: they were fixed when the network was created",

@@ -1,3 +1,4 @@
+import CLIKit
 import Foundation
 import TestSupport
 import Testing
@@ -31,7 +32,8 @@ struct VersionTests {
     /// The program, the API's description, discovery and FHIR's statement say the same.
     @Test func allSayTheSame() async throws {
         let said = try await CairnBinary.run(["--version"])
-        let version = said.stdout.trimmingCharacters(in: .whitespacesAndNewlines)
+        let version = String(said.stdout.prefix { !$0.isWhitespace })
+        #expect(said.stdout == version + (Installation.isQuickBuild ? " (quick build)\n" : "\n"))
         #expect(said.exit == 0 && version.split(separator: ".").count == 3, "\(said)")
         let bench = try await Bench.start("version")
         let document = try await bench.client.get("/api/v1/openapi.json").object
