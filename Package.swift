@@ -312,7 +312,6 @@ let system: [Target] = [
         name: "CSealedVFS", path: "Sources/System/CSealedVFS",
         linkerSettings: [.linkedLibrary("sqlite3")]),
     .target(name: "CCatalogs", path: "Sources/System/CCatalogs", exclude: ["po"]),
-    .target(name: "CConformances", path: "Sources/System/CConformances"),
     .target(name: "CWasmtime", path: "Sources/System/CWasmtime"),
     .target(name: "CPKCS11", path: "Sources/System/CPKCS11"),
     .target(
@@ -366,7 +365,7 @@ let services: [Target] = [
     target(
         .services, "NodeSupport",
         [
-            "CConformances", "FHIR", "IPFSBackend", "Identity", "Ordering", "S3Backend",
+            "FHIR", "IPFSBackend", "Identity", "Ordering", "S3Backend",
             "StandardContracts",
         ]),
     target(.services, "LedgerRuntime", ["ChainStore", "Etcd", "NodeSupport", "SearchIndex"]),

@@ -4,6 +4,8 @@ package import CLIKit
 
 /// Commands about people, the network and a node's folder.
 package enum AdminCommands: CommandProvider {
+    package static let extensionPoints: [Any.Type] = [(any CommandProvider.Type).self]
+
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
         .auditors: [HeadCommand.self, TransactionCommand.self, AuditCommand.self],
         .administrators: [

@@ -7,6 +7,8 @@ import SignIn
 
 /// The console's own pages.
 package enum ConsoleEndpoints: EndpointProvider {
+    package static let extensionPoints: [Any.Type] = [(any EndpointProvider.Type).self]
+
     package static let endpoints: [Endpoint] = [
         // An unauthenticated browser gets the log-in page here.
         Endpoint(

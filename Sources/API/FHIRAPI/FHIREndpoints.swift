@@ -7,6 +7,8 @@ import RecordStore
 
 /// The FHIR interface, files and sensitivity labels.
 package enum FHIREndpoints: EndpointProvider {
+    package static let extensionPoints: [Any.Type] = [(any EndpointProvider.Type).self]
+
     package static let endpoints = interactions + FHIRHandler.metaEndpoints
 
     private static let interactions: [Endpoint] = [

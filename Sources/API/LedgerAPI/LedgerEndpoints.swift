@@ -6,6 +6,8 @@ import NodeSupport
 
 /// Endpoints for the ledger, its log and proofs, people, and node operations.
 package enum LedgerEndpoints: EndpointProvider {
+    package static let extensionPoints: [Any.Type] = [(any EndpointProvider.Type).self]
+
     package static let endpoints = ledger + AdmissionHandler.endpoints
 
     private static let ledger: [Endpoint] = [

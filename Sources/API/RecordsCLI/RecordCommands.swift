@@ -4,6 +4,8 @@ package import CLIKit
 
 /// Commands that write, read and prove records.
 package enum RecordCommands: CommandProvider {
+    package static let extensionPoints: [Any.Type] = [(any CommandProvider.Type).self]
+
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
         .clinicians: [
             LoadCommand.self, PutCommand.self, GetCommand.self, SearchCommand.self,

@@ -6,6 +6,8 @@ import LedgerCore
 
 /// Console sessions, OAuth and SMART App Launch.
 package enum SignInEndpoints: EndpointProvider {
+    package static let extensionPoints: [Any.Type] = [(any EndpointProvider.Type).self]
+
     package static let endpoints: [Endpoint] = [
         // Applications prove who they are in the request itself.
         Endpoint(

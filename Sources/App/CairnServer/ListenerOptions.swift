@@ -46,7 +46,9 @@ package struct ListenerOptions: ParsableArguments {
 
         /// Leaves the certificate and the proxies where the gateway finds them.
         func add(to services: FeatureServices) {
-            if let certificate { services.add(certificate) }
+            if let certificate {
+                services.add(certificate, as: (any HealthSource).self, (any TLSStatusSource).self)
+            }
             services.add(proxies)
         }
     }

@@ -27,7 +27,7 @@ struct Cairn: AsyncParsableCommand {
 
             \(CommandStatus.help)
             """,
-        version: Installation.release,
+        version: Installation.release + (Installation.isQuickBuild ? " (quick build)" : ""),
         groupedSubcommands: commandGroups)
 
     /// Only the command that is named, if one is: the parser inspects all that it is given, which
@@ -55,6 +55,8 @@ private func leave(_ status: CommandStatus) -> Never { exit(status.rawValue) }
 
 /// Commands that need the whole program.
 private enum ProgramCommands: CommandProvider {
+    static let extensionPoints: [Any.Type] = [(any CommandProvider.Type).self]
+
     static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
         .operators: [ServeCommand.self, DemoCommand.self, SampleCommand.self, BenchCommand.self]
     ]

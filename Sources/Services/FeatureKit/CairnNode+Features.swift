@@ -31,12 +31,13 @@ extension NodeContext {
         async throws
         -> [any BlockObserver]
     {
-        if let role { services.add(role) }
+        role?.register(in: services)
         let stores = role?.stores ?? FeatureStores(features, configuration.directory, identity)
         for folder in stores.folders { try folder.completeInventory() }
-        services.add(stores)
-        services.add(access.shares)
-        services.add(OrphanObserver(collector: orphans, node: identity.node))
+        services.add(stores, as: (any HealthSource).self)
+        services.add(access.shares, as: (any BlockObserver).self)
+        services.add(
+            OrphanObserver(collector: orphans, node: identity.node), as: (any BlockObserver).self)
         for feature in features.all((any NodeFeature.Type).self) { try await feature.open(self) }
         try services.requireAll(for: features)
         let sources = services.all((any AccessRuleSource).self)

@@ -157,7 +157,7 @@ package final class CairnNode: Sendable {
         (peers, feed, restored) = (main.peers, main.feed, main.restored)
         (consortium, leaderFollower) = (main.consortium, main.leaderFollower)
         ledgers = Ledgers(main)
-        services.add(ledgers)
+        services.add(ledgers, as: (any HealthSource).self)
         (publication, timestamps, witness) = try CairnNode.outside(
             configuration, finality, reader, checkpoints, clock)
         invitations = try CairnNode.invitations(identity, directory, state, clock)

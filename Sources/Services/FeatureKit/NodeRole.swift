@@ -14,6 +14,8 @@ package protocol NodeRole: Sendable {
     /// The stores passed to `RoleProvider.join`. At a replica they mirror the primary's.
     var stores: FeatureStores { get }
 
+    /// Adds the role to the node's services, with its extension points.
+    func register(in services: FeatureServices)
     /// Returns `false` if the task was cancelled first.
     func waitUntilPrimary() async -> Bool
     /// Waits until the keys of applied blocks are here. Returns `false` if the node stops first,

@@ -44,7 +44,8 @@ extension PatientRecordStore {
                 migration.change { $0 = .done }
                 if let damage { throw damage }
                 try end()
-            })
+            }, as: (any BackgroundWorker).self, (any ErasureParticipant).self,
+            (any HealthSource).self)
     }
 
     /// Stores a value of an earlier release, unless its patient or a source was erased.

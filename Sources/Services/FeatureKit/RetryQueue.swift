@@ -37,7 +37,7 @@ package final class RetryQueue<Job: Hashable & Sendable>: RetryStatusSource {
         warnsAfter: Duration = .seconds(60)
     ) {
         (self.name, self.pauses, self.warnsAfter) = (name, pauses, warnsAfter)
-        services.add(self)
+        services.add(self, as: (any HealthSource).self, (any RetryStatusSource).self)
     }
 
     /// Schedules a job, once however often it is added. A failing job keeps its back-off, and one

@@ -4,12 +4,19 @@ import RecordStore
 
 /// Requests and replies between members, for other features, also where only one of two listens.
 package enum MemberCallsFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any NodeFeature.Type).self, (any PeerEndpointProvider.Type).self,
+    ]
+
     package static func open(_ context: NodeContext) {
         let calls = MemberCalls(context)
-        context.services.add(calls)
-        context.services.add(ForwardedCalls(calls: calls, engine: context.records.committer.engine))
+        context.services.add(calls, as: (any ClosableService).self)
         context.services.add(
-            CallPoller(calls: calls, engine: context.records.committer.engine, context.services))
+            ForwardedCalls(calls: calls, engine: context.records.committer.engine),
+            as: (any MemberCallHandler).self)
+        context.services.add(
+            CallPoller(calls: calls, engine: context.records.committer.engine, context.services),
+            as: (any BackgroundWorker).self)
     }
 }
 

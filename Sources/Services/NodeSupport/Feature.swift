@@ -3,8 +3,13 @@ import Synchronization
 /// A feature: an enum without cases that is listed once in the composition root.
 ///
 /// It takes part in an extension point by conforming to that point's protocol, such as
-/// `NodeFeature`, `EndpointProvider` or `CommandProvider`.
+/// `NodeFeature`, `EndpointProvider` or `CommandProvider`, and listing it in `extensionPoints`.
 package protocol Feature: Sendable {
+    /// The extension points that it conforms to, each as `(any Point.Type).self`.
+    ///
+    /// They are listed because a failing cast scans all of the program's conformances, and a node
+    /// that starts would try thousands of them.
+    static var extensionPoints: [Any.Type] { get }
     /// The services of other features that it uses. A node without one of them does not open.
     static var requiredServices: [any Sendable.Type] { get }
 }
@@ -16,23 +21,32 @@ extension Feature {
 /// The services that features have opened at one node, in the order of their registration.
 package final class FeatureServices: Sendable {
     private struct State {
-        var services: [any Sendable] = []
         var byType: [ObjectIdentifier: any Sendable] = [:]
-        /// The services of each extension point that was asked for: conformance checks are slow.
+        /// By extension point, and by each service's own type.
         var byPoint: [ObjectIdentifier: [any Sendable]] = [:]
+        var registrations: [(service: any Sendable, points: [Any.Type])] = []
     }
 
     private let state = Mutex(State())
 
     package init() {}
 
-    /// Adds a service, which takes part in each extension point whose protocol it conforms to.
-    package func add(_ service: some Sendable) {
-        let erased: any Sendable = service
+    /// Each service with its extension points, for the tests' check that none is left out.
+    var registrations: [(service: any Sendable, points: [Any.Type])] {
+        state.withLock { $0.registrations }
+    }
+
+    /// Adds a service.
+    ///
+    /// - Parameter points: The extension points that it conforms to, each as `(any Point).self`.
+    package func add(_ service: any Sendable, as points: Any.Type...) {
+        let own: Any.Type = type(of: service)
         state.withLock { state in
-            state.services.append(erased)
-            state.byType.merge([ObjectIdentifier(type(of: erased)): erased]) { first, _ in first }
-            state.byPoint = [:]
+            state.byType.merge([ObjectIdentifier(own): service]) { first, _ in first }
+            for point in points + [own] {
+                state.byPoint[ObjectIdentifier(point), default: []].append(service)
+            }
+            state.registrations.append((service, points))
         }
     }
 
@@ -56,24 +70,15 @@ package final class FeatureServices: Sendable {
         return service
     }
 
-    /// All services that conform to a protocol.
+    /// The services that are registered for an extension point, or that have this type.
     package func all<Point>(_ point: Point.Type) -> [Point] {
-        let key = ObjectIdentifier(point)
-        let conforming = state.withLock { state -> [any Sendable] in
-            if let known = state.byPoint[key] { return known }
-            let conformers = Conformers(to: point)
-            let found = state.services.filter { conformers.mayInclude(type(of: $0)) && $0 is Point }
-            state.byPoint[key] = found
-            return found
-        }
-        return conforming.compactMap { $0 as? Point }
+        state.withLock { $0.byPoint[ObjectIdentifier(point)] ?? [] }.compactMap { $0 as? Point }
     }
 }
 
 extension [any Feature.Type] {
     /// The features that take part in an extension point, such as `any IndexContributor.Type`.
     package func all<Point>(_ point: Point.Type) -> [Point] {
-        let conformers = Conformers(to: point)
-        return compactMap { conformers.mayInclude($0) ? $0 as? Point : nil }
+        compactMap { $0.extensionPoints.contains { $0 == point } ? $0 as? Point : nil }
     }
 }

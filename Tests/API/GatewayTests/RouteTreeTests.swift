@@ -9,6 +9,8 @@ import Testing
 /// Which endpoint a path reaches where several patterns fit it.
 struct RouteTreeTests {
     private enum Overlapping: EndpointProvider {
+        static let extensionPoints: [Any.Type] = [(any EndpointProvider.Type).self]
+
         static let endpoints =
             ["/", "/a/{rest...}", "/{x}/b/d", "/a/{y}/c", "/a/b", "/a/$op", "/c/b/e", "/K"]
             .map { endpoint(.get, $0) } + [endpoint(.put, "/{x}/{y}")]

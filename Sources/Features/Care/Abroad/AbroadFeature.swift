@@ -7,6 +7,13 @@ import Sharing
 
 /// Gives a provider in a bridged network a patient's summary, under a pass that the patient signs.
 package enum AbroadFeature: NodeFeature, StoreOwner, NoticeKindProvider {
+    package static let extensionPoints: [Any.Type] = [
+        (any BackupParticipant.Type).self, (any CommandProvider.Type).self,
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any NoticeKindProvider.Type).self, (any PageContributor.Type).self,
+        (any StoreOwner.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [
         BridgeCalls.self, MemberCalls.self, ShareExchange.self,
     ]
@@ -14,8 +21,13 @@ package enum AbroadFeature: NodeFeature, StoreOwner, NoticeKindProvider {
     package static let noticeKinds: [Notice.Kind] = [.noteFromAbroad]
 
     package static func open(_ context: NodeContext) throws {
-        context.services.add(try PassService(context))
-        context.services.add(VisitorService(context))
+        context.services.add(
+            try PassService(context), as: (any BackgroundWorker).self, (any BlockObserver).self,
+            (any BridgeCallHandler).self, (any ForeignConsentSource).self,
+            (any ForeignCopySource).self, (any MemberCallHandler).self,
+            (any RecordNoticeSource).self, (any RemainderSource).self)
+        context.services.add(
+            VisitorService(context), as: (any BackgroundWorker).self, (any BridgeCallHandler).self)
     }
 }
 

@@ -12,6 +12,11 @@ package import RecordStore
 /// Clinical work in the console: registration, appointments, visits, chart entries, referrals and
 /// requests for an opinion. All its state is in ordinary FHIR records.
 package enum CareFeature: EndpointProvider {
+    package static let extensionPoints: [Any.Type] = [
+        (any ChartContributor.Type).self, (any EndpointProvider.Type).self,
+        (any PageContributor.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [
         FormularyStore.self, TermStore.self,
     ]

@@ -7,14 +7,25 @@ import Sharing
 
 /// Corrections of records, notices to those who read them, and patients' requests for them.
 package enum CorrectionsFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any NoticeKindProvider.Type).self, (any PageContributor.Type).self,
+        (any StoreOwner.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [
         Eraser.self, MemberCalls.self, ShareExchange.self,
     ]
 
     package static func open(_ context: NodeContext) throws {
-        context.services.add(MovedRecords(access: context.access))
-        context.services.add(CorrectionLog(context))
-        context.services.add(try CorrectionRequests(context))
+        context.services.add(
+            MovedRecords(access: context.access), as: (any MoveRule).self, (any RecordMover).self)
+        context.services.add(
+            CorrectionLog(context), as: (any BackgroundWorker).self, (any BlockObserver).self,
+            (any MemberCallHandler).self, (any RecordNoticeSource).self)
+        context.services.add(
+            try CorrectionRequests(context), as: (any BackgroundWorker).self,
+            (any MemberCallHandler).self, (any RecordNoticeSource).self)
     }
 }
 

@@ -6,6 +6,11 @@ import NodeSupport
 
 /// The directory of members, their staff and care teams.
 package enum DirectoryFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self, (any PeerEndpointProvider.Type).self,
+    ]
+
     package static func open(_ context: NodeContext) throws {
         let identity = context.identity
         let times = EntryTimes(

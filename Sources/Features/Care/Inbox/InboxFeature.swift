@@ -14,16 +14,26 @@ import Synchronization
 
 /// Inboxes, live streams, FHIR Subscriptions and mail.
 package enum InboxFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any BackupParticipant.Type).self, (any CommandProvider.Type).self,
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any NoticeKindProvider.Type).self, (any StoreOwner.Type).self,
+        (any TopicProvider.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [EmergencyPatients.self]
 
     package static func open(_ context: NodeContext) async throws {
         let services = context.services
         services.add(LedgerEventCache(context.records.reader, services))
-        services.add(RecentActs(context.records.state, services))
-        services.add(ErasurePages())
+        services.add(RecentActs(context.records.state, services), as: (any BlockObserver).self)
+        services.add(ErasurePages(), as: (any RecordNoticeSource).self)
         let subscriptions = try await Subscriptions(context)
-        services.add(NoticeDelivery(subscriptions))
-        services.add(QueuedAddresses(subscriptions: subscriptions))
+        services.add(
+            NoticeDelivery(subscriptions), as: (any BackgroundWorker).self,
+            (any BlockObserver).self, (any ErasureParticipant).self, (any PendingWriteObserver).self
+        )
+        services.add(QueuedAddresses(subscriptions: subscriptions), as: (any RemainderSource).self)
         context.access.emergencies.onOpened.withLock {
             $0.call = { [weak subscriptions] in subscriptions?.queueMail(aboutOpened: $0) }
         }

@@ -6,6 +6,13 @@ import Terminology
 
 /// Orders for tests and images, their results, and the acknowledgement of these.
 package enum OrdersFeature: NodeFeature, SiteFileOwner {
+    package static let extensionPoints: [Any.Type] = [
+        (any ChartContributor.Type).self, (any CommandProvider.Type).self,
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any NoticeKindProvider.Type).self, (any PageContributor.Type).self,
+        (any SiteFileOwner.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [TermStore.self]
     package static let siteFiles = [SiteFile(CatalogueStore.fileName)]
 
@@ -17,9 +24,13 @@ package enum OrdersFeature: NodeFeature, SiteFileOwner {
     static let staff = Set(Role.allCases).subtracting([.patient, .guardian])
 
     package static func open(_ context: NodeContext) throws {
-        context.services.add(try CatalogueStore(context.configuration.directory))
-        context.services.add(CriticalResults(context))
-        context.services.add(ResultNotices(ResultTracker(context.access)))
+        context.services.add(
+            try CatalogueStore(context.configuration.directory), as: (any HealthSource).self,
+            (any TermSource).self)
+        context.services.add(
+            CriticalResults(context), as: (any RecordNoticeSource).self, (any ResultSource).self)
+        context.services.add(
+            ResultNotices(ResultTracker(context.access)), as: (any RecordNoticeSource).self)
     }
 }
 

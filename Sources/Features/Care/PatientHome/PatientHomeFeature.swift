@@ -12,10 +12,15 @@ import RecordStore
 /// The home of patients and guardians: what needs attention, medicines, results, a printable
 /// summary, and messages to the care team with the staff's pages for answering them.
 package enum PatientHomeFeature: NodeFeature, NoticeKindProvider {
+    package static let extensionPoints: [Any.Type] = [
+        (any EndpointProvider.Type).self, (any HomeLayout.Type).self, (any NodeFeature.Type).self,
+        (any NoticeKindProvider.Type).self, (any PageContributor.Type).self,
+    ]
+
     package static let noticeKinds: [Notice.Kind] = [.patientMessage, .messageAnswered]
 
     package static func open(_ context: NodeContext) {
-        context.services.add(Conversations(context))
+        context.services.add(Conversations(context), as: (any RecordNoticeSource).self)
     }
 }
 

@@ -15,10 +15,19 @@ package import RecordStore
 /// Stored Questionnaires as forms for staff and patients, and their answers as Observations. All
 /// its state is in ordinary FHIR records.
 package enum QuestionnairesFeature: NodeFeature, NoticeKindProvider {
+    package static let extensionPoints: [Any.Type] = [
+        (any ChartContributor.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self, (any NoticeKindProvider.Type).self,
+        (any PageContributor.Type).self,
+    ]
+
     static let clinicians: Set<Role> = [.practitioner, .nurse]
     package static let noticeKinds = RequestNotices.kinds
 
-    package static func open(_ context: NodeContext) { context.services.add(RequestNotices()) }
+    package static func open(_ context: NodeContext) {
+        context.services.add(
+            RequestNotices(), as: (any RecordNoticeSource).self, (any UrgentNoticeSource).self)
+    }
 }
 
 extension QuestionnairesFeature: EndpointProvider {

@@ -6,6 +6,11 @@ import NodeSupport
 
 /// HL7 version 2 messages: from files and over MLLP into the records, and their changes out.
 package enum HL7v2Feature: NodeFeature, SiteFileOwner, StoreOwner {
+    package static let extensionPoints: [Any.Type] = [
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any PageContributor.Type).self, (any SiteFileOwner.Type).self, (any StoreOwner.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [IntakeService.self]
     /// From an older copy of `hl7v2-results`, results are sent again. Without one, those that were
     /// still to be sent would be skipped.
@@ -16,13 +21,15 @@ package enum HL7v2Feature: NodeFeature, SiteFileOwner, StoreOwner {
     private static let mappingBytesMax = 4 << 20
 
     package static func open(_ context: NodeContext) throws {
-        context.services.add(try ChannelRegistry(context))
+        context.services.add(
+            try ChannelRegistry(context), as: (any BackgroundWorker).self, (any BlockObserver).self,
+            (any ClosableService).self, (any HealthSource).self, (any PendingWriteObserver).self)
         let path = context.configuration.directory.path + "/hl7v2-mapping.txt"
         let site =
             FileSystem.exists(path) ? try FileSystem.read(path, limitBytes: mappingBytesMax) : []
         do throws(HL7Error) {
             let tables = try MappingTables(overriding: String(decoding: site, as: UTF8.self))
-            context.services.add(HL7Importer(tables: tables))
+            context.services.add(HL7Importer(tables: tables), as: (any Importer).self)
         } catch {
             throw NodeError(
                 .conflict, "\(path): \(error)",

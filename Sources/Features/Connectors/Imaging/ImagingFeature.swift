@@ -8,13 +8,20 @@ package import SearchIndex
 /// DICOMweb and the console's image viewer. Its state is in ordinary records: an ImagingStudy names
 /// the Binary of each instance, and so decides who reads it and when it is erased.
 package enum ImagingFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any EndpointProvider.Type).self, (any IndexContributor.Type).self,
+        (any NodeFeature.Type).self, (any PageContributor.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [
         IntakeService.self, ImportWorker.self,
     ]
 
     package static func open(_ context: NodeContext) async throws {
-        context.services.add(DICOMImporter(records: context.records))
-        context.services.add(StudyMerger(context))
+        context.services.add(
+            DICOMImporter(records: context.records), as: (any Importer).self, (any Refiler).self)
+        context.services.add(
+            StudyMerger(context), as: (any AddendumMerger).self, (any BackgroundWorker).self)
     }
 }
 

@@ -11,6 +11,11 @@ import RecordStore
 /// Opens the intake service, and gives it the routes, pages and commands for imports and their
 /// queue.
 package enum IntakeQueueFeature: NodeFeature, StoreOwner {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self, (any PageContributor.Type).self, (any StoreOwner.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [IntakeService.self]
 
     package static let stores = [QueueRemainders.declaration]
@@ -21,8 +26,12 @@ package enum IntakeQueueFeature: NodeFeature, StoreOwner {
             matcher: IdentityMatcher())
         context.services.add(intake)
         let worker = ImportWorker(intake, context)
-        context.services.add(worker)
-        context.services.add(try QueueRemainders(worker, context))
+        context.services.add(
+            worker, as: (any BackgroundWorker).self, (any BlockObserver).self,
+            (any ImportFollower).self, (any PendingWriteObserver).self)
+        context.services.add(
+            try QueueRemainders(worker, context), as: (any ErasureParticipant).self,
+            (any RemainderSource).self)
     }
 }
 

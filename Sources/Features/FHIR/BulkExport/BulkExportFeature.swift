@@ -3,10 +3,16 @@ import NodeSupport
 
 /// FHIR Bulk Data Access 2.0: `$export` of the system, of all patients, and of a group.
 package enum BulkExportFeature: NodeFeature, StoreOwner {
+    package static let extensionPoints: [Any.Type] = [
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self, (any StoreOwner.Type).self,
+    ]
+
     package static let stores = [ExportStore.jobsDeclaration, ExportStore.listsDeclaration]
 
     package static func open(_ context: NodeContext) throws {
-        context.services.add(try ExportService(context))
+        context.services.add(
+            try ExportService(context), as: (any BackgroundWorker).self,
+            (any ErasureParticipant).self)
     }
 }
 

@@ -5,6 +5,8 @@ import NodeSupport
 
 /// FHIR operations on records: `$everything`, `$summary`, `$lastn` and `$document`.
 package enum FHIROperationsFeature: EndpointProvider {
+    package static let extensionPoints: [Any.Type] = [(any EndpointProvider.Type).self]
+
     package static let endpoints: [Endpoint] = [
         Endpoint.fhirOperation(
             "/fhir/Patient/{id}/$everything", name: "everything",

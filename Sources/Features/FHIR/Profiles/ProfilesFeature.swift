@@ -10,11 +10,18 @@ import Terminology
 
 /// FHIR packages, validation against their profiles, and profiles that writes must conform to.
 package enum ProfilesFeature: NodeFeature, StoreOwner {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self, (any StoreOwner.Type).self,
+    ]
+
     package static let stores = [ProfileService.settingsStore, ProfileService.packageStore]
     package static let requiredServices: [any Sendable.Type] = [TermStore.self]
 
     package static func open(_ context: NodeContext) throws {
-        context.services.add(try ProfileService(context))
+        context.services.add(
+            try ProfileService(context), as: (any CanonicalSource).self, (any ProfileSource).self,
+            (any WriteRuleSource).self)
     }
 }
 

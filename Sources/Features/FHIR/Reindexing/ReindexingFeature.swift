@@ -8,11 +8,18 @@ import RecordStore
 /// Online reindexing: after an upgrade, and for custom SearchParameters. Also the filing of records
 /// whose patient becomes known after they were written.
 package enum ReindexingFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+    ]
+
     package static func open(_ context: NodeContext) throws {
         // Recovery may have stopped between a SearchParameter's block and its activation.
         try context.records.index.loadCustomParameters()
-        context.services.add(Reindexer(context.records))
-        context.services.add(LateFiler(context))
+        context.services.add(
+            Reindexer(context.records), as: (any BackgroundWorker).self, (any BlockObserver).self)
+        context.services.add(
+            LateFiler(context), as: (any BackgroundWorker).self, (any BlockObserver).self,
+            (any HealthSource).self, (any PendingWriteObserver).self)
     }
 }
 

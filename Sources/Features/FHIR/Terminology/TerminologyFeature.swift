@@ -9,10 +9,18 @@ import NodeSupport
 
 /// Imported code systems, type-ahead fields, and FHIR's terminology operations.
 package enum TerminologyFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any BackupParticipant.Type).self, (any CommandProvider.Type).self,
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any PageContributor.Type).self,
+    ]
+
     package static func open(_ context: NodeContext) throws {
         context.services.add(CanonicalCache())
-        context.services.add(StoredCodeSets())
-        context.services.add(TermStore(context.configuration.directory, context.services))
+        context.services.add(StoredCodeSets(), as: (any CodeSetSource).self)
+        context.services.add(
+            TermStore(context.configuration.directory, context.services),
+            as: (any HealthSource).self)
     }
 }
 

@@ -5,6 +5,10 @@ import HTTPTypes
 /// Tables from FHIR resources, by the ViewDefinitions of SQL on FHIR v2: `$viewdefinition-run` and
 /// `cairn view run`. The code in `Engine` is pure.
 package enum ViewsFeature: EndpointProvider {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+    ]
+
     /// The operation under its present name and its earlier one, for whoever may search.
     package static let endpoints: [Endpoint] = [
         ("/fhir/ViewDefinition/$run", "runView"),

@@ -9,14 +9,23 @@ package import SearchIndex
 
 /// Policies, claims and payments between providers, patients and insurers.
 package enum InsuranceFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any IndexContributor.Type).self, (any NodeFeature.Type).self,
+        (any PageContributor.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [
         Eraser.self, MemberCalls.self, ShareExchange.self,
     ]
 
     package static func open(_ context: NodeContext) {
         let service = InsuranceService(context)
-        context.services.add(service)
-        context.services.add(UnmigratedFiles(service: service))
+        context.services.add(
+            service, as: (any BackgroundWorker).self, (any BlockObserver).self,
+            (any ComputedResourceSource).self, (any IntentValidator).self,
+            (any MemberCallHandler).self, (any RemainderSource).self)
+        context.services.add(UnmigratedFiles(service: service), as: (any RemainderSource).self)
     }
 }
 

@@ -10,10 +10,16 @@ import Synchronization
 /// A link grants nothing. It lets its holder offer a passkey, which counts once staff have entered
 /// the code from that device and signed for it on the ledger.
 package enum AccountsFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any ChartContributor.Type).self, (any EndpointProvider.Type).self,
+        (any HomeLayout.Type).self, (any NodeFeature.Type).self, (any PageContributor.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [Roster.self]
 
     package static func open(_ context: NodeContext) {
-        context.services.add(Invitations(context))
+        context.services.add(
+            Invitations(context), as: (any IntentValidator).self, (any MailLanguageSource).self)
     }
 
     /// Sets the mail server for a node's invitations. Without one, they are only shown.

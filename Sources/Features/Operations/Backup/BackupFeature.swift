@@ -1,4 +1,6 @@
 import NodeSupport
 
 /// Backup and restore of a data directory.
-package enum BackupFeature: Feature {}
+package enum BackupFeature: Feature {
+    package static let extensionPoints: [Any.Type] = [(any CommandProvider.Type).self]
+}

@@ -4,14 +4,22 @@ import NodeSupport
 
 /// Bridges to other networks: messages between their contracts, and calls between their members.
 package enum BridgesFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [MemberCalls.self]
 
     package static func open(_ context: NodeContext) {
         let ledger = BridgeLedger(main: context.ledgers.main, clock: context.clock)
         let transport = BridgeTransport()
-        context.services.add(ledger)
-        context.services.add(BridgeRelay(ledger, transport, context.services))
-        context.services.add(BridgeCalls(ledger, transport, context.services))
+        context.services.add(ledger, as: (any IntentValidator).self)
+        context.services.add(
+            BridgeRelay(ledger, transport, context.services), as: (any BackgroundWorker).self,
+            (any BlockObserver).self, (any HealthSource).self)
+        context.services.add(
+            BridgeCalls(ledger, transport, context.services), as: (any MemberCallHandler).self)
     }
 }
 

@@ -4,8 +4,15 @@ package import NodeSupport
 
 /// Runs the nodes of members that have no server, as child processes of this one.
 package enum HostingFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self, (any PageContributor.Type).self,
+    ]
+
     package static func open(_ context: NodeContext) {
-        context.services.add(GuestSupervisor(context.configuration.directory, context.services))
+        context.services.add(
+            GuestSupervisor(context.configuration.directory, context.services),
+            as: (any BackgroundWorker).self)
     }
 
     /// Refuses the copy that a guest left behind, which would sign beside the guest's own node.

@@ -7,11 +7,17 @@ import RecordStore
 
 /// Has other members keep shares of this member's keys, and its emergency sets.
 package enum KeyEscrowFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any NodeFeature.Type).self,
+        (any PeerEndpointProvider.Type).self, (any SealingKeyUser.Type).self,
+    ]
+
     package static func open(_ context: NodeContext) {
         context.services.add(
             EscrowObligations(
                 files: EscrowFiles(context.configuration.directory), index: context.records.index,
-                peers: PeerDirectory(state: context.records.state)))
+                peers: PeerDirectory(state: context.records.state)),
+            as: (any ErasureParticipant).self, (any RecordHolderSource).self)
     }
 }
 

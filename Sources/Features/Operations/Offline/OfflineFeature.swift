@@ -7,16 +7,27 @@ import RecordStore
 
 /// What people and monitors see of a site that takes writes while it is offline.
 package enum OfflineFeature: NodeFeature, StoreOwner {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any LogInPageContributor.Type).self, (any NodeFeature.Type).self,
+        (any PageContributor.Type).self, (any SiteNoticeContributor.Type).self,
+        (any StoreOwner.Type).self,
+    ]
+
     package static let stores = [OfflineRevocations.declaration]
     package static let requiredServices: [any Sendable.Type] = [OfflineWithdrawals.self]
 
     package static func open(_ context: NodeContext) throws {
         let revocations = try OfflineRevocations(context)
-        context.services.add(revocations)
+        context.services.add(
+            revocations, as: (any BackgroundWorker).self, (any BlockObserver).self,
+            (any ChannelValidator).self, (any IntentValidator).self,
+            (any OfflineCommandHandler).self)
         let withdrawals = context.services[OfflineWithdrawals.self]
         context.services.add(
             OutboxWatch(
-                records: context.records, withdrawals: withdrawals, revocations: revocations))
+                records: context.records, withdrawals: withdrawals, revocations: revocations),
+            as: (any HealthSource).self)
     }
 }
 

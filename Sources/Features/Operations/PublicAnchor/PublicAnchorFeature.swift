@@ -6,6 +6,12 @@ import Studies
 
 /// Final checkpoints and hash-locked payments on an EVM chain.
 package enum PublicAnchorFeature: NodeFeature, StoreOwner {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self, (any PublicAnchorVerifier.Type).self,
+        (any StoreOwner.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [
         MemberCalls.self, StudyService.self,
     ]
@@ -14,13 +20,16 @@ package enum PublicAnchorFeature: NodeFeature, StoreOwner {
     package static func open(_ context: NodeContext) throws {
         let stores = try AnchorStores(context)
         context.services.add(stores)
-        context.services.add(ClaimLocks(stores: stores, services: context.services))
+        context.services.add(
+            ClaimLocks(stores: stores, services: context.services), as: (any ClaimEscrow).self)
     }
 
     /// Makes a node anchor once it runs. Without this it has no key and no worker.
     package static func enable(at node: CairnNode, _ plan: AnchorPlan, through http: OutsideClient)
     {
-        node.services.add(AnchorService(node, plan, http))
+        node.services.add(
+            AnchorService(node, plan, http), as: (any BackgroundWorker).self,
+            (any MemberCallHandler).self, (any PublicAnchorSource).self)
     }
 }
 

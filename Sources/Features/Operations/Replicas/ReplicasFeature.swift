@@ -10,6 +10,11 @@ import Synchronization
 
 /// Several nodes for one member: a primary that writes, and replicas that read and take over.
 package enum ReplicasFeature: RoleProvider {
+    package static let extensionPoints: [Any.Type] = [
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any PeerEndpointProvider.Type).self, (any RoleProvider.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [Eraser.self]
 
     package static func join(
@@ -34,8 +39,10 @@ extension ReplicasFeature: NodeFeature {
         group.open(context)
         let emergencies = EmergencyPeople(
             context.records.reader, context.identity, clock: context.clock)
-        context.services.add(emergencies)
-        context.services.add(WriteForwarder(group, emergencies))
+        context.services.add(emergencies, as: (any BlockObserver).self)
+        context.services.add(
+            WriteForwarder(group, emergencies), as: (any ClosableService).self,
+            (any RequestForwarder).self)
     }
 }
 

@@ -10,6 +10,11 @@ import Terminology
 
 /// A new node's checklist, and `cairn doctor`. Both store nothing: they look at the node each time.
 package enum SetupFeature: EndpointProvider {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any PageContributor.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [TermStore.self]
 
     /// Findings name paths and weaknesses of the machine.

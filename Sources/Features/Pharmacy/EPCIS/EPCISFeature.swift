@@ -7,6 +7,11 @@ package import SearchIndex
 
 /// A repository of GS1 EPCIS 2.0 events at each member.
 package enum EPCISFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any IndexContributor.Type).self, (any NodeFeature.Type).self,
+    ]
+
     /// Who captures and queries, at their own member.
     package static let roles: Set<Role> = [.administrator, .supplyChainOfficer, .pharmacist]
 

@@ -7,6 +7,11 @@ package import Terminology
 
 /// Drug knowledge as site data, and the safety check that prescribing and dispensing use.
 package enum FormularyFeature: NodeFeature, SiteFileOwner, PageContributor {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any NodeFeature.Type).self,
+        (any PageContributor.Type).self, (any SiteFileOwner.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [TermStore.self]
     package static let siteFiles = [
         SiteFile("formulary.txt"), SiteFile("cds-hooks.json", isSecret: true),
@@ -31,7 +36,8 @@ package enum FormularyFeature: NodeFeature, SiteFileOwner, PageContributor {
                 site: try read(
                     "formulary.txt", DrugKnowledge.fileBytesMax, DrugKnowledge.init(file:)),
                 decisionSupport: try read(
-                    "cds-hooks.json", CDSService.bytesMax, CDSService.init(file:))))
+                    "cds-hooks.json", CDSService.bytesMax, CDSService.init(file:))),
+            as: (any TermSource).self)
     }
 
     static let formatHint = "docs/guides/formulary.md describes the file's format"

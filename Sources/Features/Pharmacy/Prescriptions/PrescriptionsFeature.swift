@@ -11,6 +11,12 @@ import Synchronization
 
 /// Electronic prescriptions that any pharmacy of the network can redeem with the patient's token.
 package enum PrescriptionsFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any ChartContributor.Type).self, (any CommandProvider.Type).self,
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any NoticeKindProvider.Type).self, (any PageContributor.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [
         Eraser.self, FormularyStore.self, MemberCalls.self, ShareExchange.self, SupplyChain.self,
         TermStore.self,
@@ -19,16 +25,20 @@ package enum PrescriptionsFeature: NodeFeature {
     package static func open(_ context: NodeContext) throws {
         let issuer = Issuer(PrescriptionLedger(access: context.access), context.services)
         let pharmacy = Pharmacy(issuer, context)
-        context.services.add(issuer)
-        context.services.add(pharmacy)
-        context.services.add(pharmacy.channelPacks)
+        context.services.add(issuer, as: (any MemberCallHandler).self)
+        context.services.add(pharmacy, as: (any RemainderSource).self)
         context.services.add(
-            PrescriptionWorker(pharmacy: pharmacy, eraser: context.services[Eraser.self]))
-        context.services.add(Recalls())
-        context.services.add(MedicineNotices(issuer))
-        context.services.add(StopReportSender(issuer, context.services))
+            pharmacy.channelPacks, as: (any BackgroundWorker).self, (any ChannelWorker).self)
+        context.services.add(
+            PrescriptionWorker(pharmacy: pharmacy, eraser: context.services[Eraser.self]),
+            as: (any BackgroundWorker).self, (any BlockObserver).self, (any ErasureParticipant).self
+        )
+        context.services.add(Recalls(), as: (any RecordNoticeSource).self)
+        context.services.add(MedicineNotices(issuer), as: (any RecordNoticeSource).self)
+        context.services.add(
+            StopReportSender(issuer, context.services), as: (any BackgroundWorker).self)
         let reads = try DispenseReads(issuer.ledger)
-        context.services.add(reads)
+        context.services.add(reads, as: (any BlockObserver).self)
         context.access.addressee.withLock {
             $0.address = { [weak reads] in try reads?.address($0) ?? $0 }
         }

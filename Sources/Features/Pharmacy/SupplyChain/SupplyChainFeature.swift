@@ -6,6 +6,12 @@ import NodeSupport
 
 /// Serialised packs of medicines, from the manufacturer to the pharmacy's counter.
 package enum SupplyChainFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self, (any NoticeKindProvider.Type).self,
+        (any PageContributor.Type).self, (any StoreOwner.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [
         EventRepository.self, ForwardedCalls.self,
     ]
@@ -19,8 +25,10 @@ package enum SupplyChainFeature: NodeFeature {
 
     package static func open(_ context: NodeContext) throws {
         let service = try SupplyChain(context)
-        context.services.add(service)
-        context.services.add(PackBridgeWorker(service))
+        context.services.add(
+            service, as: (any BackgroundWorker).self, (any CaptureParticipant).self,
+            (any MemberCallHandler).self, (any NoticeSource).self)
+        context.services.add(PackBridgeWorker(service), as: (any ChannelWorker).self)
     }
 }
 

@@ -6,8 +6,18 @@ import Synchronization
 
 /// Emergency access to records, and its review.
 package enum BreakGlassFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any BackupParticipant.Type).self, (any CommandProvider.Type).self,
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any NoticeKindProvider.Type).self, (any PageContributor.Type).self,
+        (any SignInConfirmation.Type).self, (any StoreOwner.Type).self,
+    ]
+
     package static func open(_ context: NodeContext) throws {
-        context.services.add(try BreakGlassService(context))
+        context.services.add(
+            try BreakGlassService(context), as: (any AccessRuleSource).self,
+            (any BackgroundWorker).self, (any BlockObserver).self, (any ClosableService).self,
+            (any HealthSource).self, (any NoticeSource).self)
         context.services.add(try ReviewNotes(context))
         context.services.add(EmergencyPatients())
     }

@@ -9,16 +9,30 @@ import RecordStore
 
 /// Destroys records for good and certifies it.
 package enum ErasureFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any BackupParticipant.Type).self, (any CommandProvider.Type).self,
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any NoticeKindProvider.Type).self, (any PageContributor.Type).self,
+        (any StoreOwner.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [
         MemberCalls.self, PrivateRecordEraser.self,
     ]
 
     package static func open(_ context: NodeContext) throws {
         let eraser = try Eraser(context)
-        context.services.add(eraser)
-        context.services.add(ErasureOutcomes(access: context.access, eraser: eraser))
-        context.services.add(IPFSRemainders(vault: eraser.vault, member: context.access.member))
-        context.services.add(ErasureValidator(records: context.records))
+        context.services.add(
+            eraser, as: (any BackgroundWorker).self, (any BlockObserver).self,
+            (any NoticeSource).self, (any RemainderSource).self)
+        context.services.add(
+            ErasureOutcomes(access: context.access, eraser: eraser),
+            as: (any MemberCallHandler).self)
+        context.services.add(
+            IPFSRemainders(vault: eraser.vault, member: context.access.member),
+            as: (any RemainderSource).self)
+        context.services.add(
+            ErasureValidator(records: context.records), as: (any IntentValidator).self)
     }
 }
 

@@ -5,13 +5,22 @@ import NodeSupport
 
 /// A patient's one account for all members, and clinicians' requests for access.
 package enum PortalFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self, (any NoticeKindProvider.Type).self,
+        (any PageContributor.Type).self, (any StoreOwner.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [
         MemberCalls.self, ShareExchange.self,
     ]
 
     package static func open(_ context: NodeContext) throws {
-        context.services.add(CustodianService())
-        context.services.add(try RecordsRequests(context))
+        context.services.add(
+            CustodianService(), as: (any ClosableService).self, (any MemberCallHandler).self)
+        context.services.add(
+            try RecordsRequests(context), as: (any BackgroundWorker).self, (any BlockObserver).self,
+            (any MemberCallHandler).self, (any RecordNoticeSource).self)
     }
 }
 

@@ -5,8 +5,16 @@ import NodeSupport
 
 /// Files that a member hands out once several people have approved.
 package enum ReleasesFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self, (any NoticeKindProvider.Type).self,
+        (any PageContributor.Type).self,
+    ]
+
     package static func open(_ context: NodeContext) {
-        context.services.add(ReleaseService(access: context.access))
+        context.services.add(
+            ReleaseService(access: context.access), as: (any BlockObserver).self,
+            (any IntentValidator).self, (any NoticeSource).self)
     }
 }
 

@@ -13,14 +13,23 @@ import Vault
 
 /// Carries records between members, under shares, orders and treatment relationships.
 package enum SharingFeature: NodeFeature {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any IndexContributor.Type).self, (any NodeFeature.Type).self,
+        (any PeerEndpointProvider.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [Eraser.self]
 
     package static func open(_ context: NodeContext) async throws {
         let exchange = try ShareExchange(context)
         try await exchange.receiver.reindex()
         try exchange.receiver.noteFiles()
-        context.services.add(exchange)
-        context.services.add(ShareWakeUp(table: context.access.shares))
+        context.services.add(
+            exchange, as: (any BackgroundWorker).self, (any BlockObserver).self,
+            (any CopyLagSource).self, (any IntentValidator).self, (any RecordHolderSource).self)
+        context.services.add(
+            ShareWakeUp(table: context.access.shares), as: (any BlockObserver).self)
     }
 }
 

@@ -9,6 +9,12 @@ import Terminology
 
 /// Counts, means and histograms over the patients of a study, without moving their records.
 package enum CohortsFeature: NodeFeature, StoreOwner {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any IndexContributor.Type).self, (any NodeFeature.Type).self,
+        (any PageContributor.Type).self, (any StoreOwner.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [
         MemberCalls.self, StudyService.self, TermStore.self,
     ]
@@ -18,8 +24,8 @@ package enum CohortsFeature: NodeFeature, StoreOwner {
     package static func open(_ context: NodeContext) throws {
         let sums = SecureSums(context)
         context.services.add(sums)
-        context.services.add(SumResponder(context))
-        context.services.add(try CohortService(context, sums))
+        context.services.add(SumResponder(context), as: (any MemberCallHandler).self)
+        context.services.add(try CohortService(context, sums), as: (any SummandSource).self)
     }
 }
 

@@ -6,6 +6,12 @@ import NodeSupport
 
 /// Regression across members, and second opinions.
 package enum ModelsFeature: NodeFeature, StoreOwner {
+    package static let extensionPoints: [Any.Type] = [
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any PageContributor.Type).self, (any StoreOwner.Type).self,
+        (any StudyCommandProvider.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [
         MemberCalls.self, SecureSums.self, StudyService.self,
     ]
@@ -13,8 +19,8 @@ package enum ModelsFeature: NodeFeature, StoreOwner {
 
     package static func open(_ context: NodeContext) throws {
         let store = try ModelStore(context)
-        context.services.add(store)
-        context.services.add(FitService(context, store))
+        context.services.add(store, as: (any MemberCallHandler).self)
+        context.services.add(FitService(context, store), as: (any SummandSource).self)
     }
 }
 

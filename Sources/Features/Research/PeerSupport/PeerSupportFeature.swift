@@ -4,14 +4,20 @@ import NodeSupport
 
 /// Patients with the same condition find and write to each other, under pseudonyms.
 package enum PeerSupportFeature: NodeFeature, StoreOwner, NoticeKindProvider {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self, (any NoticeKindProvider.Type).self,
+        (any PageContributor.Type).self, (any StoreOwner.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [MemberCalls.self]
     package static let stores = [PeerStore.formerProfiles, PeerStore.formerMessages]
     package static let noticeKinds: [Notice.Kind] = [.peerMessage]
 
     package static func open(_ context: NodeContext) throws {
         let store = try PeerStore(context)
-        context.services.add(store)
-        context.services.add(PeerExchange(context, store))
+        context.services.add(store, as: (any RecipientSource).self, (any RecordNoticeSource).self)
+        context.services.add(PeerExchange(context, store), as: (any MemberCallHandler).self)
     }
 }
 

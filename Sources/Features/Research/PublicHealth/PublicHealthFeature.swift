@@ -5,6 +5,12 @@ import NodeSupport
 
 /// Case reports and syndromic surveillance.
 package enum PublicHealthFeature: NodeFeature, StoreOwner, NoticeKindProvider {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self, (any NoticeKindProvider.Type).self,
+        (any PageContributor.Type).self, (any StoreOwner.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [
         MemberCalls.self, ShareExchange.self,
     ]
@@ -16,12 +22,20 @@ package enum PublicHealthFeature: NodeFeature, StoreOwner, NoticeKindProvider {
     package static func open(_ context: NodeContext) throws {
         let duties = try ReportingDuties(context)
         let register = try CaseRegister(context, duties)
-        context.services.add(duties)
-        context.services.add(CaseReporter(context, duties))
-        context.services.add(register)
-        context.services.add(try CaseReceiver(context, register))
-        context.services.add(SyndromeCounter(context, duties))
-        context.services.add(try Surveillance(context, duties))
+        context.services.add(duties, as: (any BlockObserver).self, (any HealthSource).self)
+        context.services.add(
+            CaseReporter(context, duties), as: (any BackgroundWorker).self, (any BlockObserver).self
+        )
+        context.services.add(register, as: (any RecordNoticeSource).self)
+        context.services.add(
+            try CaseReceiver(context, register), as: (any BackgroundWorker).self,
+            (any BlockObserver).self, (any MemberCallHandler).self)
+        context.services.add(
+            SyndromeCounter(context, duties), as: (any ErasureParticipant).self,
+            (any MemberCallHandler).self)
+        context.services.add(
+            try Surveillance(context, duties), as: (any BackgroundWorker).self,
+            (any RecordNoticeSource).self)
     }
 }
 

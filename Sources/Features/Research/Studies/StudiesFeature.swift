@@ -3,6 +3,12 @@ import NodeSupport
 
 /// Studies that members approve, and patients' choices about research.
 package enum StudiesFeature: NodeFeature, StoreOwner, BackupParticipant {
+    package static let extensionPoints: [Any.Type] = [
+        (any BackupParticipant.Type).self, (any CommandProvider.Type).self,
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any PageContributor.Type).self, (any StoreOwner.Type).self,
+    ]
+
     package static let stores = [UseFiles.declaration]
     /// Until they are migrated, and so that an old backup is restored.
     package static let backupFolders = [
@@ -11,9 +17,11 @@ package enum StudiesFeature: NodeFeature, StoreOwner, BackupParticipant {
 
     package static func open(_ context: NodeContext) throws {
         let service = try StudyService(context)
-        context.services.add(service)
-        context.services.add(service.roster)
-        context.services.add(service.uses)
+        context.services.add(service, as: (any IntentValidator).self)
+        context.services.add(service.roster, as: (any BlockObserver).self)
+        context.services.add(
+            service.uses, as: (any BackgroundWorker).self, (any DeferredAuditSource).self,
+            (any ErasureParticipant).self)
     }
 }
 

@@ -5,11 +5,17 @@ package import NodeSupport
 
 /// Patients rate a treatment or report side effects anonymously, with blindly signed tokens.
 package enum SurveysFeature: NodeFeature, StoreOwner {
+    package static let extensionPoints: [Any.Type] = [
+        (any BackupParticipant.Type).self, (any CommandProvider.Type).self,
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any PageContributor.Type).self, (any StoreOwner.Type).self,
+    ]
+
     package static let stores = [SurveyService.declaration]
 
     package static func open(_ context: NodeContext) throws {
         let (service, directory) = (try SurveyService(context), context.configuration.directory)
-        context.services.add(service)
+        context.services.add(service, as: (any ErasureParticipant).self)
         // A replica has its primary's surveys instead.
         let isMarked = FileSystem.exists(marker(directory))
         if isMarked || FileSystem.exists(directory.restored), service.isPrimary {

@@ -6,6 +6,12 @@ import NodeSupport
 
 /// Members screen their own patients for a trial, and their clinicians invite them.
 package enum TrialsFeature: NodeFeature, StoreOwner, NoticeKindProvider {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self, (any NoticeKindProvider.Type).self,
+        (any PageContributor.Type).self, (any StoreOwner.Type).self,
+    ]
+
     package static let requiredServices: [any Sendable.Type] = [
         Invitations.self, MemberCalls.self, StudyService.self,
     ]
@@ -14,8 +20,9 @@ package enum TrialsFeature: NodeFeature, StoreOwner, NoticeKindProvider {
 
     package static func open(_ context: NodeContext) throws {
         let (registry, invitations) = try (TrialRegistry(context), Invitations(context))
-        context.services.add(registry)
-        context.services.add(invitations)
+        context.services.add(
+            registry, as: (any BackgroundWorker).self, (any MemberCallHandler).self)
+        context.services.add(invitations, as: (any RecordNoticeSource).self)
         context.services.add(Screening(context, invitations))
     }
 }

@@ -17,6 +17,10 @@ import Vault
 /// What a declared store gets without its feature doing anything for it.
 @Suite struct FeatureStoreTests {
     private enum Notes: NodeFeature, StoreOwner {
+        static let extensionPoints: [Any.Type] = [
+            (any NodeFeature.Type).self, (any StoreOwner.Type).self,
+        ]
+
         static let stores = [
             StoreDeclaration("notes"), StoreDeclaration("notes-copies", .fetched),
             StoreDeclaration("notes-old", .legacy),
@@ -46,6 +50,8 @@ import Vault
 
     @Test func aNodeWithoutARequiredServiceDoesNotOpen() async throws {
         enum Reader: Feature {
+            static let extensionPoints: [Any.Type] = []
+
             static let requiredServices: [any Sendable.Type] = [Notes.Opened.self]
         }
         let error = await #expect(throws: NodeError.self) {

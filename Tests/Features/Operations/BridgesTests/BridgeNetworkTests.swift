@@ -31,7 +31,9 @@ struct BridgeNetworkTests {
     @Test func membersCallEachOtherUntilTheyOrTheBridgeAreRemoved() async throws {
         try await TestNetwork.bridged(["Hospital", "Insurer", "Lab"], ["Clinic"]) { home, abroad in
             let clinic = abroad[0]
-            for member in [home[1], clinic] { member.node.services.add(Greeter()) }
+            for member in [home[1], clinic] {
+                member.node.services.add(Greeter(), as: (any BridgeCallHandler).self)
+            }
             func ask(_ name: String) async throws -> String {
                 try await clinic.node.bridgeCalls.ask(home[1].id, in: home.id, name, "Ada")
             }

@@ -57,7 +57,7 @@ import Testing
 
     @Test func rollbackStoresNothingAndProceedTheRest() async throws {
         try await TestNetwork.with(["Maker"]) { net in
-            net[0].node.services.add(Guard())
+            net[0].node.services.add(Guard(), as: (any CaptureParticipant).self)
             let person = net[0].administrator
             let invalid = event("b", #""action":"ADD""#)
             let refused = event("c", observing(1) + #","bizStep":"destroying""#)

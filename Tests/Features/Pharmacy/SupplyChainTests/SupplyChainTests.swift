@@ -206,7 +206,7 @@ import Testing
             let misspelt = Self.product.replacing("maxCelsius", with: "maxCelcius")
             try await administrator.act("products", misspelt, fails: "unknown field")
             try await administrator.act("products", Self.product)
-            network[0].node.services.add(Crash())
+            network[0].node.services.add(Crash(), as: (any CaptureParticipant).self)
             let order = #"{"gtin":"\#(Self.gtin)","lot":"L7","expiry":"2099-01","count":2}"#
             try await maker.act("commission", order, key: "once", fails: "crashed")
             try await network.restart(network[0])

@@ -32,7 +32,7 @@ package final class DICOMListener: Service {
         tls = try settings.serverContext()
         socket = try ListeningSocket(host: settings.listen.host, port: settings.listen.port)
         let unknown = UnknownUsers(settings: settings, people: node.people)
-        node.services.add(unknown)
+        node.services.add(unknown, as: (any HealthSource).self)
         for path in unknown.paths {
             logger.warning(
                 "a DICOM user is not enrolled, so its requests are refused; see cairn person list",

@@ -181,6 +181,12 @@ extension ReplicaGroup: NodeRole {
             hint: "try again, or use another node of the member")
     }
 
+    func register(in services: FeatureServices) {
+        services.add(
+            self, as: (any BackgroundWorker).self, (any ClosableService).self,
+            (any ErasureParticipant).self, (any HealthSource).self, (any NodeRole).self)
+    }
+
     func waitUntilPrimary() async -> Bool {
         while !isPrimary, !Task.isCancelled { await standing.wait { $0.role == .replica } }
         return !Task.isCancelled
