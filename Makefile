@@ -15,8 +15,9 @@ help:
 	@echo "make format   format all Swift files"
 	@echo "make clean    remove what was built; ./data stays"
 
-run: build
-	@.build/release/cairn demo
+run:
+	@Scripts/build.sh quick
+	@.build/quick/release/cairn demo
 
 check:
 	@Scripts/check.sh
@@ -44,4 +45,4 @@ format:
 	@Scripts/wrap-comments.py Sources Tests
 
 clean:
-	@rm -rf .build .build-debug .build-protoc dist
+	@rm -rf .build .build-protoc dist

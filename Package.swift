@@ -9,7 +9,7 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
     .enableUpcomingFeature("InternalImportsByDefault"),
-    // `make test` builds in release, and tests look inside.
+    // Both builds use the release configuration, and tests look inside.
     .unsafeFlags(["-enable-testing"]),
     // Swift 6.3.1 checks its own optimiser and stops at sound classes with a Mutex in them.
     .unsafeFlags(["-Xfrontend", "-disable-sil-ownership-verifier"]),
@@ -17,13 +17,6 @@ let strict: [SwiftSetting] = [
     .unsafeFlags(
         ["-Xfrontend", "-enable-single-module-llvm-emission"], .when(configuration: .release)),
 ]
-
-/// For code that works byte by byte, which would slow down every test of `make check`.
-let alwaysOptimised =
-    strict + [
-        .unsafeFlags(
-            ["-O", "-whole-module-optimization", "-num-threads", "2"], .when(configuration: .debug))
-    ]
 
 let crypto: Target.Dependency = .product(name: "Crypto", package: "swift-crypto")
 let cryptoExtras: Target.Dependency = .product(name: "CryptoExtras", package: "swift-crypto")
@@ -132,14 +125,13 @@ struct Feature {
         (self.uses, self.parts, self.settings) = (uses, parts, settings)
     }
 
+    var folder: String { "Features/\(area.rawValue)" }
     var contract: String? { parts.contains(.contract) ? name + "Contract" : nil }
     var parser: String? { parts.contains(.parser) ? name + "Parser" : nil }
 
     var targets: [Target] {
-        let folder = "Features/\(area.rawValue)"
         let path = "Sources/\(folder)/\(name)"
-        let shared = ["CLIKit", "Intake", "LedgerAPI", "Notifications", "PeerAPI", "SignIn"]
-        let imports = shared + uses + [parser].compactMap { $0 }
+        let imports = ["CairnKit"] + uses + [parser].compactMap { $0 }
         var targets: [Target] = [
             .target(
                 name: name, dependencies: imports.map { .target(name: $0) }, path: path,
@@ -161,10 +153,12 @@ struct Feature {
                     name: parser, dependencies: below.map { .target(name: $0) },
                     path: path + "/Parser", swiftSettings: strict))
         }
-        if parts.contains(.tests) {
-            targets.append(tests(folder, name + "Tests", ["NodeTestSupport", "LocalEtcd"]))
-        }
         return targets
+    }
+
+    var testTarget: Target? {
+        parts.contains(.tests)
+            ? tests(folder, name + "Tests", ["NodeTestSupport", "LocalEtcd"]) : nil
     }
 }
 
@@ -320,9 +314,9 @@ let system: [Target] = [
 ]
 
 let core: [Target] = [
-    target(.core, "CivilTime", [], settings: alwaysOptimised),
-    target(.core, "FHIR", ["CivilTime"], settings: alwaysOptimised),
-    target(.core, "FHIRXML", ["CLibXML2", "FHIR"], settings: alwaysOptimised),
+    target(.core, "CivilTime", []),
+    target(.core, "FHIR", ["CivilTime"]),
+    target(.core, "FHIRXML", ["CLibXML2", "FHIR"]),
     target(.core, "FHIRPath", ["FHIR"]),
     target(.core, "Localization", ["CCatalogs", "FHIR"], settings: sizeOptimised),
     target(.core, "QRCodes", ["CQREncode"], settings: unoptimised),
@@ -330,23 +324,22 @@ let core: [Target] = [
     target(.core, "Threads", [nioCore, nioPosix]),
     target(.core, "ChildProcess", [nioPosix]),
     target(.core, "KeyValue", ["CRocksDB"]),
-    target(.core, "LedgerCore", [crypto, protobuf], settings: alwaysOptimised),
+    target(.core, "LedgerCore", [crypto, protobuf]),
     target(.core, "Ordering", []),
     target(
         .core, "Etcd", ["CivilTime", "Ordering", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
     target(.core, "EtcdOrdering", ["Etcd", "LedgerCore"]),
-    target(.core, "SampleData", ["FHIR", "LedgerCore"], settings: alwaysOptimised),
+    target(.core, "SampleData", ["FHIR", "LedgerCore"]),
     target(.core, "ChainStore", ["KeyValue", "LedgerCore"]),
     target(.core, "Contracts", ["CivilTime", "LedgerCore"]),
     target(
         .core, "Identity",
         ["CPKCS11", "CivilTime", "LedgerCore", asn1, cryptoExtras, httpTypes, jwt, x509]),
     target(.core, "Wasm", ["CWasmtime", "Contracts"]),
-    target(.core, "VaultJournal", ["LedgerCore"], settings: alwaysOptimised),
+    target(.core, "VaultJournal", ["LedgerCore"]),
     target(
         .core, "Vault",
-        ["CISAL", "CivilTime", "Compression", "KeyValue", "Ordering", "Threads", "VaultJournal"],
-        settings: alwaysOptimised),
+        ["CISAL", "CivilTime", "Compression", "KeyValue", "Ordering", "Threads", "VaultJournal"]),
     target(.core, "BackendHTTP", ["Vault", httpClient, nioHTTP1]),
     target(.core, "S3Backend", ["BackendHTTP", "FHIRXML"]),
     target(.core, "IPFSBackend", ["BackendHTTP"], settings: sizeOptimised),
@@ -402,6 +395,8 @@ let api: [Target] = [
         .api, "RecordsCLI", ["CLIKit", "CZlib", "FHIRPath", "FHIRXML"], settings: sizeOptimised),
     target(.api, "AdminCLI", ["QRCodes", "RecordsCLI"], settings: unoptimised),
     target(.api, "SignIn", ["ConsoleKit"], settings: unoptimised),
+    target(
+        .api, "CairnKit", ["CLIKit", "Intake", "LedgerAPI", "Notifications", "PeerAPI", "SignIn"]),
     target(.api, "Console", ["LedgerAPI", "SignIn"], settings: sizeOptimised),
     target(.api, "Gateway", ["Console", lifecycle]),
 ]
@@ -476,34 +471,11 @@ let testing: [Target] = [
     .testTarget(
         name: "FuzzingTests", dependencies: ["TestSupport", "FuzzEntries"],
         swiftSettings: unoptimised),
-    .testTarget(name: "TidyTests", swiftSettings: alwaysOptimised),
+    .testTarget(name: "TidyTests", swiftSettings: strict),
 ]
 
-/// Adds to each target's dependencies the targets that those depend on.
-///
-/// SwiftPM recompiles a target only when a direct dependency's module changes. If a struct grows
-/// further down, the code in between would keep the old layout, and the program crash.
-func closed(_ targets: [Target]) -> [Target] {
-    let byName = Dictionary(uniqueKeysWithValues: targets.map { ($0.name, $0) })
-    func direct(_ target: Target) -> [String] {
-        target.dependencies.compactMap { dependency in
-            switch dependency {
-            case .targetItem(let name, _), .byNameItem(let name, _): name
-            default: nil
-            }
-        }
-    }
-    for target in targets {
-        var (known, open) = (Set(direct(target)), direct(target))
-        while let next = open.popLast().flatMap({ byName[$0] }) {
-            for name in direct(next) where known.insert(name).inserted {
-                open.append(name)
-                target.dependencies.append(.target(name: name))
-            }
-        }
-    }
-    return targets
-}
+/// `Scripts/build.sh` leaves the tests out, since planning them takes longer than planning the rest.
+let withTests = Context.environment["CAIRN_WITHOUT_TESTS"] == nil
 
 let package = Package(
     name: "cairn",
@@ -532,6 +504,7 @@ let package = Package(
         .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
         .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.0"),
     ],
-    targets: closed(
-        [system, core, services, api, features.flatMap(\.targets), app, testing].flatMap { $0 })
+    targets: [system, core, services, api, features.flatMap(\.targets), app].flatMap { $0 }
+        + (withTests ? testing + features.compactMap(\.testTarget) : []),
+    cxxLanguageStandard: .cxx17
 )

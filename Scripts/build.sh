@@ -1,10 +1,21 @@
 #!/usr/bin/env bash
-# Builds the program: .build/release/cairn.
+# Builds the program.
+#
+# usage: Scripts/build.sh [quick]
+# It is left at .build/release/cairn, or with `quick` at .build/quick/release/cairn.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . Scripts/build-flags
+use_build "${1:-optimised}"
 Scripts/check-swift.sh
+fetch_dependencies &
 Scripts/install-packages.sh
-tuned_swift build "${build_flags[@]}" --product cairn
-Scripts/wasmtime.sh .build/release ||
+wait
+# Planning leaves a core idle.
+Scripts/wasmtime.sh "$scratch_path/wasmtime" &
+CAIRN_WITHOUT_TESTS=1 swift_build --product cairn
+if wait $!; then
+    install -C -m 644 "$scratch_path"/wasmtime/* "$products"
+else
     echo "warning: without wasmtime, this build cannot run members' programs" >&2
+fi

@@ -1,18 +1,19 @@
 #!/usr/bin/env bash
-# Checks the format, builds program and tests in one configuration, and runs all tests.
+# Checks the format, builds program and tests, and runs all tests: in the quick build, or for the soak
+# in the optimised one.
 #
 # TEST_FILTER=REGEX runs only the tests whose names match.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 . Scripts/build-flags
+if [ -n "${CAIRN_SOAK:-}" ]; then use_build optimised; else use_build quick; fi
 step() { printf '\n== %s (%ds)\n' "$1" "$SECONDS"; }
 
 Scripts/check-swift.sh || exit 1
 Scripts/install-packages.sh || exit 1
 
-# The build repeats a fetch that failed, and says why.
 step "set-up"
-[ -e Package.resolved ] || tuned_swift package --scratch-path "$build_folder" resolve &>/dev/null &
+fetch_dependencies &
 fetching=$!
 # Its findings appear at once. The build does not wait for it, since planning leaves a core idle.
 Scripts/lint.sh &
@@ -43,13 +44,11 @@ Scripts/check-deploy.sh &>.build/check-deploy.out &
 checking=$!
 
 step "build"
-# The plan that `make build` leaves behind would also compile the dependencies' tools, protoc too.
-tuned_swift build "${build_flags[@]}" --build-tests --disable-xctest \
-    --disable-build-manifest-caching || exit 1
+swift_build --build-tests --disable-xctest || exit 1
 # Once more, so that the output ends with the findings.
 wait "$linting" || Scripts/lint.sh || exit 1
 wait "$installing" || [ -z "${CI:-}" ] || exit 1
-Scripts/wasmtime.sh .build/release || exit 1
+Scripts/wasmtime.sh "$products" || exit 1
 
 step "deployment files"
 wait "$checking"
@@ -91,7 +90,7 @@ run_tests() {
     local report=${xunit:-.build/test-report.xml} code summary
     rm -f "$report"
     # `swift test` would first load the package graph again, for up to 17 seconds.
-    .build/release/cairnPackageTests.xctest --testing-library swift-testing \
+    "$products/cairnPackageTests.xctest" --testing-library swift-testing \
         --xunit-output "$report" "$@" </dev/null
     code=$?
     step "result"

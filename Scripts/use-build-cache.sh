@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
-# Links .build to a folder outside the checkout in which the compiled dependencies survive, and
-# removes everything else from that folder, so that Cairn's own code builds from clean.
+# Links .build to a folder outside the checkout in which the quick build's dependencies survive,
+# and removes everything else from that folder, so that Cairn's own code builds from clean.
 #
 # The folder is $XDG_CACHE_HOME/cairn/build. It starts empty whenever the toolchain, the flags or the
 # required versions change. SwiftPM itself recompiles a dependency that resolves to a newer version.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. Scripts/build-flags
 shopt -s nullglob
 
 # A contributor's own build folder stays as it is.
@@ -16,7 +15,8 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/build
 mkdir -p "$cache"
 cache=$(readlink -f "$cache")
 ln -sfn "$cache" .build
-key=$({ swift --version 2>&1; echo "${common_flags[*]}"; grep -o 'url: .*' Package.swift; } | sha256sum)
+key=$({ swift --version 2>&1; cat Scripts/{build-flags,swiftc.sh,optimised-modules}
+    grep -o 'url: .*' Package.swift; } | sha256sum)
 
 if [ "$(cat "$cache/key" 2>/dev/null)" != "$key" ]; then
     find "$cache" -mindepth 1 -delete
@@ -26,9 +26,9 @@ fi
 
 is_dependency() {
     if [ -e "$1/sources" ]; then
-        grep -q "^$cache/checkouts/" "$1/sources"
+        grep -q "^$cache/quick/checkouts/" "$1/sources"
     else
-        grep -rqF --include='*.d' "$cache/checkouts/" "$1"
+        grep -rqF --include='*.d' "$cache/quick/checkouts/" "$1"
     fi
 }
 
@@ -39,11 +39,11 @@ is_tool() {
 
 for path in "$cache"/*; do
     case ${path##*/} in
-    key | build.db | checkouts | repositories | workspace-state.json | go-cache | *-linux-gnu) ;;
+    key | quick | go-cache) ;;
     *) is_tool "$path" || rm -rf "$path" ;;
     esac
 done
-for folder in "$cache"/*-linux-gnu/release; do
+for folder in "$cache"/quick/*-linux-gnu/release; do
     for target in "$folder"/*.build; do
         is_dependency "$target" || rm -rf "$target" "$folder/Modules/$(basename "$target" .build)".*
     done

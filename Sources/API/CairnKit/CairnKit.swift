@@ -1,0 +1,52 @@
+// The one import of a feature: the building blocks of its services, routes, pages and commands.
+// Other features, and the libraries that few need, are imported by name.
+
+@_exported public import AccessAudit
+@_exported public import AccessPolicy
+@_exported public import ArgumentParser
+@_exported public import CLIKit
+@_exported public import CairnClient
+@_exported public import ChainStore
+@_exported public import CivilTime
+@_exported public import ConsoleAssets
+@_exported public import ConsoleKit
+@_exported public import Contracts
+@_exported public import FHIR
+@_exported public import FHIRAPI
+@_exported public import FHIRPath
+@_exported public import FHIRSearch
+@_exported public import FHIRXML
+@_exported public import FeatureKit
+@_exported public import FoundationEssentials
+@_exported public import HTTPKit
+@_exported public import HTTPTypes
+@_exported public import Hummingbird
+@_exported public import Identity
+@_exported public import Intake
+@_exported public import KeyValue
+@_exported public import LedgerAPI
+@_exported public import LedgerCore
+@_exported public import LedgerRuntime
+@_exported public import Localization
+@_exported public import Logging
+@_exported public import MemberCalls
+@_exported public import NodeSupport
+@_exported public import Notifications
+@_exported public import OfflineWrites
+@_exported public import Ordering
+@_exported public import PeerAPI
+@_exported public import Proofs
+@_exported public import RecordStore
+@_exported public import Replication
+@_exported public import SearchIndex
+@_exported public import SignIn
+@_exported public import SwiftProtobuf
+@_exported public import Synchronization
+@_exported public import Threads
+@_exported public import Vault
+@_exported public import VaultSharing
+
+// Names that two of these modules declare. A declaration here hides both.
+package typealias Digest = LedgerCore.Digest
+package typealias Environment = CLIKit.Environment
+package typealias RequestTarget = CairnClient.RequestTarget
