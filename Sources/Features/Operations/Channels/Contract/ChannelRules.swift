@@ -3,7 +3,7 @@ package import Contracts
 package import LedgerCore
 import SwiftProtobuf
 
-/// Private channels (docs/reference/channel-format.md). On main it keeps their members and anchors;
+/// Private channels (docs/design/channels.md). On main it keeps their members and anchors;
 /// on a channel it follows main.
 package enum ChannelRules: LedgerContract {
     package static let name = Contracts.Name.channels

@@ -17,7 +17,7 @@ extension CrossBorderFeature: CommandProvider {
 struct CrossBorderCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cross-border", abstract: "Dispense and bill prescriptions from abroad.",
-        discussion: "docs/guides/cross-border.md explains locks and claims.\n\n",
+        discussion: "docs/guides/abroad.md explains locks and claims.\n\n",
         examples: "  cairn cross-border lookup RX19C2E…",
         subcommands: [
             Lookup.self, Dispense.self, List.self, Show.self, Undo.self, Claim.self, Confirm.self,

@@ -6,7 +6,7 @@ import PrescriptionsContract
 import SupplyChainContract
 import SwiftProtobuf
 
-/// Dispenses in another network (docs/guides/cross-border.md).
+/// Dispenses in another network (docs/guides/abroad.md).
 ///
 /// The issuer's lock counts a quantity as dispensed and sends one message, whose arrival at an open
 /// request is the dispense. Only proof that it had no effect, or was undone, returns the quantity.

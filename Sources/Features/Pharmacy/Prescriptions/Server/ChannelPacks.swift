@@ -14,7 +14,7 @@ import SupplyChainContract
 import SwiftProtobuf
 
 /// Dispenses packs in their private channels, for fills on main that do not name them
-/// (docs/design/packs-in-channels.md).
+/// (docs/design/channels.md).
 ///
 /// The pack goes first, bound to its fill and a deadline. It returns to the stock once main shows
 /// that the fill was undone, or can no longer be made. The two ledgers hold all state.

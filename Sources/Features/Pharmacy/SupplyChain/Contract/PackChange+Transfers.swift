@@ -3,7 +3,7 @@ import Contracts
 import LedgerCore
 import SwiftProtobuf
 
-/// Moves between main and a private channel (docs/design/packs-in-channels.md).
+/// Moves between main and a private channel (docs/design/channels.md).
 ///
 /// The sender locks units and appends a transfer to its queue. The other ledger takes transfers by
 /// proof, each once and in order.
