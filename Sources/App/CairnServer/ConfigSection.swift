@@ -9,7 +9,7 @@ struct ConfigSection: Sendable {
     /// Its key in the enclosing object.
     let name: String
     private let view: JSONView
-    /// Such as `cairn.json: channels.lab.`
+    /// Such as `cairn.json: interfaces.lab.`
     private let prefix: String
 
     /// The whole file.

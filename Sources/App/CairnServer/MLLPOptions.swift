@@ -58,24 +58,25 @@ package struct MLLPOptions: ParsableArguments {
     /// A long chain of certificates.
     private static let pemBytesMax = 256 * 1_024
 
-    func requireFree(_ channels: [MLLPSettings]) async throws {
-        for channel in channels {
-            let isImplicit = channel.name == MLLPSettings.implicitName
+    func requireFree(_ interfaces: [MLLPSettings], _ file: ConfigSection?) async throws {
+        let setting = InterfaceConfiguration.settingName(in: file)
+        for interface in interfaces {
+            let isImplicit = interface.name == MLLPSettings.implicitName
             try await ServeCommand.requireFree(
-                channel.listen.flatMap { ListenAddress("\($0.host):\($0.port)") },
-                option: isImplicit ? "--mllp-listen" : "channels.\(channel.name).listen")
+                interface.listen.flatMap { ListenAddress("\($0.host):\($0.port)") },
+                option: isImplicit ? "--mllp-listen" : "\(setting).\(interface.name).listen")
         }
     }
 
-    /// The channel of these options, and those of the configuration file.
+    /// The interface of these options, and those of the configuration file.
     ///
     /// - Throws: `CommandFailure` with status 2.
     func settings(_ file: ConfigSection?) throws -> [MLLPSettings] {
-        let implicit = [try implicitChannel()].filter { $0.listen != nil || $0.receiver != nil }
-        return try ChannelConfiguration.channels(in: file, after: implicit)
+        let implicit = [try implicitInterface()].filter { $0.listen != nil || $0.receiver != nil }
+        return try InterfaceConfiguration.interfaces(in: file, after: implicit)
     }
 
-    private func implicitChannel() throws -> MLLPSettings {
+    private func implicitInterface() throws -> MLLPSettings {
         var settings = MLLPSettings()
         settings.listen = try Self.address(
             mllpListen, "--mllp-listen", mllpSender.first, "--mllp-sender")
@@ -115,29 +116,30 @@ package struct MLLPOptions: ParsableArguments {
         return settings
     }
 
-    /// The listeners, which listen from now on, and the senders.
-    func services(_ channels: [MLLPSettings], _ node: CairnNode, _ logger: Logger) async throws
+    /// Makes the senders and the listeners. The listeners are bound when this returns.
+    func services(_ interfaces: [MLLPSettings], _ node: CairnNode, _ logger: Logger) async throws
         -> [any Service]
     {
-        let channels = try channels.map { channel in
-            guard channel.needsUser, channel.user == nil else { return channel }
+        let interfaces = try interfaces.map { interface in
+            guard interface.needsUser, interface.user == nil else { return interface }
             let wallet = try? WalletFile.read(node.configuration.directory.administratorWallet)
             guard let wallet else {
                 throw CommandFailure.usage(
                     "MLLP needs a person to act as, and the administrator's wallet is not here",
-                    hint: "add --mllp-user PERSON, or user to a channel in the configuration file")
+                    hint:
+                        "add --mllp-user PERSON, or user to an interface in the configuration file")
             }
-            var channel = channel
-            channel.user = wallet.person
-            return channel
+            var interface = interface
+            interface.user = wallet.person
+            return interface
         }
         var services = [any Service]()
-        for channel in channels {
-            guard let receiver = channel.receiver, let user = channel.user else { continue }
+        for interface in interfaces {
+            guard let receiver = interface.receiver, let user = interface.user else { continue }
             services.append(
-                try ChannelSender(to: receiver, channel, as: user, node: node, logger: logger))
+                try InterfaceSender(to: receiver, interface, as: user, node: node, logger: logger))
         }
-        for group in Dictionary(grouping: channels, by: { $0.listen?.port }).values {
+        for group in Dictionary(grouping: interfaces, by: { $0.listen?.port }).values {
             guard let address = group[0].listen else { continue }
             services.append(
                 try await MLLPListener(
@@ -164,7 +166,7 @@ package struct MLLPOptions: ParsableArguments {
         guard tls != nil || address.isLoopback else {
             throw CommandFailure.usage(
                 "\(option) \(text) is not a loopback address, so it needs TLS",
-                hint: "add \(tlsOption); docs/guides/channels.md shows how")
+                hint: "add \(tlsOption); docs/guides/interfaces.md shows how")
         }
         return (address.host, address.port)
     }

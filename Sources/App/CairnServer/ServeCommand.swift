@@ -150,7 +150,7 @@ package struct ServeCommand: AsyncParsableCommand {
         // Before anything is founded: a start that fails leaves nothing behind.
         try await ServeCommand.requireFree(address, option: "--listen")
         try await ServeCommand.requireFree(peers.listen, option: "--peer-listen")
-        try await mllp.requireFree(hl7)
+        try await mllp.requireFree(hl7, settings.file)
         try await ServeCommand.requireFree(imaging?.address, option: "--dicom-listen")
         do {
             let joining = joinRun(peers, directory)

@@ -52,7 +52,7 @@ struct ServeConfiguration: Sendable {
 
     /// The file, if it has one of the `sections` that connectors read for themselves.
     var file: ConfigSection?
-    private static let sections = ["channels", "dicom"]
+    private static let sections = [InterfaceConfiguration.setting, "dicom"]
     private var hasSections = false
 
     /// Largest file.
@@ -119,7 +119,9 @@ struct ServeConfiguration: Sendable {
                 if let option = OptionSetting.all.first(where: { $0.name == key.stringValue }) {
                     let value = try all.superDecoder(forKey: key).singleValueContainer()
                     result.options.append(try option.read(value))
-                } else if sections.contains(key.stringValue) {
+                } else if (sections + [InterfaceConfiguration.formerSetting]).contains(
+                    key.stringValue)
+                {
                     result.hasSections = true
                 } else {
                     throw Problem(text: "unknown setting \(key.stringValue)")

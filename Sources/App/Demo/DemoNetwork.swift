@@ -57,7 +57,7 @@ final class DemoNetwork {
     func start() async throws {
         if layout.usesEtcd { try await startEtcd() }
         if let port = layout.connectorPorts?.mllp {
-            let json = #"{"channels": {"laboratory": {"listen": "127.0.0.1:\#(port)"}}}"#
+            let json = #"{"interfaces": {"laboratory": {"listen": "127.0.0.1:\#(port)"}}}"#
             try Data(json.utf8).write(to: URL(filePath: layout.hospitalConfiguration))
         }
         try await waitUntilReady(try launch(layout.founder, arguments(layout.founder)))

@@ -6,7 +6,7 @@ import HL7v2
 import SampleData
 
 extension DemoResearch {
-    /// A thyroid panel of the main patient, over the laboratory's channel: preliminary, final,
+    /// A thyroid panel of the main patient, over the laboratory's interface: preliminary, final,
     /// and corrected.
     func setUpHL7v2() async throws {
         guard let port = layout.connectorPorts?.mllp else { return }

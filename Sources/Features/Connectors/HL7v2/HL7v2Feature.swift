@@ -10,13 +10,13 @@ package enum HL7v2Feature: NodeFeature, SiteFileOwner, StoreOwner {
     /// From an older copy of `hl7v2-results`, results are sent again. Without one, those that were
     /// still to be sent would be skipped.
     package static let siteFiles = [SiteFile("hl7v2-mapping.txt"), SiteFile("hl7v2-results")]
-    package static let stores = ChannelStores.declarations
+    package static let stores = InterfaceStores.declarations
 
     /// Room for a laboratory's whole catalogue of codes.
     private static let mappingBytesMax = 4 << 20
 
     package static func open(_ context: NodeContext) throws {
-        context.services.add(try ChannelRegistry(context))
+        context.services.add(try InterfaceRegistry(context))
         let path = context.configuration.directory.path + "/hl7v2-mapping.txt"
         let site =
             FileSystem.exists(path) ? try FileSystem.read(path, limitBytes: mappingBytesMax) : []
@@ -32,6 +32,6 @@ package enum HL7v2Feature: NodeFeature, SiteFileOwner, StoreOwner {
 }
 
 extension CairnNode {
-    var hl7Channels: ChannelRegistry { services[ChannelRegistry.self] }
+    var hl7Interfaces: InterfaceRegistry { services[InterfaceRegistry.self] }
     var hl7Importer: HL7Importer { services[HL7Importer.self] }
 }

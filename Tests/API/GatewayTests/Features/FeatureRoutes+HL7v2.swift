@@ -1,16 +1,19 @@
 extension FeatureRoutes {
     static let hl7v2 = FeatureRoutes(
         permissions: [
-            ("GET /api/v1/hl7v2/results/{id}", "p"), ("GET /api/v1/hl7v2/channels", "au"),
-            ("POST /api/v1/hl7v2/channels/{id}", "a"), ("GET /channels", "au"),
-            ("POST /channels/{id}", "a"), ("GET /parked-messages/{id}", "p"),
+            ("GET /api/v1/hl7v2/results/{id}", "p"), ("GET /api/v1/hl7v2/interfaces", "au"),
+            ("POST /api/v1/hl7v2/interfaces/{id}", "a"), ("GET /interfaces", "au"),
+            ("POST /interfaces/{id}", "a"), ("GET /parked-messages/{id}", "p"),
+            ("GET /api/v1/hl7v2/channels", "au"), ("POST /api/v1/hl7v2/channels/{id}", "a"),
+            ("GET /channels", "au"), ("POST /channels/{id}", "a"),
         ],
         apart: [
             // The family has no DiagnosticReport. Records are read as by `GET /fhir/{type}/{id}`.
             "readResultAsHL7v2",
             // They name no record.
+            "hl7v2Interfaces", "actOnHL7v2Interface", "interfacesPage", "interfacesPageSubmit",
             "hl7v2Channels", "actOnHL7v2Channel", "channelsPage", "channelsPageSubmit",
-            // It takes a parked message: ChannelAccessTests asks for a hidden one.
+            // It takes a parked message: InterfaceAccessTests asks for a hidden one.
             "parkedMessagePage",
         ])
 }

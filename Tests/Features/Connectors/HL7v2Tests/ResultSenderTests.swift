@@ -45,8 +45,8 @@ import Testing
             try listening.addSender(client.certificate, as: account.id)
             try await Feed.with(clinic.node, listening) { feed in
                 let address = (host: "127.0.0.1", port: feed.port)
-                func sender(_ keys: KeyPair) throws -> ChannelSender {
-                    try ChannelSender(
+                func sender(_ keys: KeyPair) throws -> InterfaceSender {
+                    try InterfaceSender(
                         to: address, try keys.settings(trusting: server),
                         as: laboratory.administrator.id,
                         node: laboratory.node, logger: Feed.logger)

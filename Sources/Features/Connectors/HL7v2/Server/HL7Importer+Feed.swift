@@ -17,7 +17,7 @@ extension HL7Importer: FeedImporter {
         ofRepeat input: ImportInput, first: VersionRow, _ patient: VersionRow,
         _ reader: RecordReader
     ) async throws -> String? {
-        // Without the channel's charset, as the stored ones are read.
+        // Without the interface's charset, as the stored ones are read.
         guard let message = try? HL7Message(parsing: input.bytes),
             let first = try await reader.message(of: first)
         else { return nil }

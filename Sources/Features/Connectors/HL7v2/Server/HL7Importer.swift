@@ -55,7 +55,7 @@ struct HL7Importer: Importer {
         return try item(of: message, options: input.options)
     }
 
-    /// - Parameter options: the settings of the sender's channel.
+    /// - Parameter options: the settings of the sender's interface.
     /// - Throws: `Unmappable`, or `NodeError` for a message that is refused.
     func item(of message: HL7Message, options: [String: String] = [:]) throws -> ImportItem {
         try Self.requireProcessingID(message, in: options["processing"])
@@ -108,7 +108,7 @@ struct HL7Importer: Importer {
         return item
     }
 
-    /// Refuses a training or debugging message (HL7 table 0103), unless the channel takes those.
+    /// Refuses a training or debugging message (HL7 table 0103), unless the interface takes those.
     private static func requireProcessingID(_ message: HL7Message, in accepted: String?) throws {
         let (stated, kinds) = (
             message.header[11].first.uppercased(), ["T": "training", "D": "debugging"]

@@ -73,7 +73,7 @@ package struct OutboundMessage: Sendable {
         guard charset.decoded(bytes) == Array(text.utf8),
             !isASCII || bytes.allSatisfy({ $0 < 0x80 })
         else {
-            throw HL7Error("the text has characters that the channel's charset lacks")
+            throw HL7Error("the text has characters that the interface's charset lacks")
         }
         return bytes
     }

@@ -10,7 +10,9 @@ import NodeSupport
 extension HL7v2Feature: EndpointProvider {
     private static let administrators = Permissions.Rule.roles([.administrator])
 
-    package static let endpoints: [Endpoint] = [
+    package static let endpoints: [Endpoint] = currentEndpoints + formerEndpoints
+
+    private static let currentEndpoints: [Endpoint] = [
         Endpoint(
             .get, "/api/v1/hl7v2/results/{id}", name: "readResultAsHL7v2",
             permission: .roles(Permissions.treating), traits: .onRecords,
@@ -27,27 +29,49 @@ extension HL7v2Feature: EndpointProvider {
             return Response.bytes(try composer.bytes(message), mediaType: HL7Importer.mediaType)
         },
         .json(
-            ChannelRoutes.list, name: "hl7v2Channels", permission: Permissions.operations,
-            summary: "Each HL7 v2 channel's last messages, counts, errors and parked messages."
-        ) { try ChannelHandler($0).list() },
+            InterfaceRoutes.list, name: "hl7v2Interfaces", permission: Permissions.operations,
+            summary: "Each HL7 v2 interface's last messages, counts, errors and parked messages."
+        ) { try InterfaceHandler($0).list() },
         .json(
-            ChannelRoutes.act, name: "actOnHL7v2Channel", permission: administrators,
+            InterfaceRoutes.act, name: "actOnHL7v2Interface", permission: administrators,
             summary:
                 "Resends or dismisses a parked message, or all; or skips one that keeps failing.",
             problems: [404, 409, 422]
-        ) { try ChannelHandler($0).act($1) },
+        ) { try InterfaceHandler($0).act($1) },
         .page(
-            "/channels", name: "channelsPage", permission: Permissions.operations, traits: [],
-            summary: "The HL7 v2 channels.", problems: [404]
-        ) { try await ChannelHandler($0).listPage() },
+            "/interfaces", name: "interfacesPage", permission: Permissions.operations, traits: [],
+            summary: "The HL7 v2 interfaces.", problems: [404]
+        ) { try await InterfaceHandler($0).listPage() },
         .post(
-            "/channels/{id}", name: "channelsPageSubmit", permission: administrators, traits: [],
-            summary: "Resends, dismisses or skips a channel's message."
-        ) { try await ChannelHandler($0).submit() },
+            "/interfaces/{id}", name: "interfacesPageSubmit", permission: administrators,
+            traits: [],
+            summary: "Resends, dismisses or skips an interface's message."
+        ) { try await InterfaceHandler($0).submit() },
         .page(
             "/parked-messages/{id}", name: "parkedMessagePage",
             permission: .roles(Permissions.treating),
             summary: "A parked HL7 v2 message, written from the records that the caller may read."
-        ) { try await ChannelHandler($0).messagePage() },
+        ) { try await InterfaceHandler($0).messagePage() },
+    ]
+
+    /// The same routes under the name "channels", which released clients and bookmarks use.
+    private static let formerEndpoints: [Endpoint] = [
+        .json(
+            InterfaceRoutes.formerList, name: "hl7v2Channels", permission: Permissions.operations,
+            summary: "The former path of GET /api/v1/hl7v2/interfaces."
+        ) { FormerInterfaceList(channels: try InterfaceHandler($0).list().interfaces) },
+        .json(
+            InterfaceRoutes.formerAct, name: "actOnHL7v2Channel", permission: administrators,
+            summary: "The former path of POST /api/v1/hl7v2/interfaces/{id}.",
+            problems: [404, 409, 422]
+        ) { try InterfaceHandler($0).act($1) },
+        .page(
+            "/channels", name: "channelsPage", permission: Permissions.operations, traits: [],
+            summary: "The former path of /interfaces.", problems: [404]
+        ) { try await InterfaceHandler($0).listPage() },
+        .post(
+            "/channels/{id}", name: "channelsPageSubmit", permission: administrators, traits: [],
+            summary: "The former path of POST /interfaces/{id}."
+        ) { try await InterfaceHandler($0).submit() },
     ]
 }

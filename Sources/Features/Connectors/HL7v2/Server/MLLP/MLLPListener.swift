@@ -14,7 +14,7 @@ import Synchronization
 /// Takes HL7 v2 messages over MLLP. Those of one connection are stored and answered in order.
 package final class MLLPListener: Service {
     private let server: NIOAsyncChannel<MLLPChannel, Never>
-    private let channels: [HL7Channel]
+    private let interfaces: [HL7Interface]
     private let node: CairnNode
     private let logger: Logger
     /// Of open connections.
@@ -30,13 +30,13 @@ package final class MLLPListener: Service {
 
     /// Starts to listen. Connections wait until `run` is called, which must follow.
     ///
-    /// - Parameter others: further channels at this address, which have no `conflict`.
+    /// - Parameter others: further interfaces at this address, which have no `conflict`.
     package init(
         _ address: MLLPSettings.Address, _ settings: MLLPSettings, and others: [MLLPSettings] = [],
         node: CairnNode, logger: Logger
     ) async throws {
-        let channels = try ([settings] + others).map { try node.hl7Channels.open($0, logger) }
-        (self.channels, self.node, self.logger) = (channels, node, logger)
+        let interfaces = try ([settings] + others).map { try node.hl7Interfaces.open($0, logger) }
+        (self.interfaces, self.node, self.logger) = (interfaces, node, logger)
         let (context, clock) = (try settings.serverContext(), node.records.clock)
         server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -45,14 +45,14 @@ package final class MLLPListener: Service {
             .childChannelOption(.allowRemoteHalfClosure, value: true)
             .bind(host: address.host, port: address.port) { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    if let context { try Self.secure(channel, context, channels, clock) }
+                    if let context { try Self.secure(channel, context, interfaces, clock) }
                     return try MLLPChannel(wrappingChannelSynchronously: channel)
                 }
             }
     }
 
     private static func secure(
-        _ channel: any Channel, _ context: NIOSSLContext, _ channels: [HL7Channel],
+        _ channel: any Channel, _ context: NIOSSLContext, _ interfaces: [HL7Interface],
         _ clock: @escaping @Sendable () -> UInt64
     ) throws {
         let peer = channel.remoteAddress?.ipAddress ?? ""
@@ -62,10 +62,10 @@ package final class MLLPListener: Service {
         let tls = NIOSSLServerHandler(context: context) { chain, verdict in
             let seconds = Int(clock() / 1_000)
             guard let shown = chain.first,
-                channels.contains(where: { $0.settings.senders[shown] != nil }),
+                interfaces.contains(where: { $0.settings.senders[shown] != nil }),
                 shown.notValidBefore <= seconds, seconds <= shown.notValidAfter
             else {
-                for one in channels { one.refuse(peer, "its certificate is unknown or expired") }
+                for one in interfaces { one.refuse(peer, "its certificate is unknown or expired") }
                 return verdict.succeed(.failed)
             }
             verdict.succeed(.certificateVerified)
@@ -97,10 +97,10 @@ package final class MLLPListener: Service {
     /// Counts a connection, unless it is refused.
     private func admits(_ connection: any Channel) -> Bool {
         let peer = connection.remoteAddress?.ipAddress ?? ""
-        let isListed = channels.contains { $0.settings.plainFrom?.contains(peer) ?? true }
+        let isListed = interfaces.contains { $0.settings.plainFrom?.contains(peer) ?? true }
         guard isListed, count.load(ordering: .relaxed) < Self.connectionsMax else {
             let reason = isListed ? "too many MLLP connections" : "it is not in plainFrom"
-            for channel in channels { channel.refuse(peer, reason) }
+            for interface in interfaces { interface.refuse(peer, reason) }
             return false
         }
         count.add(1, ordering: .relaxed)
@@ -129,17 +129,17 @@ package final class MLLPListener: Service {
 
     private func receiver(for connection: any Channel) async throws -> MessageReceiver? {
         let peer = connection.remoteAddress?.ipAddress ?? "client"
-        let isPlain = channels[0].settings.senders.isEmpty
+        let isPlain = interfaces[0].settings.senders.isEmpty
         let shown = isPlain ? nil : try await connection.nioSSL_peerCertificate().get()
-        for channel in channels where channel.settings.plainFrom?.contains(peer) ?? true {
-            let settings = channel.settings
+        for interface in interfaces where interface.settings.plainFrom?.contains(peer) ?? true {
+            let settings = interface.settings
             guard let person = isPlain ? settings.user : shown.flatMap({ settings.senders[$0] })
             else { continue }
             let place = settings.isImplicit ? "MLLP " : MLLPSettings.source(settings.name)
             let user = MLLPUser(
                 person: person, fingerprint: try shown.map { Digest.sha256(try $0.toDERBytes()) },
                 workstation: place + peer)
-            return MessageReceiver(node: node, channel: channel, user: user)
+            return MessageReceiver(node: node, interface: interface, user: user)
         }
         return nil
     }

@@ -3,7 +3,7 @@ package import LedgerCore
 import NIOSSL
 package import PeerAPI
 
-/// One channel: how a system sends HL7 v2 messages to the node, and which ones it gets.
+/// One interface: how a system sends HL7 v2 messages to the node, and which ones it gets.
 package struct MLLPSettings: Sendable {
     /// A host and a port.
     package typealias Address = (host: String, port: Int)
@@ -15,7 +15,7 @@ package struct MLLPSettings: Sendable {
         case imagingOrders = "imaging-orders"
     }
 
-    /// The name of the channel that the `--mllp-` options make.
+    /// The name of the interface that the `--mllp-` options make.
     package static let implicitName = "default"
 
     package var name = implicitName
@@ -24,7 +24,7 @@ package struct MLLPSettings: Sendable {
     /// `ImportInput.options` of its messages.
     package var options: [String: String] = [:]
     package var topics: Set<Topic> = [.results]
-    /// Other channels of the same system. What they sent does not go to the receiver.
+    /// Other interfaces of the same system. What they sent does not go to the receiver.
     package var notFrom: [String] = []
     package var header = OutboundMessage.Header()
     /// Where to listen. With senders it takes TLS, and without them plain connections.
@@ -37,10 +37,10 @@ package struct MLLPSettings: Sendable {
     private var chain: [NIOSSLCertificateSource] = []
     private var key: NIOSSLPrivateKeySource?
     private var authorities: [NIOSSLCertificate] = []
-    /// As whom the holder of each certificate writes.
+    /// The person as whom the holder of each certificate writes.
     private(set) var senders: [NIOSSLCertificate: Identifier] = [:]
 
-    /// A file is not what its option needs.
+    /// A PEM file lacks the certificate or key that its option needs.
     package struct Unusable: Error {
         package let reason: String
     }
@@ -53,10 +53,10 @@ package struct MLLPSettings: Sendable {
     /// Whether it acts as `user`: to send, or for plain connections.
     package var needsUser: Bool { receiver != nil || listen != nil && senders.isEmpty }
 
-    /// How the source of an import starts that came over a named channel.
+    /// The prefix of the source of an import that came over a named interface.
     static func source(_ name: String) -> String { "MLLP \(name) " }
 
-    /// Why a listener could not tell this channel's connections from another's; `nil` if it can.
+    /// Why a listener could not tell this interface's connections from another's; `nil` if it can.
     package func conflict(with other: MLLPSettings) -> String? {
         guard senders.isEmpty == other.senders.isEmpty else { return "only one of them uses TLS" }
         guard senders.isEmpty else {

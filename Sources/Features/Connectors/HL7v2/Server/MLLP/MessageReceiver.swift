@@ -38,7 +38,7 @@ struct MLLPUser: Sendable {
 /// Stores the message or the batch of a frame, and makes the answer.
 struct MessageReceiver: Sendable {
     let node: CairnNode
-    let channel: HL7Channel
+    let interface: HL7Interface
     let user: MLLPUser
 
     /// The framed acknowledgements, once the message is durable or refused. There may be none.
@@ -67,7 +67,7 @@ struct MessageReceiver: Sendable {
         do {
             guard !frame.isTooLarge else { throw HL7Message.tooLarge }
             let message = try HL7Message(
-                parsing: frame.bytes, charset: channel.settings.options["charset"] ?? "")
+                parsing: frame.bytes, charset: interface.settings.options["charset"] ?? "")
             header = message.header
             guard message.type != "ACK" else { return [] }
             acknowledgement = try await store(message, frame.bytes)
@@ -81,7 +81,8 @@ struct MessageReceiver: Sendable {
     private func store(_ message: HL7Message, _ bytes: [UInt8]) async throws
         -> Acknowledgement
     {
-        let input = ImportInput(bytes, source: user.workstation, options: channel.settings.options)
+        let input = ImportInput(
+            bytes, source: user.workstation, options: interface.settings.options)
         var (warnings, reasons) = ([String](), [String]())
         for part in HL7Importer.byPatient(message, input) ?? [input] {
             let outcome = try await node.services[IntakeService.self].take(
@@ -94,12 +95,13 @@ struct MessageReceiver: Sendable {
         let type = Self.type(message.header)
         if !reasons.isEmpty {
             // The queue's reason may quote the message.
-            channel.count(.queued, type, problem: "it waits in the intake queue")
+            interface.count(.queued, type, problem: "it waits in the intake queue")
         } else if warnings.contains(where: { $0.hasPrefix(HL7Message.documentOnly) }) {
-            channel.count(.documentOnly, type, problem: "its content is not mapped to resources")
+            interface.count(.documentOnly, type, problem: "its content is not mapped to resources")
         } else {
             let isPartial = warnings.contains { $0.hasPrefix(HL7Message.unmappedSegments) }
-            channel.count(.stored, type, problem: isPartial ? "some segments are not mapped" : nil)
+            interface.count(
+                .stored, type, problem: isPartial ? "some segments are not mapped" : nil)
         }
         return reasons.isEmpty
             ? Acknowledgement(.accepted, warnings) : Acknowledgement(.held, reasons)
@@ -117,9 +119,9 @@ struct MessageReceiver: Sendable {
         let known = error as? NodeError
         let reason = (error as? HL7Error)?.description ?? known?.message ?? "an internal error"
         // A sender that asks for no acknowledgement would never learn of it.
-        channel.count(
+        interface.count(
             .refused, Self.type(header), problem: known?.loggedReason ?? reason)
-        channel.logger.warning(
+        interface.logger.warning(
             "an HL7 v2 message was not stored",
             metadata: ["sender": "\(user.workstation)", "why": "\(reason)"])
         let isFinal = error is HL7Error || [.forbidden, .unprocessable].contains(known?.code)

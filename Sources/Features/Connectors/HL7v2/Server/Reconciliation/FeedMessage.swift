@@ -3,7 +3,7 @@ import FHIR
 import HL7v2Parser
 import Intake
 
-/// A mapped message with its sender, its time and the settings of its channel.
+/// A mapped message with its sender, its time and the settings of its interface.
 struct FeedMessage: Sendable {
     let patient: Draft
     let drafts: [Draft]
@@ -36,7 +36,7 @@ struct FeedMessage: Sendable {
         drafts =
             event == "A45"
             ? mapped.drafts.map { $0.type == "Encounter" ? $0.referred : $0 } : mapped.drafts
-        source = Source(message, zone, channel: options["sender"])
+        source = Source(message, zone, interface: options["sender"])
         controlID = message.header[10].text
         isSnapshot = options["snapshot"] == "true"
         isCancelledByFiller =
@@ -79,8 +79,8 @@ extension Draft {
 }
 
 extension Source {
-    /// The header names the sender, so that it stays the same on another channel and in a file.
-    init(_ message: HL7Message, _ zone: SenderZone, channel: String? = nil) {
+    /// The header names the sender, so that it stays the same on another interface and in a file.
+    init(_ message: HL7Message, _ zone: SenderZone, interface: String? = nil) {
         var time = message.rangeMs(of: message.header[7], zone: zone.offsetMinutes).map {
             SourceTime($0)
         }
@@ -92,7 +92,7 @@ extension Source {
             time = time ?? SourceTime(recorded)
             time?.revisedMs = recorded.lowerBound
         }
-        self.init(sender: message.sender ?? "^\(channel ?? "")", time: time)
+        self.init(sender: message.sender ?? "^\(interface ?? "")", time: time)
     }
 
     /// The same for a report, whose OBR-22 counts before MSH-7.

@@ -13,8 +13,8 @@ import RecordStore
 extension HL7v2Feature: PageContributor {
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
         let isShown = caller.holds(.administrator) || caller.holds(.auditor)
-        return isShown && !handlers.node.hl7Channels.all.isEmpty
-            ? [PageLink("Channels", "/channels")] : []
+        return isShown && !handlers.node.hl7Interfaces.all.isEmpty
+            ? [PageLink("Interfaces", "/interfaces")] : []
     }
 
     /// Administrators are told on their home page while anything is undelivered.
@@ -24,37 +24,37 @@ extension HL7v2Feature: PageContributor {
         guard case .home = slot, let caller = call.caller,
             caller.member == handlers.node.identity.member, caller.holds(.administrator)
         else { return nil }
-        let items = try handlers.node.hl7Channels.all.compactMap { channel -> WorkItem? in
-            let count = try channel.parkedIDs().count
-            guard count > 0 || channel.failure != nil else { return nil }
+        let items = try handlers.node.hl7Interfaces.all.compactMap { interface -> WorkItem? in
+            let count = try interface.parkedIDs().count
+            guard count > 0 || interface.failure != nil else { return nil }
             return WorkItem(
-                channel.settings.name, path: "/channels",
+                interface.settings.name, path: "/interfaces",
                 detail: "HL7 v2 messages were not delivered",
-                badge: channel.failure == nil ? "\(count) parked" : "Not sending", isUrgent: true)
+                badge: interface.failure == nil ? "\(count) parked" : "Not sending", isUrgent: true)
         }
         guard !items.isEmpty else { return nil }
-        return { $0.section("Channels", id: "channels", listing: items) }
+        return { $0.section("Interfaces", id: "interfaces", listing: items) }
     }
 }
 
-extension ChannelHandler {
+extension InterfaceHandler {
     func listPage() async throws -> Response {
         try requireNoQuery()
-        let (channels, caller) = (try list().channels, try caller)
-        let troubled = channels.filter { $0.parkedCount > 0 || $0.failure != nil }.map(\.name)
-        return await page(title: "Channels") { html in
+        let (interfaces, caller) = (try list().interfaces, try caller)
+        let troubled = interfaces.filter { $0.parkedCount > 0 || $0.failure != nil }.map(\.name)
+        return await page(title: "Interfaces") { html in
             let lead =
-                if channels.isEmpty {
-                    "No channels are set up. Add them under \"channels\" in the configuration file."
+                if interfaces.isEmpty {
+                    "No interfaces are set up. Add \"interfaces\" to the configuration file."
                 } else if troubled.isEmpty {
                     "The systems that exchange HL7 v2 messages with this node. Nothing is parked."
                 } else { "Messages were not delivered to: \(troubled.joined(separator: ", "))." }
             html.paragraph(lead, style: "lead")
-            for channel in channels {
-                html.section(channel.name, id: "channel-\(channel.name)") {
-                    $0.summary(channel, caller)
-                    $0.parked(channel, caller)
-                    $0.errors(channel.errors)
+            for interface in interfaces {
+                html.section(interface.name, id: "interface-\(interface.name)") {
+                    $0.summary(interface, caller)
+                    $0.parked(interface, caller)
+                    $0.errors(interface.errors)
                 }
             }
         }
@@ -63,24 +63,24 @@ extension ChannelHandler {
     func submit() async throws -> Response {
         try requireNoQuery()
         let values = try await FormValues(call)
-        guard let action = ChannelRequest.Action(rawValue: values["do"] ?? "") else {
+        guard let action = InterfaceRequest.Action(rawValue: values["do"] ?? "") else {
             throw NodeError(.unprocessable, "choose resend, dismiss or skip")
         }
-        _ = try act(ChannelRequest(action: action, message: values["message"]))
-        return .saved(next: "/channels")
+        _ = try act(InterfaceRequest(action: action, message: values["message"]))
+        return .saved(next: "/interfaces")
     }
 
-    /// One whose record is hidden from the caller looks absent.
+    /// Shows a parked message. It is not found if the caller may not read its record.
     func messagePage() async throws -> Response {
         try requireNoQuery()
         guard let id = Identifier(hex: call.argument(0)),
-            let channel = try node.hl7Channels.all.first(where: { try $0.parked(id) != nil }),
-            let item = try channel.parked(id),
+            let interface = try node.hl7Interfaces.all.first(where: { try $0.parked(id) != nil }),
+            let item = try interface.parked(id),
             let found = try records.index.found(record: item.record),
             try reader.knows(found)
         else { throw Self.notParked }
         let composer = MessageComposer(
-            node: node, reader: try reader, topics: channel.settings.topics)
+            node: node, reader: try reader, topics: interface.settings.topics)
         var bytes = [UInt8]()
         do { bytes = try await item.messages(composer).flatMap { try composer.bytes($0) } } catch {
             // The item's reason says why it cannot be written.
@@ -90,7 +90,7 @@ extension ChannelHandler {
         }
         return await page(title: "Parked message") { html in
             html.paragraph(ConsolePage.sentence(item.event?.reason ?? ""), style: "lead")
-            html.facts([("Channel", channel.settings.name), ("Record", found.row.reference)])
+            html.facts([("Interface", interface.settings.name), ("Record", found.row.reference)])
             for segment in bytes.split(separator: 0x0D) {
                 html.element("p") { $0.element("code", String(decoding: segment, as: UTF8.self)) }
             }
@@ -98,22 +98,22 @@ extension ChannelHandler {
     }
 }
 
-extension ChannelEvent.Outcome {
+extension InterfaceEvent.Outcome {
     fileprivate var words: String {
         self == .documentOnly ? "stored only as a document" : rawValue
     }
 }
 
 extension HTML {
-    fileprivate mutating func summary(_ channel: ChannelStatus, _ caller: Caller) {
-        if let failure = channel.failure {
+    fileprivate mutating func summary(_ interface: InterfaceStatus, _ caller: Caller) {
+        if let failure = interface.failure {
             element("p", [("class", "bad")]) { html in
                 html.text("Not sending since ")
                 html.time(of: failure)
                 html.text(": \(failure.reason ?? ""). Messages wait, and the node keeps trying.")
             }
             if caller.holds(.administrator) {
-                element("div") { $0.button("Skip the next message", .skip, "", channel) }
+                element("div") { $0.button("Skip the next message", .skip, "", interface) }
             }
         }
         element("dl", [("class", "facts")]) { html in
@@ -121,9 +121,10 @@ extension HTML {
                 html.element("dt", name)
                 html.element("dd", value)
             }
-            func traffic(_ name: String, _ last: ChannelEvent?, _ outcomes: ChannelEvent.Outcome...)
-            {
-                let counts = outcomes.map { "\(channel.counts[$0.rawValue] ?? 0) \($0.words)" }
+            func traffic(
+                _ name: String, _ last: InterfaceEvent?, _ outcomes: InterfaceEvent.Outcome...
+            ) {
+                let counts = outcomes.map { "\(interface.counts[$0.rawValue] ?? 0) \($0.words)" }
                 fact("\(name) so far", counts.joined(separator: " · "))
                 html.element("dt", "Last \(name.lowercased())")
                 html.element("dd") { html in
@@ -132,22 +133,23 @@ extension HTML {
                     html.text(" · \(last.type ?? "A message"), \(last.outcome.words)")
                 }
             }
-            if let address = channel.listen {
+            if let address = interface.listen {
                 fact("Listens on", address)
-                traffic("Received", channel.lastReceived, .stored, .documentOnly, .queued, .refused)
+                traffic(
+                    "Received", interface.lastReceived, .stored, .documentOnly, .queued, .refused)
             }
-            if let address = channel.sendTo {
-                fact("Sends to", "\(address) (\(channel.send.joined(separator: ", ")))")
-                traffic("Sent", channel.lastSent, .delivered, .parked)
+            if let address = interface.sendTo {
+                fact("Sends to", "\(address) (\(interface.send.joined(separator: ", ")))")
+                traffic("Sent", interface.lastSent, .delivered, .parked)
             }
         }
     }
 
-    fileprivate mutating func parked(_ channel: ChannelStatus, _ caller: Caller) {
-        guard channel.parkedCount > 0 else { return }
+    fileprivate mutating func parked(_ interface: InterfaceStatus, _ caller: Caller) {
+        guard interface.parkedCount > 0 else { return }
         let mayAct = caller.holds(.administrator)
         table([], columns: ["Parked", "Message", "Reason", "Actions"]) { html in
-            for item in channel.parked {
+            for item in interface.parked {
                 html.element("tr") { html in
                     html.element("td") { $0.time(of: item.event) }
                     html.element("td") { html in
@@ -164,18 +166,20 @@ extension HTML {
                     html.element("td") { html in
                         if item.resending { return html.text("Resending") }
                         guard mayAct else { return }
-                        html.button("Resend", .resend, item.id, channel)
+                        html.button("Resend", .resend, item.id, interface)
                         html.text(" ")
-                        html.button("Dismiss", .dismiss, item.id, channel)
+                        html.button("Dismiss", .dismiss, item.id, interface)
                     }
                 }
             }
         }
-        guard mayAct, channel.parkedCount > 1 else { return }
-        element("div") { $0.button("Resend all \(channel.parkedCount)", .resend, "all", channel) }
+        guard mayAct, interface.parkedCount > 1 else { return }
+        element("div") {
+            $0.button("Resend all \(interface.parkedCount)", .resend, "all", interface)
+        }
     }
 
-    fileprivate mutating func errors(_ events: [ChannelEvent]) {
+    fileprivate mutating func errors(_ events: [InterfaceEvent]) {
         let events = events.filter { $0.outcome != .parked }
         guard !events.isEmpty else { return }
         table([], columns: ["Recent problems", "Message", "What happened"]) { html in
@@ -191,14 +195,15 @@ extension HTML {
     }
 
     private mutating func button(
-        _ label: String, _ action: ChannelRequest.Action, _ id: String, _ channel: ChannelStatus
+        _ label: String, _ action: InterfaceRequest.Action, _ id: String,
+        _ interface: InterfaceStatus
     ) {
         postButton(
-            label, action: "/channels/\(channel.name)",
+            label, action: "/interfaces/\(interface.name)",
             values: ["do": action.rawValue, "message": id])
     }
 
-    private mutating func time(of event: ChannelEvent?) {
+    private mutating func time(of event: InterfaceEvent?) {
         if let ms = event.flatMap({ Instant.parse($0.time) }) { time(ms: ms) }
     }
 }

@@ -13,10 +13,10 @@ import ServiceLifecycle
 
 /// Sends the changes of the member's records to one receiver, in order and at least once. Its
 /// queue is the ledger, then the outbox: it stores only a cursor, and which records are parked.
-package struct ChannelSender: Service {
+package struct InterfaceSender: Service {
     private let node: CairnNode
     private let address: MLLPSettings.Address
-    private let channel: HL7Channel
+    private let interface: HL7Interface
     private let user: MLLPUser
     private let retries: RetryQueue<String>
     /// A report whose results change together is sent once.
@@ -26,7 +26,7 @@ package struct ChannelSender: Service {
     private var overtaken: [Identifier: UInt32] = [:]
     /// The pending transactions that need no further look.
     private var examined = Set<Digest>()
-    private var feed: ChangeFeed { ChangeFeed(node: node, settings: channel.settings) }
+    private var feed: ChangeFeed { ChangeFeed(node: node, settings: interface.settings) }
 
     private static let pause = Duration.milliseconds(250)
     /// Blocks without a message that a restart may have to read again.
@@ -41,20 +41,21 @@ package struct ChannelSender: Service {
         var mayPass = false
     }
 
-    /// At the first start it begins with the next change.
+    /// A new interface starts with the next change.
     package init(
         to address: MLLPSettings.Address, _ settings: MLLPSettings, as person: Identifier,
         node: CairnNode, logger: Logger
     ) throws {
         (self.address, self.node) = (address, node)
-        channel = try node.hl7Channels.open(settings, logger)
+        interface = try node.hl7Interfaces.open(settings, logger)
         let name = settings.isImplicit ? "results" : settings.name
         user = MLLPUser(person: person, workstation: "MLLP \(name)")
+        // The queue's name labels released metrics, so it still says "channel".
         retries = RetryQueue(
             settings.isImplicit ? "hl7v2-results" : "hl7v2-channel-\(name)", node.services,
             pauses: Self.pause...(.seconds(30)))
         if settings.isImplicit || node.role?.isPrimary ?? true {
-            _ = try channel.cursor(at: node)
+            _ = try interface.cursor(at: node)
         }
     }
 
@@ -72,9 +73,9 @@ package struct ChannelSender: Service {
 
     private mutating func follow() async {
         guard await node.role?.waitUntilPrimary() ?? true else { return }
-        var (cursor, saved) = (ChannelCursor(height: 0), UInt64(0))
-        let (channel, retries) = (channel, retries)
-        await retries.retry("") { cursor = try channel.cursor(at: node) }
+        var (cursor, saved) = (InterfaceCursor(height: 0), UInt64(0))
+        let (interface, retries) = (interface, retries)
+        await retries.retry("") { cursor = try interface.cursor(at: node) }
         repeat {
             await retries.retry("") {
                 do {
@@ -83,38 +84,38 @@ package struct ChannelSender: Service {
                     while outbox.height > cursor.height {
                         try Task.checkCancellation()
                         try await sendBlock(after: &cursor)
-                        let next = ChannelCursor(height: cursor.height + 1, ahead: cursor.ahead)
+                        let next = InterfaceCursor(height: cursor.height + 1, ahead: cursor.ahead)
                         if !cursor.position.isEmpty || next.height > saved + Self.unsavedBlocksMax {
-                            try channel.save(next)
+                            try interface.save(next)
                             saved = next.height
                         }
                         cursor = next
                         try await resend()
                     }
                     try await sendPending(outbox, &cursor)
-                    channel.setFailure(nil)
+                    interface.setFailure(nil)
                 } catch {
-                    if !Task.isCancelled { channel.setFailure(error) }
+                    if !Task.isCancelled { interface.setFailure(error) }
                     throw error
                 }
             }
             // Changes that come close together are looked at together.
             try? await Task.sleep(for: Self.pause)
-            await channel.awaitWork(above: cursor.height)
+            await interface.awaitWork(above: cursor.height)
         } while !Task.isCancelled
     }
 
-    private mutating func sendBlock(after cursor: inout ChannelCursor) async throws {
+    private mutating func sendBlock(after cursor: inout InterfaceCursor) async throws {
         let changes = try feed.changes(in: cursor.height + 1)
         for change in changes where cursor.position.lexicographicallyPrecedes(change.position) {
             guard !cursor.isAhead(of: change), try await send(change) else { continue }
             cursor.position = change.position
-            if change.position != changes.last?.position { try channel.save(cursor) }
+            if change.position != changes.last?.position { try interface.save(cursor) }
         }
     }
 
     /// A system on site must not wait for the ledger during an outage.
-    private mutating func sendPending(_ outbox: OutboxSnapshot, _ cursor: inout ChannelCursor)
+    private mutating func sendPending(_ outbox: OutboxSnapshot, _ cursor: inout InterfaceCursor)
         async throws
     {
         let (transactions, pending) = (outbox.transactions, outbox.shortIDs)
@@ -128,13 +129,13 @@ package struct ChannelSender: Service {
                 let isSent = try await send(change)
                 cursor.noteAhead(change.shortID, through: change.positionInTransaction)
                 guard isSent else { continue }
-                try channel.save(cursor)
+                try interface.save(cursor)
                 saved = cursor.ahead
             }
             examined.insert(transaction.id)
         }
         examined = Set(transactions.map(\.id))
-        if cursor.ahead != saved { try channel.save(cursor) }
+        if cursor.ahead != saved { try interface.save(cursor) }
     }
 
     /// - Returns: `false` if there was nothing to send.
@@ -143,13 +144,13 @@ package struct ChannelSender: Service {
         var isSent = false
         for row in isResult ? try feed.reports(of: change) : [change.row] {
             var item =
-                try channel.parked(channel.id(of: row.record))
+                try interface.parked(interface.id(of: row.record))
                 ?? ParkedMessage(row, known: isResult ? row.version : row.version - 1)
             item.version = row.version
             let isOwed = row.version <= overtaken[row.record] ?? 0
             if !isOwed, try await feed.isExcluded(change, of: row) {
                 // A resend must not take the receiver back behind its own change.
-                if item.event != nil { try channel.park(item) }
+                if item.event != nil { try interface.park(item) }
             } else if try await deliver(item) {
                 isSent = true
             }
@@ -159,10 +160,10 @@ package struct ChannelSender: Service {
     }
 
     private mutating func resend() async throws {
-        while let id = channel.nextResend {
+        while let id = interface.nextResend {
             lastDelivered = nil
-            if let item = try channel.parked(id) { _ = try await deliver(item) }
-            channel.endResend(id)
+            if let item = try interface.parked(id) { _ = try await deliver(item) }
+            interface.endResend(id)
         }
     }
 
@@ -177,7 +178,7 @@ package struct ChannelSender: Service {
             guard !due.isEmpty, due.map(\.controlID) != [lastDelivered] else {
                 guard item.event != nil else { return false }
                 try newest > item.version
-                    ? channel.park(item) : channel.unpark(channel.id(of: item.record))
+                    ? interface.park(item) : interface.unpark(interface.id(of: item.record))
                 return false
             }
             if newest > item.version { overtaken[item.record] = newest }
@@ -190,31 +191,31 @@ package struct ChannelSender: Service {
             refusal = Refusal(reason: error.description)
         } catch let error as NodeError where error.code == .unprocessable {
             refusal = Refusal(reason: error.loggedReason)
-        } catch  where !Task.isCancelled && channel.skipsFailure {
+        } catch  where !Task.isCancelled && interface.skipsFailure {
             refusal = Refusal(reason: "an administrator skipped it")
         }
         if let refusal {
             var item = item
             item.controlID = refusal.message?.controlID
-            item.event = channel.count(.parked, refusal.message?.type, problem: refusal.reason)
-            try channel.park(item)
-            channel.log("an HL7 v2 message was parked", ["why": "\(refusal.reason)"])
+            item.event = interface.count(.parked, refusal.message?.type, problem: refusal.reason)
+            try interface.park(item)
+            interface.log("an HL7 v2 message was parked", ["why": "\(refusal.reason)"])
         } else if item.event != nil {
-            try channel.unpark(channel.id(of: item.record))
+            try interface.unpark(interface.id(of: item.record))
         }
-        channel.setFailure(nil)
+        interface.setFailure(nil)
         retries.clear("")
         return true
     }
 
     private func composer(_ reader: RecordReader?) -> MessageComposer {
-        MessageComposer(node: node, reader: reader, topics: channel.settings.topics)
+        MessageComposer(node: node, reader: reader, topics: interface.settings.topics)
     }
 
     /// Each message has its own connection, because some receivers close it after one.
     private mutating func transmit(_ item: ParkedMessage) async throws -> Refusal? {
         let reader = try user.reader(at: node)
-        let (composer, settings) = (composer(reader), channel.settings)
+        let (composer, settings) = (composer(reader), interface.settings)
         var open = [OutboundMessage]()
         repeat {
             // Connected first, so that attempts during an outage leave no audit events.
@@ -233,12 +234,12 @@ package struct ChannelSender: Service {
             guard let answer else {
                 // A report that changed meanwhile goes with that change.
                 if try await item.messages(self.composer(nil)).isEmpty { return nil }
-                return Refusal(reason: "the channel's user may not read the record")
+                return Refusal(reason: "the interface's user may not read the record")
             }
             let message = open.removeFirst()
             if let refusal = Self.refusal(of: message, in: answer) { return refusal }
             lastDelivered = message.controlID
-            channel.count(.delivered, message.type)
+            interface.count(.delivered, message.type)
         } while !open.isEmpty
         return nil
     }

@@ -3,15 +3,15 @@ import LocalEtcd
 import Testing
 
 /// The program between senders and receivers that are made with the Python package `hl7`.
-@Suite struct HL7ChannelTests {
+@Suite struct HL7InterfaceTests {
     private static let canRun =
         FileManager.default.fileExists(atPath: "/usr/bin/mllp_send")
         || ProcessInfo.processInfo.environment["CI"] != nil
 
     @Test(.enabled(if: canRun, "the Python package hl7 is missing (Debian: python3-hl7)"))
-    func channelsReceiveSendAndPark() async throws {
-        let folder = try TempFolder("channels")
-        let script = CairnBinary.repository.appending(path: "Tests/Interop/channels.py").path
+    func interfacesReceiveSendAndPark() async throws {
+        let folder = try TempFolder("interfaces")
+        let script = CairnBinary.repository.appending(path: "Tests/Interop/interfaces.py").path
         let ports = try (0..<2).map { _ in "\(try LoopbackPorts.reserve())" }
         let result = try await ChildProcess(
             "/usr/bin/python3", [script, try CairnBinary.path(), folder.path] + ports
@@ -19,8 +19,30 @@ import Testing
         #expect(result.exit == 0, "\(result)\n\(folder.text("node.log"))")
     }
 
+    @Test(arguments: ["interfaces", "channels"])
+    func theSettingAndTheRoutesWorkUnderBothNames(setting: String) async throws {
+        let folder = try TempFolder("interfaces")
+        let json = #"{"\#(setting)": {"lab": {"listen": "127.0.0.1:0"}}}"#
+        try folder.write(Data(json.utf8), to: "cairn.json")
+        let server = try await RunningServer.start(
+            folder.path + "/data", arguments: ["--config", folder.url("cairn.json").path])
+        let client = try await server.client()
+        let dismissal = Data(#"{"action": "dismiss", "message": "all"}"#.utf8)
+        for name in ["interfaces", "channels"] {
+            let list = try await client.get("/api/v1/hl7v2/\(name)")
+            let entries = try #require(list.object[name] as? [[String: Any]], "\(list)")
+            #expect(entries.compactMap { $0["name"] as? String } == ["lab"])
+            let acted = try await client.send(
+                "POST", "/api/v1/hl7v2/\(name)/lab", dismissal, type: "application/json")
+            #expect(acted.status == 200 && acted.text.contains("parked_count"), "\(acted)")
+            #expect(try await client.get("/\(name)").text.contains("Nothing is parked"))
+        }
+        #expect(try await server.stop().exit == 0)
+        withExtendedLifetime(folder) {}
+    }
+
     @Test(arguments: [
-        (#""lisen": "127.0.0.1:0""#, "channels.lab.lisen is an unknown setting"),
+        (#""lisen": "127.0.0.1:0""#, "interfaces.lab.lisen is an unknown setting"),
         (#""listen": 2575"#, "listen must be \"HOST:PORT\""),
         (#""listen": "0.0.0.0:0""#, "add clientCert for TLS, or plainFrom"),
         (#"LISTEN, "plainFrom": ["127.0.0.300"]"#, "is not an IP address"),
@@ -33,10 +55,11 @@ import Testing
         (#"LISTEN}, "lab": {LISTEN"#, "duplicate key"),
         (#""sendTo": "127.0.0.1:PORT", "send": ["order"]"#, "expected any of: adt, orders"),
         (#""sendTo": "127.0.0.1:PORT", "plain": false"#, "needs ca for TLS"),
+        (#"LISTEN}}, "channels": {"his": {LISTEN"#, "interfaces cannot be used with channels"),
     ])
-    func aMistakeIsNamed(settings: String, message: String) async throws {
-        let folder = try TempFolder("channels")
-        let json = #"{"channels": {"lab": {\#(settings)}}}"#
+    func anInvalidSettingIsNamedInTheError(settings: String, message: String) async throws {
+        let folder = try TempFolder("interfaces")
+        let json = #"{"interfaces": {"lab": {\#(settings)}}}"#
             .replacing("LISTEN", with: #""listen": "127.0.0.1:0""#)
             .replacing("PORT", with: "\(try LoopbackPorts.reserve())")
         try folder.write(Data(json.utf8), to: "cairn.json")

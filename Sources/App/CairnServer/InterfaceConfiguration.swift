@@ -5,8 +5,12 @@ import HL7v2Parser
 import LedgerCore
 import PeerAPI
 
-/// Reads one of the `channels` of the configuration file.
-struct ChannelConfiguration {
+/// Reads one of the `interfaces` of the configuration file.
+struct InterfaceConfiguration {
+    static let setting = "interfaces"
+    /// The name under which the setting was released, and is still accepted.
+    static let formerSetting = "channels"
+
     private let section: ConfigSection
     private var settings = MLLPSettings()
 
@@ -16,35 +20,47 @@ struct ChannelConfiguration {
         "sendTo": ["send", "ca", "plain", "application", "facility", "notFrom"],
     ]
 
-    /// - Parameter implicit: the channel of the `--mllp-` options, if they make one.
+    /// Which of the setting's two names a file uses.
+    static func settingName(in file: ConfigSection?) -> String {
+        file?.keys.contains(formerSetting) == true ? formerSetting : setting
+    }
+
+    /// - Parameter implicit: the interface of the `--mllp-` options, if they make one.
     /// - Throws: `CommandFailure` with status 2.
-    static func channels(in file: ConfigSection?, after implicit: [MLLPSettings]) throws
+    static func interfaces(in file: ConfigSection?, after implicit: [MLLPSettings]) throws
         -> [MLLPSettings]
     {
         guard let file else { return implicit }
+        guard !file.keys.contains(setting) || !file.keys.contains(formerSetting) else {
+            throw file.failure(
+                setting, "cannot be used with \(formerSetting), which is its former name",
+                hint: "move the entries of \(formerSetting) into \(setting), keeping their names")
+        }
+        let key = settingName(in: file)
         let known = ["user", "cert", "key", "charset"] + dependent.flatMap { [$0.key] + $0.value }
-        let sections = try file.sections("channels", known: known)
+        let sections = try file.sections(key, known: known)
         var all = implicit
         for section in sections {
             guard Name.isValid(section.name), section.name != MLLPSettings.implicitName else {
                 throw file.failure(
-                    "channels", "cannot have the name \"\(section.name)\"",
+                    key, "cannot have the name \"\(section.name)\"",
                     hint: "use lower-case letters, digits and hyphens; \"default\" is reserved")
             }
-            let channel = try Self(section).settings
-            if let name = channel.notFrom.first(where: { !sections.map(\.name).contains($0) }) {
-                throw section.failure("notFrom", "has \"\(name)\", which is not a channel")
+            let interface = try Self(section).settings
+            if let name = interface.notFrom.first(where: { !sections.map(\.name).contains($0) }) {
+                throw section.failure("notFrom", "has \"\(name)\", which is not an interface")
             }
             for other in all {
-                guard let own = channel.listen, let theirs = other.listen, own.port == theirs.port,
+                guard let own = interface.listen, let theirs = other.listen,
+                    own.port == theirs.port,
                     let conflict = own == theirs
-                        ? channel.conflict(with: other) : "their hosts differ"
+                        ? interface.conflict(with: other) : "their hosts differ"
                 else { continue }
                 throw section.failure(
-                    "listen", "has the port of channel \(other.name), and \(conflict)",
-                    hint: "give each channel its own port")
+                    "listen", "has the port of interface \(other.name), and \(conflict)",
+                    hint: "give each interface its own port")
             }
-            all.append(channel)
+            all.append(interface)
         }
         return all
     }
@@ -83,7 +99,7 @@ struct ChannelConfiguration {
             throw failure("cert", "alone does not turn TLS on: add clientCert or ca")
         }
         try MLLPOptions.use(key, key) { key in
-            try MLLPOptions.use(cert, "cert and key of channel \(section.name)") {
+            try MLLPOptions.use(cert, "cert and key of interface \(section.name)") {
                 try settings.setIdentity(chain: $0, key: key)
             }
         }
@@ -144,6 +160,6 @@ struct ChannelConfiguration {
     }
 
     private func failure(_ key: String, _ problem: String) -> CommandFailure {
-        section.failure(key, problem, hint: "see docs/guides/channels.md")
+        section.failure(key, problem, hint: "see docs/guides/interfaces.md")
     }
 }

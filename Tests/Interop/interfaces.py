@@ -1,4 +1,4 @@
-"""Runs a node between MLLP peers of python-hl7: channels.py CAIRN FOLDER PORT PORT."""
+"""Runs a node between MLLP peers of python-hl7: interfaces.py CAIRN FOLDER PORT PORT."""
 
 import asyncio
 import json
@@ -106,8 +106,8 @@ def send(source: str, kind: str, *segments: str, mode: str = "P", port: int = PO
 
 def status(name: str, until: Callable[[Any], Any] = lambda _: True) -> Any:
     for _ in range(PATIENCE * 20):
-        channels = json.loads(node.call("/api/v1/hl7v2/channels"))["channels"]
-        found = next(channel for channel in channels if channel["name"] == name)
+        interfaces = json.loads(node.call("/api/v1/hl7v2/interfaces"))["interfaces"]
+        found = next(interface for interface in interfaces if interface["name"] == name)
         if until(found):
             return found
         time.sleep(0.05)
@@ -115,11 +115,11 @@ def status(name: str, until: Callable[[Any], Any] = lambda _: True) -> Any:
 
 
 def parked(count: int) -> Any:
-    return status("lab", lambda channel: channel["parked_count"] == count)["parked"]
+    return status("lab", lambda interface: interface["parked_count"] == count)["parked"]
 
 
 def act(action: str, message: str = "all") -> None:
-    node.call("/api/v1/hl7v2/channels/lab", {"action": action, "message": message})
+    node.call("/api/v1/hl7v2/interfaces/lab", {"action": action, "message": message})
 
 
 def senders_have_their_settings() -> None:
@@ -134,7 +134,7 @@ def senders_have_their_settings() -> None:
     assert "MSA|AA" not in send("127.0.0.2", "ORU^R01", pid, *result, mode="T")
     assert "only as a document" in send("127.0.0.5", "ZZZ^Z01", pid, mode="T")
     assert status("lab")["counts"]["document_only"] == 1
-    assert "1 stored only as a document" in node.call("/channels")
+    assert "1 stored only as a document" in node.call("/interfaces")
 
     other = "PID|1||2||Nowak^Jan||19600101|M"
     assert "MSA|AA" in send("127.0.0.2", "ADT^A28", other)
@@ -230,17 +230,17 @@ def refusals_are_parked() -> None:
     order("poison")
     order("fifth")
     lab.gets("fourth")
-    status("lab", lambda channel: channel.get("failure"))
+    status("lab", lambda interface: interface.get("failure"))
     node.process.kill()
     node.process.wait()
     node.start()
-    assert "channel lab: 3 parked" in node.call("/readyz")
-    status("lab", lambda channel: channel.get("failure"))
+    assert "interface lab: 3 parked" in node.call("/readyz")
+    status("lab", lambda interface: interface.get("failure"))
     act("skip")
     lab.gets("fifth")
     items = parked(4)
     assert items[0]["event"]["reason"] == "the receiver answered AR (unknown key identifier)"
-    shown = node.call("/channels") + json.dumps(status("lab")) + (FOLDER / "node.log").read_text()
+    shown = node.call("/interfaces") + json.dumps(status("lab")) + (FOLDER / "node.log").read_text()
     assert "Okafor" not in shown
 
     lab.refusals = {}
@@ -260,7 +260,7 @@ def answers_find_their_order() -> None:
     pid = "PID|1||8^^^&1.2.3&ISO||Okafor"
     lab.refusals = {"crossed": None}
     order("crossed")
-    status("lab", lambda channel: channel.get("failure"))
+    status("lab", lambda interface: interface.get("failure"))
     assert "MSA|AA" in send("127.0.0.5", "ORM^O01", pid, "ORC|OC|crossed^CAIRN", is_now=True)
     lab.hung_up.clear()
     assert lab.hung_up.wait(PATIENCE)
@@ -282,7 +282,7 @@ def merges_go_out() -> None:
 
 
 polish = {"listen": f"127.0.0.1:{PORT}", "authority": "HIS", "timezone": "Europe/Warsaw", "charset": "8859/2"}
-(FOLDER / "cairn.json").write_text(json.dumps({"channels": {
+(FOLDER / "cairn.json").write_text(json.dumps({"interfaces": {
     "his": polish | {"plainFrom": ["127.0.0.2"]},
     "his-out": {"sendTo": his.address, "send": ["adt"], "notFrom": ["his"]},
     "lab": polish | {"plainFrom": ["127.0.0.4/30"], "processing": ["P", "T"],

@@ -3,7 +3,7 @@ import HL7v2
 @testable import NodeTestSupport
 import Testing
 
-@Suite struct OfflineChannelTests {
+@Suite struct OfflineInterfaceTests {
     @Test(arguments: ["lab", MLLPSettings.implicitName])
     func aSystemOnSiteGetsEachChangeOnce(name: String) async throws {
         try await TestNetwork.with(["Laboratory"]) { other in
@@ -29,21 +29,21 @@ import Testing
                     + #""subject":{"reference":"Patient/p"}"#)
         }
         func sending(total: Int, last: String, _ writes: () async throws -> Void) async throws {
-            let sender = try ChannelSender(
+            let sender = try InterfaceSender(
                 to: ("127.0.0.1", feed.port), settings, as: clinic.administrator.id,
                 node: clinic.node, logger: Feed.logger)
             try await Feed.running(sender) {
                 try await writes()
                 try await laboratory.wait("/fhir/ServiceRequest", for: last)
                 try await clinic.administrator.wait(
-                    "/api/v1/hl7v2/channels", for: #""delivered":\#(total)"#)
+                    "/api/v1/hl7v2/interfaces", for: #""delivered":\#(total)"#)
             }
-            try await laboratory.wait("/api/v1/hl7v2/channels", for: #""stored":\#(total)"#)
+            try await laboratory.wait("/api/v1/hl7v2/interfaces", for: #""stored":\#(total)"#)
         }
         try await network.takeOffline(clinic)
-        try await clinic.put("Patient", "before-the-channel", #","name":[{"family":"Old"}]"#)
+        try await clinic.put("Patient", "before-the-interface", #","name":[{"family":"Old"}]"#)
         try await sending(total: 2, last: "Swab") {
-            // What the laboratory sends is stored, and a named channel does not send it back.
+            // What the laboratory sends is stored, and a named interface does not send it back.
             if name != MLLPSettings.implicitName {
                 try await Feed.with(clinic.node, settings) {
                     try await $0.send(

@@ -4,9 +4,9 @@ import LedgerCore
 @testable import NodeTestSupport
 import Testing
 
-@Suite struct ChannelAccessTests {
+@Suite struct InterfaceAccessTests {
     /// A registration clerk reads Patients, but no orders.
-    @Test func whatTheUserMayNotReadIsParkedAndWhatIsSentIsAudited() async throws {
+    @Test func unreadableRecordsAreParkedAndSentOnesAreAudited() async throws {
         try await TestNetwork.with(["Hospital", "Laboratory"]) { network in
             let (hospital, laboratory) = (network.members[0], network.members[1])
             let (clerk, doctor) = (
@@ -15,7 +15,7 @@ import Testing
             try await Feed.with(laboratory.node, laboratory.administrator.mllp) { feed in
                 var settings = MLLPSettings()
                 (settings.name, settings.topics) = ("lab", [.adt, .orders])
-                let sender = try ChannelSender(
+                let sender = try InterfaceSender(
                     to: ("127.0.0.1", feed.port), settings, as: clerk.id, node: hospital.node,
                     logger: Feed.logger)
                 try await Feed.running(sender) {
@@ -25,21 +25,23 @@ import Testing
                         #","status":"active","intent":"order","code":{"text":"Swab"},"#
                             + #""subject":{"reference":"Patient/p"}"#)
                     let reply = try await doctor.wait(
-                        "/api/v1/hl7v2/channels", for: "may not read", #""parked_count":1"#)
+                        "/api/v1/hl7v2/interfaces", for: "may not read", #""parked_count":1"#)
                     #expect(try await laboratory.administrator.find("Patient").count == 1)
                     #expect(try await laboratory.administrator.find("ServiceRequest").isEmpty)
                     try await hospital.enrol(.privacyOfficer).wait(
                         "/fhir/AuditEvent?patient=p", for: "MLLP lab", "\(clerk.id)")
 
                     let id = try #require(
-                        JSONDocument(parsing: reply.text).root.at("channels.parked.id"))
+                        JSONDocument(parsing: reply.text).root.at("interfaces.parked.id"))
                     let pharmacist = try await hospital.enrol(.pharmacist)
                     #expect(try await pharmacist.get("/fhir/ServiceRequest/s").status == 404)
                     #expect(try await pharmacist.get("/parked-messages/\(id)").status == 404)
                     #expect(try await doctor.page("/parked-messages/\(id)").contains("ORC|NW"))
                     #expect(try await doctor.page("/home").contains("1 parked"))
-                    _ = try await doctor.save("/channels/lab", ["do": "dismiss", "message": id])
-                    #expect(try await doctor.page("/channels").contains("Nothing is parked"))
+                    _ = try await doctor.save("/interfaces/lab", ["do": "dismiss", "message": id])
+                    #expect(try await doctor.page("/interfaces").contains("Nothing is parked"))
+                    let form = ["do": "dismiss", "message": "all"]
+                    #expect(try await doctor.save("/channels/lab", form) == "/interfaces")
                 }
             }
         }

@@ -10,12 +10,12 @@ import OfflineWrites
 import Ordering
 import RecordStore
 
-/// The state of a running channel, which its listener, its sender and the console share.
-struct HL7Channel: Sendable {
+/// The state of a running interface, which its listener, its sender and the console share.
+struct HL7Interface: Sendable {
     private struct State {
-        var activity: ChannelActivity
+        var activity: InterfaceActivity
         var isSaved = true
-        var failure: ChannelEvent?
+        var failure: InterfaceEvent?
         var skipsFailure = false
         var resends: [Identifier] = []
         /// Of the newest block that was indexed since the start.
@@ -25,7 +25,7 @@ struct HL7Channel: Sendable {
 
     let settings: MLLPSettings
     let logger: Logger
-    private let stores: ChannelStores
+    private let stores: InterfaceStores
     private let clock: @Sendable () -> UInt64
     private let key: Identifier
     private let state: Watched<State>
@@ -35,34 +35,38 @@ struct HL7Channel: Sendable {
     private static let prefixBytes = 6
 
     init(
-        _ settings: MLLPSettings, _ stores: ChannelStores, _ logger: Logger,
-        clock: @escaping @Sendable () -> UInt64, sharing other: HL7Channel?
+        _ settings: MLLPSettings, _ stores: InterfaceStores, _ logger: Logger,
+        clock: @escaping @Sendable () -> UInt64, sharing other: HL7Interface?
     ) throws {
         let hash = Digest.sha256(Array(settings.name.utf8)).bytes
         let key = try Identifier(field: hash.prefix(Identifier.size), of: "digest")
         (self.settings, self.stores, self.logger, self.clock) = (settings, stores, logger, clock)
         self.key = key
-        let saved = FailureLog.attempt("reading a channel's counts") {
+        let saved = FailureLog.attempt("reading an interface's counts") {
             try stores.activity.read(key)
         }
-        state = other?.state ?? Watched(State(activity: saved ?? ChannelActivity()))
+        state = other?.state ?? Watched(State(activity: saved ?? InterfaceActivity()))
     }
 
     func log(_ message: Logger.Message, _ metadata: Logger.Metadata) {
-        logger.warning(message, metadata: metadata.merging(["channel": "\(settings.name)"]) { $1 })
+        // "channel" is the field's former name, by which operators may filter.
+        let names: Logger.Metadata = [
+            "interface": "\(settings.name)", "channel": "\(settings.name)",
+        ]
+        logger.warning(message, metadata: metadata.merging(names) { $1 })
     }
 
     // MARK: Activity
 
-    var activity: ChannelActivity { state.withLock { $0.activity } }
+    var activity: InterfaceActivity { state.withLock { $0.activity } }
     /// Since when and why the sender cannot go on.
-    var failure: ChannelEvent? { state.withLock { $0.failure } }
+    var failure: InterfaceEvent? { state.withLock { $0.failure } }
 
     @discardableResult
-    func count(_ outcome: ChannelEvent.Outcome, _ type: String?, problem: String? = nil)
-        -> ChannelEvent
+    func count(_ outcome: InterfaceEvent.Outcome, _ type: String?, problem: String? = nil)
+        -> InterfaceEvent
     {
-        let event = ChannelEvent(
+        let event = InterfaceEvent(
             time: Instant.format(Int64(clamping: clock())), outcome: outcome, type: type,
             reason: problem)
         state.withLock { state in
@@ -99,24 +103,24 @@ struct HL7Channel: Sendable {
     func saveActivity() {
         guard !state.withLock({ exchange(&$0.isSaved, with: true) }) else { return }
         do { try stores.activity.write(activity, as: key) } catch {
-            FailureLog.note("saving a channel's counts", error)
+            FailureLog.note("saving an interface's counts", error)
         }
     }
 
     // MARK: Cursor
 
-    /// The stored cursor. A new channel's is stored now, after all writes so far.
-    func cursor(at node: CairnNode) throws -> ChannelCursor {
+    /// The stored cursor. For a new interface, stores one that points past all existing writes.
+    func cursor(at node: CairnNode) throws -> InterfaceCursor {
         let (pending, tip) = (try node.records.pendingShortIDs(), node.engine.head.tip.height)
         let stored = settings.isImplicit ? try implicitCursor() : try stores.cursors.read(key)
         if let stored, stored.height <= tip { return stored }
-        var cursor = ChannelCursor(height: tip, ahead: stored?.ahead)
-        for id in pending where stored == nil { cursor.noteAhead(id, through: ChannelCursor.end) }
+        var cursor = InterfaceCursor(height: tip, ahead: stored?.ahead)
+        for id in pending where stored == nil { cursor.noteAhead(id, through: InterfaceCursor.end) }
         try save(cursor)
         return cursor
     }
 
-    func save(_ cursor: ChannelCursor) throws {
+    func save(_ cursor: InterfaceCursor) throws {
         guard settings.isImplicit else { return try stores.cursors.write(cursor, as: key) }
         try FileSystem.write(Array("\(cursor.height)".utf8), to: stores.implicitCursor, mode: 0o600)
         if cursor.ahead != nil {
@@ -126,7 +130,7 @@ struct HL7Channel: Sendable {
         }
     }
 
-    private func implicitCursor() throws -> ChannelCursor? {
+    private func implicitCursor() throws -> InterfaceCursor? {
         let path = stores.implicitCursor
         guard let bytes = try FileSystem.readIfPresent(path, limitBytes: 32) else { return nil }
         guard let height = UInt64(String(decoding: bytes.filter { $0 > 0x20 }, as: UTF8.self))
@@ -135,14 +139,14 @@ struct HL7Channel: Sendable {
                 .damaged, "\(path) does not hold a block height",
                 hint: "write the height after which results are to be sent, or remove the file")
         }
-        return ChannelCursor(height: height, ahead: try stores.cursors.read(key)?.ahead)
+        return InterfaceCursor(height: height, ahead: try stores.cursors.read(key)?.ahead)
     }
 
     // MARK: Parked messages
 
     private var prefix: [UInt8] { Array(key.bytes.prefix(Self.prefixBytes)) }
 
-    /// A record is parked at most once in a channel, so no older state of it is left to resend.
+    /// A record is parked at most once per interface, so no older state of it is left to resend.
     func id(of record: Identifier) -> Identifier {
         Identifier((prefix + Digest.sha256(record.bytes).bytes).prefix(Identifier.size)) ?? key
     }

@@ -6,17 +6,17 @@ import LedgerRuntime
 import NodeSupport
 import RecordStore
 
-/// What channels keep. None of it is content of a record or text of another system.
-struct ChannelStores: Sendable {
+/// The stored state of interfaces. It holds no record content, and no text from another system.
+struct InterfaceStores: Sendable {
     static let declarations = [
         StoreDeclaration("hl7v2-activity", .perNode), StoreDeclaration("hl7v2-cursors"),
         StoreDeclaration("hl7v2-parked"),
     ]
 
-    let activity: FeatureStore<ChannelActivity>
-    let cursors: FeatureStore<ChannelCursor>
+    let activity: FeatureStore<InterfaceActivity>
+    let cursors: FeatureStore<InterfaceCursor>
     let parked: FeatureStore<ParkedMessage>
-    /// The file with the implicit channel's block height.
+    /// The file with the implicit interface's block height.
     let implicitCursor: String
 
     init(_ context: NodeContext) throws {
@@ -28,7 +28,7 @@ struct ChannelStores: Sendable {
 }
 
 /// What became of a message or a connection.
-struct ChannelEvent: Codable, Sendable {
+struct InterfaceEvent: Codable, Sendable {
     enum Outcome: String, Codable, CaseIterable {
         case stored, queued, refused, delivered, parked, failed
         case documentOnly = "document_only"
@@ -42,20 +42,20 @@ struct ChannelEvent: Codable, Sendable {
     let reason: String?
 }
 
-struct ChannelActivity: Codable, Sendable {
+struct InterfaceActivity: Codable, Sendable {
     /// By `Outcome`.
     var counts: [String: Int] = [:]
-    var lastReceived, lastSent: ChannelEvent?
+    var lastReceived, lastSent: InterfaceEvent?
     /// Newest first.
-    var errors: [ChannelEvent] = []
+    var errors: [InterfaceEvent] = []
 }
 
-/// Up to where all is delivered or parked.
-struct ChannelCursor: Codable, Sendable {
+/// The position in the ledger up to which every change is delivered or parked.
+struct InterfaceCursor: Codable, Sendable {
     var height: UInt64
-    /// Of the last change that is done in the block after `height`.
+    /// The position of the last handled change in the block after `height`.
     var position: [Int] = []
-    /// What was done from the outbox, ahead of its block: the last position in each transaction.
+    /// For each outbox transaction that was sent before its block, the last handled position.
     var ahead: [String: [Int]]?
 
     /// After every position in a transaction.
@@ -76,11 +76,11 @@ struct ParkedMessage: Codable, Sendable {
     let record: Identifier
     /// The version that the receiver has; 0 for none.
     let known: UInt32
-    /// The newest version that the channel has come to.
+    /// The newest version that the interface has reached.
     var version: UInt32
     var controlID: String?
     /// `nil` until it is parked.
-    var event: ChannelEvent?
+    var event: InterfaceEvent?
 
     init(_ row: VersionRow, known: UInt32) {
         (record, version, self.known) = (row.record, row.version, known)
