@@ -1,0 +1,34 @@
+"""Adapts the manual, which is written to be read in the repository, to MkDocs. See mkdocs.yml."""
+import re
+from pathlib import Path
+
+from mkdocs.config.defaults import MkDocsConfig
+from mkdocs.exceptions import PluginError
+from mkdocs.structure.pages import Page
+
+LINK = re.compile(r"\[([^\[\]]+)\]\(([^)#:]+)(?:#[^)]*)?\)")
+
+
+def on_config(config: MkDocsConfig) -> None:
+    """Makes each row of the index's tables a section of the navigation."""
+    config.nav = [{"Contents": "README.md"}]
+    for row in Path(config.docs_dir, "README.md").read_text(encoding="utf-8").splitlines():
+        pages = [target for _, target in LINK.findall(row)]
+        if row.startswith("| ") and pages:
+            config.nav.append({row.split("|")[1].strip(): pages})
+
+
+def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, **_: object) -> str:
+    """Replaces each link that leaves the manual by its text and its path in the repository."""
+    manual = Path(config.docs_dir).resolve()
+
+    def replace(link: re.Match[str]) -> str:
+        target = (manual / page.file.src_uri).parent.joinpath(link[2]).resolve()
+        if target.is_relative_to(manual):
+            return link[0]
+        if not target.exists():
+            raise PluginError(f"{page.file.src_uri} links to {link[2]}, which does not exist")
+        path = target.relative_to(manual.parent).as_posix()
+        return f"`{path}`" if link[1] == path else f"{link[1]} (`{path}`)"
+
+    return LINK.sub(replace, markdown)
