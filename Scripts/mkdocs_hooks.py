@@ -32,3 +32,8 @@ def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, **_: objec
         return f"`{path}`" if link[1] == path else f"{link[1]} (`{path}`)"
 
     return LINK.sub(replace, markdown)
+
+
+def on_page_content(html: str, **_: object) -> str:
+    """Drops the backslash that GitHub needs before a vertical bar in a table's code."""
+    return re.sub(r"<td>.*</td>", lambda cell: cell[0].replace("\\|", "|"), html)
