@@ -8,5 +8,6 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 environment=$(Scripts/python-environment.sh "mkdocs-1" \
     "mkdocs==1.6.1" "mkdocs-material==9.8.1" "markdown==3.11.3" "pymdown-extensions==13.1")
-PYTHONDONTWRITEBYTECODE=1 "$environment/bin/mkdocs" build --strict
+# The theme would print a notice about its successor.
+NO_MKDOCS_2_WARNING=1 PYTHONDONTWRITEBYTECODE=1 "$environment/bin/mkdocs" build --strict
 echo "To read and search it: python3 -m http.server --bind localhost --directory dist/site"
