@@ -65,11 +65,11 @@ enum Layer: String {
 /// A target in a layer. It may also import what its dependencies depend on.
 func target(
     _ layer: Layer, _ name: String, _ dependencies: [Target.Dependency],
-    resources: [Resource]? = nil, settings: [SwiftSetting] = strict
+    exclude: [String] = [], settings: [SwiftSetting] = strict
 ) -> Target {
     .target(
         name: name, dependencies: dependencies, path: "Sources/\(layer.rawValue)/\(name)",
-        resources: resources, swiftSettings: settings)
+        exclude: exclude, swiftSettings: settings)
 }
 
 /// The tests of a target, in the same layer's folder under Tests. They compile far sooner without
@@ -112,6 +112,8 @@ struct Feature {
         case parser
         /// `Assets`: scripts and styles, embedded in the program.
         case assets
+        /// `Embedded`: large files, which a C target in `uses` builds into the program.
+        case embedded
         /// `Tests/Features/AREA/NAMETests`.
         case tests
     }
@@ -140,10 +142,13 @@ struct Feature {
         let path = "Sources/\(folder)/\(name)"
         let shared = ["CLIKit", "Intake", "LedgerAPI", "Notifications", "PeerAPI", "SignIn"]
         let imports = shared + uses + [parser].compactMap { $0 }
+        let folders: [Part: String] = [
+            .contract: "Contract", .parser: "Parser", .embedded: "Embedded",
+        ]
         var targets: [Target] = [
             .target(
                 name: name, dependencies: imports.map { .target(name: $0) }, path: path,
-                exclude: (contract == nil ? [] : ["Contract"]) + (parser == nil ? [] : ["Parser"]),
+                exclude: folders.filter { parts.contains($0.key) }.values.sorted(),
                 resources: parts.contains(.assets) ? [.embedInCode("Assets")] : nil,
                 swiftSettings: settings)
         ]
@@ -155,7 +160,8 @@ struct Feature {
                     path: path + "/Contract", swiftSettings: strict))
         }
         if let parser {
-            let below = ["FHIR", "FHIRXML", "LedgerCore"] + uses.filter { $0.hasSuffix("Parser") }
+            let used = uses.filter { $0.hasSuffix("Parser") || $0 == "CFeatureFiles" }
+            let below = ["FHIR", "FHIRXML", "LedgerCore"] + used
             targets.append(
                 .target(
                     name: parser, dependencies: below.map { .target(name: $0) },
@@ -251,7 +257,9 @@ let features = [
         .connectors, "DocumentExchange",
         uses: ["ClinicalDocuments", "ClinicalDocumentsParser", "ImagingParser", "PatientIdentity"],
         [.parser, .tests], settings: unoptimised),
-    Feature(.connectors, "HL7v2", uses: ["PatientIdentity"], [.parser, .tests]),
+    Feature(
+        .connectors, "HL7v2", uses: ["CFeatureFiles", "PatientIdentity"],
+        [.parser, .embedded, .tests]),
     Feature(.connectors, "Imaging", uses: ["ChildProcess"], [.parser, .assets, .tests]),
     Feature(
         .connectors, "IntakeQueue", uses: ["Erasure", "PatientIdentity"], [.tests],
@@ -260,7 +268,7 @@ let features = [
     Feature(.connectors, "Spreadsheets", [.parser, .tests], settings: unoptimised),
     Feature(.fhir, "BulkExport"),
     Feature(.fhir, "FHIROperations", [.tests]),
-    Feature(.fhir, "Profiles", uses: ["Terminology"], settings: strict),
+    Feature(.fhir, "Profiles", uses: ["Terminology"], [.embedded], settings: strict),
     Feature(.fhir, "Reindexing", settings: unoptimised),
     Feature(.fhir, "Terminology", [.assets, .tests]),
     Feature(.fhir, "Views", [.tests], settings: strict),
@@ -282,10 +290,11 @@ let features = [
         .operations, "Offline", uses: ["Consent", "Erasure"], [.assets, .tests],
         settings: unoptimised),
     Feature(
-        .operations, "Programs", uses: ["Wasm"], [.contract, .assets, .tests], settings: unoptimised
-    ),
+        .operations, "Programs", uses: ["CFeatureFiles", "Wasm"],
+        [.contract, .assets, .embedded, .tests], settings: unoptimised),
     Feature(
-        .operations, "PublicAnchor", uses: ["CEthereum", "Genomes", "Insurance", "Studies"],
+        .operations, "PublicAnchor",
+        uses: ["CEthereum", "CFeatureFiles", "Genomes", "Insurance", "Studies"], [.embedded],
         settings: unoptimised),
     Feature(.operations, "Replicas", uses: ["Erasure"]),
     Feature(.operations, "SampleLogin", [.assets], settings: unoptimised),
@@ -311,6 +320,10 @@ let system: [Target] = [
     .target(
         name: "CSealedVFS", path: "Sources/System/CSealedVFS",
         linkerSettings: [.linkedLibrary("sqlite3")]),
+    // These four embed files with #embed. `.embedInCode` takes 0.1 to 0.2 s a kilobyte to compile.
+    .target(name: "CConsoleAssets", path: "Sources/System/CConsoleAssets"),
+    .target(name: "CFHIRTables", path: "Sources/System/CFHIRTables"),
+    .target(name: "CFeatureFiles", path: "Sources/System/CFeatureFiles"),
     .target(name: "CCatalogs", path: "Sources/System/CCatalogs", exclude: ["po"]),
     .target(name: "CConformances", path: "Sources/System/CConformances"),
     .target(name: "CWasmtime", path: "Sources/System/CWasmtime"),
@@ -322,9 +335,11 @@ let system: [Target] = [
 
 let core: [Target] = [
     target(.core, "CivilTime", [], settings: alwaysOptimised),
-    target(.core, "FHIR", ["CivilTime"], settings: alwaysOptimised),
+    target(
+        .core, "FHIR", ["CFHIRTables", "CivilTime"], exclude: ["Embedded"],
+        settings: alwaysOptimised),
     target(.core, "FHIRXML", ["CLibXML2", "FHIR"], settings: alwaysOptimised),
-    target(.core, "FHIRPath", ["FHIR"]),
+    target(.core, "FHIRPath", ["FHIR"], exclude: ["Embedded"]),
     target(.core, "Localization", ["CCatalogs", "FHIR"], settings: sizeOptimised),
     target(.core, "QRCodes", ["CQREncode"], settings: unoptimised),
     target(.core, "Compression", ["CZstd"]),
@@ -385,7 +400,7 @@ let services: [Target] = [
 let api: [Target] = [
     target(
         .api, "ConsoleAssets", ["LedgerCore", httpTypes, hummingbird],
-        resources: [.embedInCode("Assets")], settings: unoptimised),
+        exclude: ["Assets"], settings: unoptimised),
     target(.api, "CLIKit", ["CairnClient", "FeatureKit", arguments], settings: sizeOptimised),
     target(
         .api, "HTTPKit",
@@ -403,7 +418,7 @@ let api: [Target] = [
         .api, "RecordsCLI", ["CLIKit", "CZlib", "FHIRPath", "FHIRXML"], settings: sizeOptimised),
     target(.api, "AdminCLI", ["QRCodes", "RecordsCLI"], settings: unoptimised),
     target(.api, "SignIn", ["ConsoleKit"], settings: unoptimised),
-    target(.api, "Console", ["LedgerAPI", "SignIn"], settings: sizeOptimised),
+    target(.api, "Console", ["CConsoleAssets", "LedgerAPI", "SignIn"], settings: sizeOptimised),
     target(.api, "Gateway", ["Console", lifecycle]),
 ]
 
@@ -415,7 +430,7 @@ let app: [Target] = [
             "CLIKit", "Devices", "HL7v2", "ImagingParser", "LocalEtcd", "SampleData", "SampleLogin",
             "BridgesContract", signals,
         ],
-        settings: unoptimised),
+        exclude: ["Embedded"], settings: unoptimised),
     target(
         .app, "CairnServer",
         ["CMalloc", "Gateway", signals] + features.map { .target(name: $0.name) }),

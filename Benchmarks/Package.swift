@@ -26,10 +26,12 @@ let nioCore: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
 let nioPosix: Target.Dependency = .product(name: "NIOPosix", package: "swift-nio")
 
 /// A target of the main package, with the same settings.
-func shared(_ name: String, _ dependencies: [Target.Dependency], path: String? = nil) -> Target {
+func shared(
+    _ name: String, _ dependencies: [Target.Dependency], path: String? = nil, exclude: [String] = []
+) -> Target {
     .target(
         name: name, dependencies: dependencies, path: sources + (path ?? "Core/\(name)"),
-        swiftSettings: strict)
+        exclude: exclude, swiftSettings: strict)
 }
 
 let package = Package(
@@ -81,8 +83,9 @@ let package = Package(
                 "PrescriptionsContract", "ProgramsContract",
                 "ReleasesContract", "StudiesContract",
             ]),
-        shared("FHIR", ["CivilTime"]),
-        shared("FHIRPath", ["FHIR"]),
+        .target(name: "CFHIRTables", path: sources + "System/CFHIRTables"),
+        shared("FHIR", ["CFHIRTables", "CivilTime"], exclude: ["Embedded"]),
+        shared("FHIRPath", ["CFHIRTables", "FHIR"], exclude: ["Embedded"]),
         shared("Compression", ["CZstd"]),
         shared("Threads", [nioCore, nioPosix]),
         shared("KeyValue", ["CRocksDB"]),

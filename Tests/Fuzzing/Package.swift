@@ -25,10 +25,12 @@ let jwt: Target.Dependency = .product(name: "JWTKit", package: "jwt-kit")
 let httpTypes: Target.Dependency = .product(name: "HTTPTypes", package: "swift-http-types")
 
 /// A target of the main package, with the same settings.
-func shared(_ name: String, _ dependencies: [Target.Dependency], path: String? = nil) -> Target {
+func shared(
+    _ name: String, _ dependencies: [Target.Dependency], path: String? = nil, exclude: [String] = []
+) -> Target {
     .target(
         name: name, dependencies: dependencies, path: sources + (path ?? "Core/\(name)"),
-        swiftSettings: strict)
+        exclude: exclude, swiftSettings: strict)
 }
 
 /// The fuzzer of one entry.
@@ -100,7 +102,8 @@ let package = Package(
                 "BridgesContract", "ChannelsContract", "CrossBorderContract", "SupplyChainContract",
                 "PrescriptionsContract", "InsuranceContract", "StudiesContract", protobuf,
             ]),
-        shared("FHIR", ["CivilTime"]),
+        .target(name: "CFHIRTables", path: sources + "System/CFHIRTables"),
+        shared("FHIR", ["CFHIRTables", "CivilTime"], exclude: ["Embedded"]),
         .systemLibrary(
             name: "CLibXML2", path: sources + "System/CLibXML2", pkgConfig: "libxml-2.0"),
         shared("FHIRXML", ["CLibXML2", "FHIR"]),
@@ -112,8 +115,9 @@ let package = Package(
             "DocumentExchangeParser",
             ["FHIRXML", "ClinicalDocumentsParser", "FHIR", "ImagingParser", "LedgerCore"],
             path: "Features/Connectors/DocumentExchange/Parser"),
+        .target(name: "CFeatureFiles", path: sources + "System/CFeatureFiles"),
         shared(
-            "HL7v2Parser", ["CivilTime", "FHIR", "LedgerCore"],
+            "HL7v2Parser", ["CFeatureFiles", "CivilTime", "FHIR", "LedgerCore"],
             path: "Features/Connectors/HL7v2/Parser"),
         shared("ImagingParser", ["FHIR"], path: "Features/Connectors/Imaging/Parser"),
         shared("SignalsParser", ["FHIR"], path: "Features/Connectors/Signals/Parser"),

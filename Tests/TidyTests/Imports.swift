@@ -13,15 +13,16 @@ enum Imports {
 
     /// All that a target of the core may import from this package, besides CivilTime.
     static let arrows: [String: Set<String>] = [
-        "LedgerCore": [], "FHIR": [], "Ordering": [], "Threads": [], "ChildProcess": [],
+        "LedgerCore": [], "Ordering": [], "Threads": [], "ChildProcess": [],
         "CivilTime": [],
+        "FHIR": ["CFHIRTables"],
         "SampleData": ["FHIR", "LedgerCore"],
         "Contracts": ["LedgerCore"],
         "Wasm": ["CWasmtime", "Contracts", "LedgerCore"],
         "Etcd": ["Ordering"],
         "EtcdOrdering": ["Etcd", "LedgerCore", "Ordering"],
         "FHIRXML": ["FHIR", "CLibXML2"],
-        "FHIRPath": ["FHIR"],
+        "FHIRPath": ["CFHIRTables", "FHIR"],
         "Localization": ["CCatalogs", "FHIR"],
         "FHIRSearch": ["FHIR", "FHIRPath", "SearchIndex"],
         "KeyValue": ["CRocksDB"],

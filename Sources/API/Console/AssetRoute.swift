@@ -1,3 +1,4 @@
+import CConsoleAssets
 import ConsoleAssets
 import ConsoleKit
 import FeatureKit
@@ -8,6 +9,18 @@ import Localization
 import NodeSupport
 
 extension ConsoleHandler {
+    /// The console's own assets, by name. No lower target imports `CConsoleAssets`, so that an
+    /// edited script recompiles no feature.
+    private static let ownAssets: [String: Asset.File] = {
+        var count = 0
+        let first = cairn_console_assets(&count)
+        return UnsafeBufferPointer(start: first, count: count).reduce(into: [:]) { files, asset in
+            let bytes = Array(UnsafeBufferPointer(start: asset.bytes, count: asset.count))
+            files[String(cString: asset.name)] = Asset.File(
+                bytes, String(cString: asset.media_type))
+        }
+    }()
+
     private static func catalog(_ name: String) -> Asset.File? {
         Language.allCases.first { name == "messages-\($0.rawValue).js" }
             .map { Asset.File($0.messagesScript, Asset.script) }
@@ -19,7 +32,7 @@ extension ConsoleHandler {
         let contributed = node.features.all((any PageContributor.Type).self).lazy.compactMap {
             $0.assets[name]
         }
-        guard let file = Asset.files[name] ?? contributed.first ?? Self.catalog(name) else {
+        guard let file = Self.ownAssets[name] ?? contributed.first ?? Self.catalog(name) else {
             throw NodeError(.notFound, "nothing exists at this path")
         }
         var headers = HTTPFields()

@@ -58,17 +58,17 @@ struct ProgramProjectTests {
     }
 
     @Test func theDemosRebateIsTheExampleAndPassesItsTests() async throws {
-        let generated = try text("Sources/App/Demo/Generated/RebateProgram.swift")
+        let generated = "Sources/App/Demo/Embedded/Generated/"
+        let recorded = try text(generated + "sources.sha256")
         let sources = try ["Cairn.swift", "Program.swift", "runtime.c", "build.sh"]
             .map { try text("Examples/Rebate/" + $0) }
-        let isCurrent = generated.contains("\(Digest.sha256(Array(sources.joined().utf8)))")
+        let isCurrent = recorded.hasPrefix("\(Digest.sha256(Array(sources.joined().utf8)))")
         #expect(isCurrent, "run Scripts/generate-rebate.sh")
 
         let project = try await ProgramProject("swift")
         #expect(project.folder.text("counter/Cairn.swift") == sources[0])
         #expect(project.folder.text("counter/runtime.c") == sources[2])
-        let base64 = generated.components(separatedBy: "\"\"\"")[1]
-        try #require(Data(base64Encoded: base64, options: .ignoreUnknownCharacters))
+        try Data(contentsOf: CairnBinary.repository.appending(path: generated + "rebate.wasm"))
             .write(to: URL(filePath: project.module))
         try project.write(text("Examples/Rebate/tests.json"), to: "tests.json")
         try await project.expectPassing(steps: 48)

@@ -1,6 +1,6 @@
+import CFeatureFiles
 import CairnClient
 import Contracts
-import FoundationEssentials
 import Identity
 import LedgerCore
 import ProgramsContract
@@ -11,8 +11,7 @@ extension DemoCommerce {
     func setUpRebate(channel: String) async throws {
         try await layout.step("rebate") {
             let (seller, buyer) = (try layout.client(.manufacturer), try layout.client(.pharmacy))
-            let code = [UInt8](
-                Data(base64Encoded: RebateProgram.base64.replacing("\n", with: "")) ?? Data())
+            let code = Array(UnsafeBufferPointer(start: cairn_rebate, count: cairn_rebate_count))
             try await submit(.upload(code: code), on: channel, by: seller)
             try await submit(
                 .deploy(name: "rebate", version: 1, code: .sha256(code)), on: channel, by: seller,

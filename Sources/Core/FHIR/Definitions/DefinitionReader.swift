@@ -1,4 +1,4 @@
-/// Builds the lookup tables out of `DefinitionTable`. Runs once, at first use.
+/// Builds the lookup tables out of definitions.txt. Runs once, at first use.
 ///
 /// Lines: `R type …` is the next list of reference targets; `T name base` opens a type, whose lines
 /// follow, `name min max-with-min types [>targets] [!value set]`; base is E, B, R or D for the four
@@ -24,7 +24,7 @@ struct DefinitionReader {
         UInt8(ascii: "R"): "Resource", UInt8(ascii: "D"): "DomainResource",
     ]
 
-    init(_ text: StaticString) {
+    init(_ text: [UInt8]) {
         reader = LineReader(text)
         for kind in PrimitiveKind.allCases {
             add(TypeDefinition(name: kind.rawValue, isResource: false, primitive: kind))

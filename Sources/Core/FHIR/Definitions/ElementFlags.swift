@@ -1,5 +1,5 @@
 /// Which elements of each type are part of its summary, and which are modifiers. Read from
-/// `SummaryTable` at first use.
+/// summary.txt at first use.
 ///
 /// A line is a type and its summary elements. `?` marks a modifier, which changes the meaning of
 /// the elements beside it and so counts as part of the summary.
@@ -14,7 +14,7 @@ struct ElementFlags: Sendable {
         let definitions = FHIRDefinitions.shared
         summary = Array(repeating: GroupSet(), count: definitions.types.count)
         modifiers = summary
-        var reader = LineReader(SummaryTable.text)
+        var reader = LineReader(EmbeddedTables.summary)
         var lines: [String: [String]] = [:]
         while let words = reader.nextLine() {
             lines[reader.text(words[0])] = words.dropFirst().map(reader.text)

@@ -21,8 +21,8 @@ package struct FHIRDefinitions: Sendable {
     package let resourceTypes: [String]
 
     private init() {
-        let definitions = DefinitionReader(DefinitionTable.text)
-        let values = ValueSetReader(ValueSetTable.text)
+        let definitions = DefinitionReader(EmbeddedTables.definitions)
+        let values = ValueSetReader(EmbeddedTables.valueSets)
         symbols = definitions.symbols
         types = definitions.types
         elements = definitions.elements

@@ -3,9 +3,7 @@ struct LineReader {
     let bytes: [UInt8]
     private var position = 0
 
-    init(_ text: StaticString) {
-        bytes = Array(UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
-    }
+    init(_ bytes: [UInt8]) { self.bytes = bytes }
 
     /// The words of the next line.
     mutating func nextLine() -> [Range<Int>]? {

@@ -1,11 +1,11 @@
-/// Builds the code tables out of `ValueSetTable`.
+/// Builds the code tables out of value-sets.txt.
 ///
 /// Lines: `V url` opens a value set; a line per code system follows, `system code code …`.
 struct ValueSetReader {
     private(set) var codes = ByteTable(capacity: 4096)
     private(set) var valueSets: [ValueSetDefinition] = []
 
-    init(_ text: StaticString) {
+    init(_ text: [UInt8]) {
         var reader = LineReader(text)
         while let words = reader.nextLine() {
             if words[0].count == 1 {

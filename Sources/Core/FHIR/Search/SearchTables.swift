@@ -81,7 +81,7 @@ package struct SearchTables: Sendable {
     package private(set) var compartments: [String: [String: [String]]] = [:]
 
     private init() {
-        var reader = LineReader(SearchTable.text)
+        var reader = LineReader(EmbeddedTables.search)
         var type = ""
         while let words = reader.nextLine()?.map(reader.text) {
             switch words[0] {

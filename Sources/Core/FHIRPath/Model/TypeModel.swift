@@ -1,6 +1,7 @@
+import CFHIRTables
 import FHIR
 
-/// The R4 types with their hierarchy and invariants, read from `ModelText` at first use.
+/// The R4 types with their hierarchy and invariants, read from model.txt at first use.
 ///
 /// Fields are separated by tabs. `= name base kind` opens a type, after its base. Its lines are
 /// elements, `name type…`, and invariants, `! key severity element expression description`.
@@ -16,7 +17,7 @@ struct TypeModel: Sendable {
 
     private init() {
         var blocks: [[[String]]] = []
-        for fields in ModelText.text.rows(separator: "\t") {
+        for fields in cairn_fhir_model().rows(separator: "\t") {
             if fields[0] == "=" {
                 numbers[fields[1]] = blocks.count
                 blocks.append([])
@@ -46,13 +47,11 @@ struct TypeModel: Sendable {
     }
 }
 
-extension StaticString {
+extension cairn_table {
     /// The fields of each line of a generated table.
     func rows(separator: Unicode.Scalar) -> [[String]] {
-        withUTF8Buffer { bytes in
-            bytes.split(separator: UInt8(ascii: "\n")).map { line in
-                line.split(separator: UInt8(ascii: separator)).map { String(utf8: $0) }
-            }
+        UnsafeBufferPointer(start: bytes, count: count).split(separator: UInt8(ascii: "\n")).map {
+            $0.split(separator: UInt8(ascii: separator)).map { String(utf8: $0) }
         }
     }
 }

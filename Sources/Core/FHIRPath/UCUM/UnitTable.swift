@@ -1,4 +1,6 @@
-/// UCUM's prefixes and atoms, read from `UnitText` at first use, and the grammar over them.
+import CFHIRTables
+
+/// UCUM's prefixes and atoms, read from units.txt at first use, and the grammar over them.
 ///
 /// A line is `code prefix factor`, or `code metric|plain` and, unless the atom is a base unit,
 /// `factor expression`.
@@ -14,7 +16,7 @@ struct UnitTable: Sendable {
     ]
 
     private init() {
-        var pending = UnitText.text.rows(separator: " ")
+        var pending = cairn_fhir_units().rows(separator: " ")
         // A definition may use an atom that comes later. Each pass resolves at least one more.
         var countBefore = Int.max
         while pending.count < countBefore {

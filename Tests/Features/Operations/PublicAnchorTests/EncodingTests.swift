@@ -55,6 +55,10 @@ struct EncodingTests {
 
     @Test func theBytecodeIsOfThePresentSource() throws {
         let source = try Data(contentsOf: URL(filePath: TestChain.root + "/Deploy/evm/anchor.vy"))
-        #expect("\(Digest.sha256(Array(source)))" == AnchorBytecode.sourceSHA256)
+        let generated = "/Sources/Features/Operations/PublicAnchor/Embedded/Generated/"
+        let recorded = try String(
+            contentsOfFile: TestChain.root + generated + "source.sha256", encoding: .utf8)
+        #expect(
+            recorded.hasPrefix("\(Digest.sha256(Array(source)))"), "run Scripts/generate-anchor.sh")
     }
 }

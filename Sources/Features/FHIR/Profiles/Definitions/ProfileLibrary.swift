@@ -1,3 +1,4 @@
+import CFHIRTables
 import FHIR
 import FHIRPath
 import NodeSupport
@@ -23,9 +24,11 @@ package final class ProfileLibrary: Sendable {
 
     static let corePrefix = "http://hl7.org/fhir/StructureDefinition/"
     private static let core = Result {
-        FHIRPackage(
+        let table = cairn_fhir_core_profiles()
+        let lines = Array(UnsafeBufferPointer(start: table.bytes, count: table.count))
+        return FHIRPackage(
             id: "hl7.fhir.r4.core#\(FHIRDefinitions.fhirVersion)",
-            resources: try FHIRPackage.resources(inLines: Array(CoreProfileText.text.utf8)))
+            resources: try FHIRPackage.resources(inLines: lines))
     }
 
     private let packages: [FHIRPackage]

@@ -1,3 +1,4 @@
+import CFeatureFiles
 import FHIR
 import LedgerCore
 import NodeSupport
@@ -16,8 +17,8 @@ struct AnchorContract: Sendable {
     let block: EVMClient.Block
     private let client: EVMClient
 
-    static let creation = EVMCall(data: Hex.decode(AnchorBytecode.creation) ?? [])
-    private static let runtime = Hex.decode(AnchorBytecode.runtime)
+    static let creation = EVMCall(data: Hex.decode(String(cString: cairn_anchor_creation)) ?? [])
+    private static let runtime = Hex.decode(String(cString: cairn_anchor_runtime))
 
     /// `nil` unless the address has exactly this contract's code.
     init?(_ address: EVMAddress, at block: EVMClient.Block, _ client: EVMClient) async throws {

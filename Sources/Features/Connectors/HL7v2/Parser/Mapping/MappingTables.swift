@@ -43,16 +43,10 @@ package struct MappingTables: Sendable {
     private static let depthMax = 8
 
     private static let standard = Result { () throws(HL7Error) in
-        try MappingTables(texts: [
-            StandardTables.resources, StandardTables.datatypes, StandardTables.dosages,
-            StandardTables.orders, StandardTables.codes, StandardTables.statuses,
-            StandardTables.restrictions,
-        ])
+        try MappingTables(text: StandardTables.text)
     }
 
-    private init(texts: [String]) throws(HL7Error) {
-        for text in texts { try read(text, firstLine: 0) }
-    }
+    private init(text: String) throws(HL7Error) { try read(text, firstLine: 0) }
 
     /// The standard tables, with a site's text over them. Its rules for an element replace all
     /// standard rules for that element, and its codes replace the same codes.
