@@ -31,8 +31,6 @@ let protobuf: Target.Dependency = .product(name: "SwiftProtobuf", package: "swif
 let x509: Target.Dependency = .product(name: "X509", package: "swift-certificates")
 let asn1: Target.Dependency = .product(name: "SwiftASN1", package: "swift-asn1")
 let jwt: Target.Dependency = .product(name: "JWTKit", package: "jwt-kit")
-let grdb: Target.Dependency = .product(name: "GRDB", package: "GRDB.swift")
-let sqlite: Target.Dependency = .product(name: "GRDBSQLite", package: "GRDB.swift")
 let nioCore: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
 let nioPosix: Target.Dependency = .product(name: "NIOPosix", package: "swift-nio")
 let nioHTTP1: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio")
@@ -302,6 +300,7 @@ let system: [Target] = [
     .systemLibrary(name: "CGFShare", path: "Sources/System/CGFShare"),
     .systemLibrary(name: "CQREncode", path: "Sources/System/CQREncode"),
     .systemLibrary(name: "CLibXML2", path: "Sources/System/CLibXML2", pkgConfig: "libxml-2.0"),
+    .systemLibrary(name: "CSQLite", path: "Sources/System/CSQLite"),
     .systemLibrary(name: "CTimex", path: "Sources/System/CTimex"),
     .systemLibrary(name: "CZlib", path: "Sources/System/CZlib"),
     .systemLibrary(name: "CZstd", path: "Sources/System/CZstd"),
@@ -351,7 +350,8 @@ let core: [Target] = [
     target(.core, "BackendHTTP", ["Vault", httpClient, nioHTTP1]),
     target(.core, "S3Backend", ["BackendHTTP", "FHIRXML"]),
     target(.core, "IPFSBackend", ["BackendHTTP"], settings: sizeOptimised),
-    target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", "CivilTime", grdb, sqlite]),
+    target(.core, "SQLite", ["CSQLite"]),
+    target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", "CivilTime", "SQLite"]),
     target(.core, "FHIRSearch", ["FHIRPath", "SearchIndex"]),
     target(.core, "VaultSharing", ["CGFShare", "Vault"]),
     target(
@@ -530,7 +530,6 @@ let package = Package(
             url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.0", traits: []),
         .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
-        .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
         .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.0"),
     ],
     targets: closed(

@@ -42,7 +42,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
         .package(url: "https://github.com/apple/swift-http-types", from: "1.8.0"),
         .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.0"),
-        .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
     ],
     targets: [
         .systemLibrary(name: "CRocksDB", path: sources + "System/CRocksDB"),
@@ -90,12 +89,9 @@ let package = Package(
         .target(
             name: "CSealedVFS", path: sources + "System/CSealedVFS",
             linkerSettings: [.linkedLibrary("sqlite3")]),
-        shared(
-            "SearchIndex",
-            [
-                "CSealedVFS", "ChainStore", "CivilTime",
-                .product(name: "GRDB", package: "GRDB.swift"),
-            ]),
+        .systemLibrary(name: "CSQLite", path: sources + "System/CSQLite"),
+        shared("SQLite", ["CSQLite"]),
+        shared("SearchIndex", ["CSealedVFS", "ChainStore", "CivilTime", "SQLite"]),
         shared("FHIRSearch", ["FHIRPath", "SearchIndex"]),
         shared("Ordering", []),
         shared("VaultJournal", ["LedgerCore"]),

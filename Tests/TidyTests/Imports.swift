@@ -37,7 +37,8 @@ enum Imports {
         "VaultSharing": ["LedgerCore", "KeyValue", "Vault", "CGFShare"],
         "Identity": ["LedgerCore", "CPKCS11"],
         "ChainStore": ["LedgerCore", "KeyValue"],
-        "SearchIndex": ["LedgerCore", "ChainStore", "CSealedVFS", "KeyValue"],
+        "SQLite": ["CSQLite"],
+        "SearchIndex": ["LedgerCore", "ChainStore", "CSealedVFS", "CSQLite", "KeyValue", "SQLite"],
         "CairnClient": [
             "LedgerCore", "Contracts", "ReleasesContract", "StandardContracts", "Identity", "FHIR",
             "BridgesContract", "ProgramsContract",
@@ -61,8 +62,8 @@ enum Imports {
 
     /// Heavy libraries, and the targets or layers that may import them.
     static let wrapped: [String: Set<String>] = [
-        "GRDB": ["SearchIndex", "Terminology"],
-        "GRDBSQLite": ["SearchIndex"],
+        "SQLite": ["SearchIndex", "Terminology"],
+        "CSQLite": ["SQLite", "SearchIndex"],
         "Wasm": ["ProgramsContract", "Programs", "Bench"],
         "JWTKit": ["Identity"],
         "X509": ["Identity"],

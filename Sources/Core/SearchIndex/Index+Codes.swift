@@ -1,5 +1,5 @@
-import GRDB
 package import LedgerCore
+import SQLite
 
 extension Index {
     /// The different tokens that resources of a type have for a parameter, whoever may see them.
@@ -10,11 +10,10 @@ extension Index {
             guard let parameter = try names.number(.parameter, parameter, db),
                 let type = try names.number(.type, type, db)
             else { return [] }
-            return try Row.fetchAll(
-                db,
-                sql: "SELECT DISTINCT system, code FROM tokens WHERE type = ? AND parameter = ?",
-                arguments: [type, parameter]
-            ).map { (try names.text(.system, $0[0], db), $0[1]) }
+            return try db.all(
+                "SELECT DISTINCT system, code FROM tokens WHERE type = ? AND parameter = ?",
+                [.integer(type), .integer(parameter)]
+            ) { (try names.text(.system, $0.integer(0), db), $0.text(1)) }
         }
     }
 
@@ -26,22 +25,18 @@ extension Index {
         try look { db in
             guard let parameter = try names.number(.parameter, parameter, db) else { return [] }
             let numbers = try types.compactMap { try names.number(.type, $0, db) }
-            let places = Array(repeating: "?", count: numbers.count).joined(separator: ", ")
-            let statement = try db.cachedStatement(
-                sql: """
-                    SELECT t.code, r.record FROM tokens t JOIN resources r ON r.id = t.resource
-                    WHERE t.type IN (\(places)) AND t.parameter = ?
-                        AND t.system = \(IndexNames.none) AND t.code >= ? AND t.code < ?
-                    ORDER BY t.code
-                    """)
-            var arguments = StatementArguments(numbers)
-            arguments += [parameter, low, high]
-            return try Row.fetchAll(statement, arguments: arguments).map {
-                row -> (code: String, record: Identifier) in
+            let sql = """
+                SELECT t.code, r.record FROM tokens t JOIN resources r ON r.id = t.resource
+                WHERE t.type IN (\(SQLValue.placeholders(numbers.count))) AND t.parameter = ?
+                    AND t.system = \(IndexNames.none) AND t.code >= ? AND t.code < ?
+                ORDER BY t.code
+                """
+            let values = (numbers + [parameter]).map(SQLValue.integer) + [.text(low), .text(high)]
+            return try db.all(sql, values) { row -> (code: String, record: Identifier) in
                 guard let record = row.identifier(1) else {
                     throw IndexError.malformed(table: "resources", row: 0)
                 }
-                return (row[0], record)
+                return (row.text(0), record)
             }
         }
     }

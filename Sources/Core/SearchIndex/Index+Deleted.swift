@@ -1,4 +1,4 @@
-import GRDB
+import SQLite
 
 extension Index {
     /// A page of the records of a type that were deleted after a time, in the order of creation.
@@ -10,15 +10,14 @@ extension Index {
     ) throws -> (rows: [IndexRow], next: Int64?) {
         try read { db in
             guard let number = try names.number(.type, type, db) else { return ([], nil) }
-            let rows = try Row.fetchAll(
-                db,
-                sql: IndexRow.select + """
+            let rows = try db.all(
+                IndexRow.select + """
                     INDEXED BY resources_in_order
                     WHERE r.type = ? AND r.deleted = 1 AND r.id > ? AND r.last_updated > ?
                     ORDER BY r.id LIMIT ?
-                    """, arguments: [number, position, afterMs, limit])
-            let next = rows.count < limit ? nil : rows.last.map { $0[IndexRow.idColumn] as Int64 }
-            return (try rows.map { try IndexRow($0, type: type) }, next)
+                    """, [.integer(number), .integer(position), .integer(afterMs), .int(limit)]
+            ) { (id: $0.integer(IndexRow.idColumn), row: try IndexRow($0, type: type)) }
+            return (rows.map(\.row), rows.count < limit ? nil : rows.last?.id)
         }
     }
 }

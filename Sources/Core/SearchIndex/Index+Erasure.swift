@@ -1,8 +1,8 @@
 package import Crypto
 import Foundation
-import GRDB
 import Glibc
 package import LedgerCore
+import SQLite
 import Synchronization
 
 extension Index {
@@ -21,10 +21,8 @@ extension Index {
     func erase(_ records: [Identifier], freeBytes: (_ folder: String) -> Int?) throws {
         let writer = try requireWriter()
         try write { db in
-            let height = try Int64.fetchOne(
-                db, sql: "SELECT value FROM meta WHERE key = 'applied_height'")
             // Nothing was indexed yet.
-            guard let height else { return }
+            guard let height = try db.integer(IndexSchema.selectHeight) else { return }
             var batch = IndexBatch(appliedHeight: UInt64(clamping: height))
             batch.erased = records
             var writer = try IndexWriter(db, names)
@@ -35,7 +33,7 @@ extension Index {
             readers.drain()
             if try look(names.hasUnusedSystems) {
                 // The number of a deleted name may be reused.
-                try readers.whilePaused { try writer.inDatabase(names.removeUnusedSystems) }
+                try readers.whilePaused { try writer.withDatabase(names.removeUnusedSystems) }
             }
             try writeAnew(writer, freeBytes)
         }
@@ -56,7 +54,7 @@ extension Index {
 
     /// Rewrites every page in place under a new key, and destroys the old one.
     private func writeAnew(
-        _ writer: DatabaseQueue, _ freeBytes: (_ folder: String) -> Int?,
+        _ writer: DatabaseConnection, _ freeBytes: (_ folder: String) -> Int?,
         under storageRootKey: SymmetricKey? = nil
     ) throws {
         try pages.flush()
@@ -70,7 +68,7 @@ extension Index {
             try pages.rewriteAll()
             // Running statements may have temporary files under the old key.
             readers.drain()
-            writer.inDatabase { _ in }
+            writer.withDatabase { _ in }
             try renewal?.end()
         }
         if let renewal { try renewal.alone(write) } else { try write() }
@@ -86,16 +84,14 @@ extension Index {
         // The decision about a moved record's file asks this from within a query.
         return try look { db in
             var condition = "WHERE r.subject = ? AND \(try isListed(db))"
-            var arguments: StatementArguments = [Data(subject.bytes)]
+            var values: [SQLValue] = [.blob(subject.bytes)]
             if let type {
                 guard let number = try names.number(.type, type, db) else { return [] }
                 condition += " AND r.type = ?"
-                arguments += [number]
+                values.append(.integer(number))
             }
-            let rows = try Row.fetchAll(
-                db, sql: IndexRow.select + condition + " ORDER BY r.id", arguments: arguments)
-            return try rows.map { row in
-                try IndexRow(row, type: names.text(.type, row[IndexRow.typeColumn], db) ?? "")
+            return try db.all(IndexRow.select + condition + " ORDER BY r.id", values) {
+                try resource($0, db)
             }
         }
     }
@@ -104,37 +100,30 @@ extension Index {
     package func records(aboutNobody type: String, limit: Int) throws -> [IndexRow] {
         try read { db in
             guard let number = try names.number(.type, type, db) else { return [] }
-            let rows = try Row.fetchAll(
-                db,
-                sql: IndexRow.select + """
+            return try db.all(
+                IndexRow.select + """
                     INDEXED BY resources_about_nobody
                     WHERE r.type = ? AND r.subject IS NULL AND r.deleted = 0 ORDER BY r.id LIMIT ?
-                    """, arguments: [number, limit])
-            return try rows.map { try IndexRow($0, type: type) }
+                    """, [.integer(number), .int(limit)]
+            ) { try IndexRow($0, type: type) }
         }
     }
 
     /// Up to `limit` subjects after `subject`, in byte order.
     package func subjects(after subject: Identifier?, limit: Int) throws -> [Identifier] {
         try read { db in
-            try Data.fetchAll(
-                db,
-                sql: """
-                    SELECT DISTINCT subject FROM resources WHERE subject > ?
-                    ORDER BY subject LIMIT ?
-                    """,
-                arguments: [Data(subject?.bytes ?? []), limit]
-            ).compactMap { Identifier($0) }
+            try db.all(
+                "SELECT DISTINCT subject FROM resources WHERE subject > ? ORDER BY subject LIMIT ?",
+                [.blob(subject?.bytes ?? []), .int(limit)]
+            ) { $0.identifier(0) }.compactMap(\.self)
         }
     }
 
     /// How many records of a subject there are, also deleted ones.
     package func count(ofSubject subject: Identifier) throws -> Int {
         try read { db in
-            try Int.fetchOne(
-                db,
-                sql: "SELECT COUNT(*) FROM resources r WHERE subject = ? AND \(try isListed(db))",
-                arguments: [Data(subject.bytes)]) ?? 0
+            let sql = "SELECT COUNT(*) FROM resources r WHERE subject = ? AND \(try isListed(db))"
+            return Int(try db.integer(sql, [.blob(subject.bytes)]) ?? 0)
         }
     }
 }

@@ -1,7 +1,6 @@
 import ChainStore
-import Foundation
-import GRDB
 package import LedgerCore
+import SQLite
 
 /// Asks for the versions of many records, newest first, including deletions.
 package struct IndexHistoryQuery: Sendable {
@@ -51,7 +50,7 @@ extension Index {
             while let row = try rows.next() {
                 seen += 1
                 end = end ?? ContinuousClock.now + planning.judgesFor * (scope.isWhole ? 10 : 1)
-                let type = try names.text(.type, row[IndexVersionRow.typeColumn], db) ?? ""
+                let type = try names.text(.type, row.integer(IndexVersionRow.typeColumn), db) ?? ""
                 if query.type ?? type == type, type != Index.unlistedType {
                     let version = try IndexVersionRow(row, type: type)
                     if let newest = try resource(record: version.record), try scope.admits(newest) {
@@ -75,7 +74,7 @@ extension Index {
     /// The sort key of a row of `IndexVersionRow.columns`: time, resource and version.
     private static func position(_ row: Row) -> [UInt8] {
         var bytes: [UInt8] = []
-        for column in [6, 0, 4] { bytes.append(bigEndian: row[column] as Int64) }
+        for column in [6, 0, 4] { bytes.append(bigEndian: row.integer(column)) }
         return bytes
     }
 
@@ -88,16 +87,16 @@ extension Index {
             guard bytes.count == 24 else { throw IndexError.cursorUnusable }
             key = [0, 8, 16].map { bytes.bigEndian(Int64.self, at: $0) }
         }
-        var arguments = StatementArguments([query.sinceMs ?? .min] + key)
+        var values = ([query.sinceMs ?? .min] + key).map(SQLValue.integer)
         var few: String?
         if let subjects = query.subjects {
-            few = "r.subject IN (\(databaseQuestionMarks(count: subjects.count)))"
-            arguments += StatementArguments(subjects.map { Data($0.bytes) })
+            few = "r.subject IN (\(SQLValue.placeholders(subjects.count)))"
+            values += subjects.map(SQLValue.identifier)
         } else if let name = query.type {
             guard let type = try names.number(.type, name, db) else { return nil }
-            let count = try Int.fetchOne(
-                db, sql: "SELECT count(*) FROM (SELECT 1 FROM resources WHERE type = ? LIMIT ?)",
-                arguments: [type, planning.manyRows])
+            let count = try db.integer(
+                "SELECT count(*) FROM (SELECT 1 FROM resources WHERE type = ? LIMIT ?)",
+                [.integer(type), .int(planning.manyRows)])
             if count ?? 0 < planning.manyRows { few = "r.type = \(type)" }
         }
         let superseded = """
@@ -109,13 +108,12 @@ extension Index {
             few == nil
             ? "versions v INDEXED BY versions_by_time CROSS JOIN resources r"
             : "resources r CROSS JOIN versions v"
-        return try Row.fetchCursor(
-            db,
-            sql: """
-                SELECT \(IndexVersionRow.columns) FROM \(tables) ON r.id = v.resource
-                WHERE v.last_updated >= ? AND (v.last_updated, v.resource, v.version) < (?, ?, ?)
-                    AND \(few ?? "1") AND \(isCurrent)
-                ORDER BY v.last_updated DESC, v.resource DESC, v.version DESC
-                """, arguments: arguments)
+        return try db.rows(
+            """
+            SELECT \(IndexVersionRow.columns) FROM \(tables) ON r.id = v.resource
+            WHERE v.last_updated >= ? AND (v.last_updated, v.resource, v.version) < (?, ?, ?)
+                AND \(few ?? "1") AND \(isCurrent)
+            ORDER BY v.last_updated DESC, v.resource DESC, v.version DESC
+            """, values)
     }
 }

@@ -1,6 +1,6 @@
 package import Crypto
-import GRDB
 package import LedgerCore
+import SQLite
 
 /// A patient's identifier or one of their records.
 package enum PatientEntry: Hashable, Sendable {
@@ -19,23 +19,21 @@ extension Index {
             if let type = try names.number(.type, "Patient", db),
                 let parameter = try names.number(.parameter, "identifier", db)
             {
-                let found = try Row.fetchCursor(
-                    db,
-                    sql: """
-                        SELECT r.subject, t.code FROM tokens t JOIN resources r ON r.id = t.resource
-                        WHERE t.type = ? AND t.parameter = ?
-                        """, arguments: [type, parameter])
+                let found = try db.rows(
+                    """
+                    SELECT r.subject, t.code FROM tokens t JOIN resources r ON r.id = t.resource
+                    WHERE t.type = ? AND t.parameter = ?
+                    """, [.integer(type), .integer(parameter)])
                 while let row = try found.next() {
                     guard let patient = row.identifier(0) else { continue }
-                    try visit(patient, .identifier(row[1]))
+                    try visit(patient, .identifier(row.text(1)))
                 }
             }
-            let records = try Row.fetchCursor(
-                db,
-                sql: """
-                    SELECT subject, locator FROM resources r
-                    WHERE subject IS NOT NULL AND deleted = 0 AND \(try isListed(db))
-                    """)
+            let records = try db.rows(
+                """
+                SELECT subject, locator FROM resources r
+                WHERE subject IS NOT NULL AND deleted = 0 AND \(try isListed(db))
+                """)
             while let row = try records.next() {
                 guard let patient = row.identifier(0), let locator = row.identifier(1) else {
                     throw IndexError.malformed(table: "resources", row: 0)
@@ -49,12 +47,11 @@ extension Index {
     package func records(superseding locators: Set<Identifier>) throws -> Set<Identifier> {
         guard !locators.isEmpty else { return [] }
         return try read { db in
-            let versions = try Row.fetchCursor(
-                db,
-                sql: """
-                    SELECT r.record, v.locator FROM resources r CROSS JOIN versions v
-                    WHERE r.version > 1 AND v.resource = r.id AND v.version < r.version
-                    """)
+            let versions = try db.rows(
+                """
+                SELECT r.record, v.locator FROM resources r CROSS JOIN versions v
+                WHERE r.version > 1 AND v.resource = r.id AND v.version < r.version
+                """)
             var records = Set<Identifier>()
             while let row = try versions.next() {
                 guard row.identifier(1).map(locators.contains) == true else { continue }

@@ -1,6 +1,5 @@
-import Foundation
-import GRDB
 package import LedgerCore
+import SQLite
 
 /// A resource with its position in the order of creation.
 package struct PositionedRow: Sendable {
@@ -39,7 +38,7 @@ extension Index {
     package var lastPosition: Int64 { get throws { try number("SELECT max(id) FROM resources") } }
 
     private func number(_ sql: String) throws -> Int64 {
-        try look { try Int64.fetchOne($0, sql: sql) ?? 0 }
+        try look { try $0.integer(sql) ?? 0 }
     }
 
     /// The first resources in a range of positions, deleted ones too.
@@ -51,7 +50,7 @@ extension Index {
         try read { db in
             try positioned(
                 "NOT INDEXED WHERE r.id BETWEEN ? AND ? AND r.type IN (\(numbers(of: types, db)))",
-                [positions.lowerBound, positions.upperBound], limit: limit, db)
+                [.integer(positions.lowerBound), .integer(positions.upperBound)], limit: limit, db)
         }
     }
 
@@ -64,7 +63,7 @@ extension Index {
             let tokens = try tokens(of: parameter, types: types, db)
             return try positioned(
                 "WHERE r.id IN (SELECT resource \(tokens) AND code = ? AND resource > ?)",
-                [code, position], limit: limit, db)
+                [.text(code), .integer(position)], limit: limit, db)
         }
     }
 
@@ -72,17 +71,15 @@ extension Index {
     package func count(withToken code: String, of parameter: String) throws -> Int {
         try read { db in
             let tokens = try tokens(of: parameter, types: nil, db)
-            return try Int.fetchOne(
-                db, sql: "SELECT count(*) \(tokens) AND code = ?", arguments: [code]) ?? 0
+            return Int(try db.integer("SELECT count(*) \(tokens) AND code = ?", [.text(code)]) ?? 0)
         }
     }
 
     /// All tokens without a system of one parameter, in the order of their resources' creation.
     package func tokens(of parameter: String, type: String) throws -> [String] {
         try read { db in
-            try String.fetchAll(
-                db,
-                sql: "SELECT code \(tokens(of: parameter, types: [type], db)) ORDER BY resource")
+            try db.texts(
+                "SELECT code \(tokens(of: parameter, types: [type], db)) ORDER BY resource")
         }
     }
 
@@ -94,32 +91,28 @@ extension Index {
         _ rows: [ReindexedRow], meta: (key: String, value: [UInt8]), completesReading: Bool = false
     ) throws {
         try write { db in
-            let newest = try db.cachedStatement(sql: IndexRow.select + "WHERE r.record = ?")
+            let newest = try db.statement(IndexRow.byRecord)
             let unchanged = try rows.filter { reindexed in
                 let row = reindexed.row
-                return try Row.fetchOne(newest, arguments: [Data(row.record.bytes)])
-                    .map { try IndexRow($0, type: row.type) } == row
+                return try newest.first([.blob(row.record.bytes)]) {
+                    try IndexRow($0, type: row.type)
+                } == row
             }
             var writer = try IndexWriter(db, names)
             try writer.replace(unchanged)
             let set = "INSERT OR REPLACE INTO meta (key, value) VALUES (?, ?)"
-            try db.execute(sql: set, arguments: ["app." + meta.key, Data(meta.value)])
+            try db.run(set, [.text("app." + meta.key), .blob(meta.value)])
             if completesReading {
-                try db.execute(sql: set, arguments: ["reading", IndexSchema.reading])
+                try db.run(set, [.text("reading"), .integer(IndexSchema.reading)])
             }
         }
     }
 
     private func positioned(
-        _ condition: String, _ arguments: StatementArguments, limit: Int, _ db: Database
+        _ condition: String, _ values: [SQLValue], limit: Int, _ db: Database
     ) throws -> [PositionedRow] {
-        try Row.fetchAll(
-            db, sql: IndexRow.select + condition + " ORDER BY r.id LIMIT \(limit)",
-            arguments: arguments
-        ).map { row in
-            let type = try names.text(.type, row[IndexRow.typeColumn], db) ?? ""
-            return PositionedRow(
-                position: row[IndexRow.idColumn], row: try IndexRow(row, type: type))
+        try db.all(IndexRow.select + condition + " ORDER BY r.id LIMIT \(limit)", values) {
+            PositionedRow(position: $0.integer(IndexRow.idColumn), row: try resource($0, db))
         }
     }
 

@@ -1,6 +1,5 @@
-import Foundation
-import GRDB
 package import LedgerCore
+import SQLite
 
 /// One rule about who may see a subject's records, in the caller's own form.
 package struct StoredRule: Hashable, Sendable {
@@ -53,12 +52,14 @@ private struct RulePlace {
         return first...first + (1 << (audienceBits + idBits) - 1)
     }
 
-    /// Candidate row ids for a rule, in probing order.
-    func ids(_ source: Digest, _ number: Int) -> some Sequence<Int64> {
+    /// An unused row id for a rule, found by linear probing; NULL if the range is full.
+    func freeID(_ source: Digest, _ number: Int, _ db: Database) throws -> SQLValue {
         let first = source.bytes.suffix(3).reduce(0) { $0 << 8 | Int64($1) } + Int64(number)
-        return (0..<1 << RulePlace.idBits).lazy.map { [low] in
-            low + (first + $0) & (1 << RulePlace.idBits - 1)
+        for step in Int64(0)..<1 << RulePlace.idBits {
+            let id = SQLValue.integer(low + (first + step) & (1 << RulePlace.idBits - 1))
+            if try db.integer("SELECT 1 FROM rules WHERE id = ?", [id]) == nil { return id }
         }
+        return .null
     }
 }
 
@@ -66,11 +67,11 @@ private struct RulePlace {
 /// It is stored without a source among the rules for everybody, which are read anyway. It may have
 /// stale entries.
 private struct RuleReaders {
-    static let source = Data()
+    static let source: [UInt8] = []
 
     private(set) var bytes: [UInt8]
 
-    init(_ bytes: Data?) { self.bytes = bytes.map { [UInt8]($0) } ?? [] }
+    init(_ bytes: [UInt8]) { self.bytes = bytes }
 
     func mayHave(_ audience: Identifier) -> Bool {
         let mark = audience.bytes.suffix(2)
@@ -86,26 +87,27 @@ private struct RuleReaders {
 }
 
 extension Index {
+    private static let deleteRules = "DELETE FROM rules WHERE source = ? AND subject = ?"
+
     /// The rules about a subject for everybody or for one of `audiences`, in a stable order. Reads
     /// no other rules. Within a query it sees the same commit.
     package func rules(
         of subject: Identifier, for audiences: [Identifier]
     ) throws -> [(source: Digest, bytes: [UInt8])] {
         try look { db in
-            let statement = try db.cachedStatement(
-                sql: """
+            func read(_ audience: Identifier?) throws -> [(source: [UInt8], bytes: [UInt8])] {
+                let place = RulePlace(subject, audience)
+                return try db.all(
+                    """
                     SELECT source, bytes FROM rules
                     WHERE id BETWEEN ? AND ? AND subject = ? AND audience = ?
                     ORDER BY source, number
-                    """)
-            func read(_ audience: Identifier?) throws -> [(source: Data, bytes: Data)] {
-                let place = RulePlace(subject, audience)
-                let rows = try Row.fetchCursor(
-                    statement,
-                    arguments: [
-                        place.low, place.high, Data(subject.bytes), Data(audience?.bytes ?? []),
-                    ])
-                return try Array(rows.map { ($0[0], $0[1]) })
+                    """,
+                    [
+                        .integer(place.low), .integer(place.high), .blob(subject.bytes),
+                        .blob(audience?.bytes ?? []),
+                    ]
+                ) { ($0.bytes(0), $0.bytes(1)) }
             }
             var found = try read(nil)
             // The `RuleReaders` row has an empty source, so it sorts first.
@@ -120,7 +122,7 @@ extension Index {
                 guard let source = Digest(rule.source) else {
                     throw IndexError.malformed(table: "rules", row: 0)
                 }
-                return (source, [UInt8](rule.bytes))
+                return (source, rule.bytes)
             }
         }
     }
@@ -130,9 +132,9 @@ extension Index {
         get throws {
             try look { db in
                 var sources: Set<Digest> = []
-                let found = try Data.fetchCursor(db, sql: "SELECT DISTINCT source FROM rules")
-                while let source = try found.next() {
-                    if let source = Digest(source) { sources.insert(source) }
+                let found = try db.rows("SELECT DISTINCT source FROM rules")
+                while let row = try found.next() {
+                    if let source = Digest(row.buffer(0)) { sources.insert(source) }
                 }
                 return sources
             }
@@ -141,47 +143,38 @@ extension Index {
 
     /// Whether any rule may hide something.
     package var hasForbiddingRules: Bool {
-        get throws {
-            try look { db in
-                try Bool.fetchOne(
-                    db, sql: "SELECT EXISTS (SELECT 1 FROM rules WHERE forbids = 1)") ?? false
-            }
-        }
+        get throws { try look { try $0.integer("SELECT 1 FROM rules WHERE forbids = 1") != nil } }
     }
 
     /// Replaces the rules of each source and subject, in one transaction. Unchanged rules are not
     /// rewritten, because every start sets all rules again.
     package func setRules(_ all: [SourcedRules]) throws {
         try write { db in
-            let deletion = try db.cachedStatement(
-                sql: "DELETE FROM rules WHERE source = ? AND subject = ?")
-            let known = try db.cachedStatement(
-                sql: """
-                    SELECT audience, forbids, bytes FROM rules WHERE source = ? AND subject = ?
-                    ORDER BY number
-                    """)
-            let taken = try db.cachedStatement(sql: "SELECT 1 FROM rules WHERE id = ?")
-            let insertion = try db.cachedStatement(
-                sql: "INSERT INTO rules VALUES (?, ?, ?, ?, ?, ?, ?)")
             var named: [Identifier: [Identifier]] = [:]
             for sourced in all {
-                let (source, subject) = (Data(sourced.source.bytes), Data(sourced.subject.bytes))
-                let old = try Row.fetchAll(known, arguments: [source, subject]).map { row in
+                let (source, subject) = (
+                    SQLValue.blob(sourced.source.bytes), SQLValue.blob(sourced.subject.bytes)
+                )
+                let old = try db.all(
+                    """
+                    SELECT audience, forbids, bytes FROM rules WHERE source = ? AND subject = ?
+                    ORDER BY number
+                    """, [source, subject]
+                ) {
                     StoredRule(
-                        for: row.identifier(0), forbids: row[1], bytes: [UInt8](row[2] as Data))
+                        for: $0.identifier(0), forbids: $0.integer(1) != 0, bytes: $0.bytes(2))
                 }
                 if old == sourced.rules { continue }
                 named[sourced.subject, default: []] += sourced.rules.compactMap(\.audience)
-                try deletion.execute(arguments: [source, subject])
+                try db.run(Self.deleteRules, [source, subject])
                 for (number, rule) in sourced.rules.enumerated() {
                     let place = RulePlace(sourced.subject, rule.audience)
-                    let id = try place.ids(sourced.source, number).first {
-                        try Int.fetchOne(taken, arguments: [$0]) == nil
-                    }
-                    try insertion.execute(
-                        arguments: [
-                            id, subject, Data(rule.audience?.bytes ?? []), source, number,
-                            rule.forbids, Data(rule.bytes),
+                    try db.run(
+                        "INSERT INTO rules VALUES (?, ?, ?, ?, ?, ?, ?)",
+                        [
+                            place.freeID(sourced.source, number, db), subject,
+                            .blob(rule.audience?.bytes ?? []), source, .int(number),
+                            .bool(rule.forbids), .blob(rule.bytes),
                         ])
                 }
             }
@@ -193,46 +186,34 @@ extension Index {
 
     /// Adds audiences to a subject's `RuleReaders`.
     private func name(_ audiences: [Identifier], _ subject: Identifier, _ db: Database) throws {
-        let old = try Row.fetchOne(
-            db, sql: "SELECT id, bytes FROM rules WHERE source = ? AND subject = ?",
-            arguments: [RuleReaders.source, Data(subject.bytes)])
-        var readers = RuleReaders(old?[1])
+        let old = try db.first(
+            "SELECT id, bytes FROM rules WHERE source = ? AND subject = ?",
+            [.blob(RuleReaders.source), .blob(subject.bytes)]
+        ) { (id: SQLValue.integer($0.integer(0)), bytes: $0.bytes(1)) }
+        var readers = RuleReaders(old?.bytes ?? [])
         for audience in audiences { readers.add(audience) }
-        let place: Int64? =
-            try old?[0]
-            ?? RulePlace(subject, nil).ids(.zero, 0).first {
-                try Int.fetchOne(db, sql: "SELECT 1 FROM rules WHERE id = ?", arguments: [$0])
-                    == nil
-            }
-        try db.execute(
-            sql: "INSERT OR REPLACE INTO rules VALUES (?, ?, ?, ?, 0, 0, ?)",
-            arguments: [
-                place, Data(subject.bytes), Data(), RuleReaders.source, Data(readers.bytes),
-            ])
+        let id = try old?.id ?? RulePlace(subject, nil).freeID(.zero, 0, db)
+        try db.run(
+            "INSERT OR REPLACE INTO rules VALUES (?, ?, ?, ?, 0, 0, ?)",
+            [id, .blob(subject.bytes), .blob([]), .blob(RuleReaders.source), .blob(readers.bytes)])
     }
 
     /// Deletes all rules from a source, and the `RuleReaders` of subjects left without rules.
     package func removeRules(from source: Digest) throws {
         try write { db in
-            let subjects = try Data.fetchAll(
-                db, sql: "SELECT DISTINCT subject FROM rules WHERE source = ?",
-                arguments: [Data(source.bytes)])
-            try db.execute(
-                sql: "DELETE FROM rules WHERE source = ?", arguments: [Data(source.bytes)])
-            for subject in subjects.compactMap({ Identifier($0) }) {
+            let subjects = try db.all(
+                "SELECT DISTINCT subject FROM rules WHERE source = ?", [.blob(source.bytes)]
+            ) { $0.identifier(0) }
+            try db.run("DELETE FROM rules WHERE source = ?", [.blob(source.bytes)])
+            for case let subject? in subjects {
                 let places = RulePlace.all(of: subject)
-                let bytes = Data(subject.bytes)
-                let others = try Int.fetchOne(
-                    db,
-                    sql: """
-                        SELECT 1 FROM rules
-                        WHERE id BETWEEN ? AND ? AND subject = ? AND source <> ? LIMIT 1
-                        """,
-                    arguments: [places.lowerBound, places.upperBound, bytes, RuleReaders.source])
-                guard others == nil else { continue }
-                try db.execute(
-                    sql: "DELETE FROM rules WHERE source = ? AND subject = ?",
-                    arguments: [RuleReaders.source, bytes])
+                let key: [SQLValue] = [.blob(RuleReaders.source), .blob(subject.bytes)]
+                let others = try db.integer(
+                    """
+                    SELECT 1 FROM rules
+                    WHERE id BETWEEN ? AND ? AND source <> ? AND subject = ? LIMIT 1
+                    """, [.integer(places.lowerBound), .integer(places.upperBound)] + key)
+                if others == nil { try db.run(Self.deleteRules, key) }
             }
         }
     }

@@ -1,6 +1,5 @@
-import Foundation
-import GRDB
 package import LedgerCore
+import SQLite
 
 /// A version's position in the total order: by block height, then by locator.
 package struct VersionPlace: Hashable, Sendable {
@@ -21,25 +20,24 @@ extension Index {
         ofSubject subject: Identifier, records: [Identifier] = [], after place: VersionPlace,
         limit: Int
     ) throws -> [IndexVersionRow] {
-        let places = Array(repeating: "?", count: records.count).joined(separator: ", ")
+        let places = SQLValue.placeholders(records.count)
         let whose =
             records.isEmpty
             ? "r.subject = ? AND \(try look(isListed))" : "r.record IN (\(places))"
-        var arguments: StatementArguments =
-            records.isEmpty
-            ? [Data(subject.bytes)] : StatementArguments(records.map { Data($0.bytes) })
-        arguments += [Int64(clamping: place.height), Data(place.locator?.bytes ?? []), limit]
+        var values = (records.isEmpty ? [subject] : records).map(SQLValue.identifier)
+        values += [
+            .integer(Int64(clamping: place.height)), .blob(place.locator?.bytes ?? []), .int(limit),
+        ]
         return try versions(
             whose + " AND (v.height, v.locator) > (?, ?) ORDER BY v.height, v.locator LIMIT ?",
-            arguments)
+            values)
     }
 
     /// Adds copies of other members' records, outside any block. The applied height is unchanged,
     /// so it does not reveal whether a crash undid this.
     package func add(_ versions: [IndexableVersion]) throws {
         try write { db in
-            let height = try Int64.fetchOne(
-                db, sql: "SELECT value FROM meta WHERE key = 'applied_height'")
+            let height = try db.integer(IndexSchema.selectHeight)
             var batch = IndexBatch(appliedHeight: UInt64(clamping: height ?? 0))
             batch.versions = versions
             var writer = try IndexWriter(db, names)

@@ -1,4 +1,4 @@
-import GRDB
+import SQLite
 
 extension Index {
     /// Records of this type are found by their record id, and by queries for the type. Nothing else

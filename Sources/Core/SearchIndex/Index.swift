@@ -1,7 +1,8 @@
+import CSQLite
 package import Crypto
 import Foundation
-import GRDB
 package import LedgerCore
+import SQLite
 
 /// The query index of one node (`DIR/index/index.sqlite`): what FHIR search, reads by id and
 /// histories need, rebuildable from chain and vault.
@@ -18,7 +19,7 @@ package final class Index: Sendable {
     let pages: PageStore
     let readers: ReaderPool
     /// `nil` for a copy that is only read.
-    let writer: DatabaseQueue?
+    let writer: DatabaseConnection?
     let names = IndexNames()
     let planning: IndexPlanning
     let cursors: CursorSeal
@@ -70,28 +71,29 @@ package final class Index: Sendable {
         self.renewal = renewal
         self.planning = planning
         readers = try ReaderPool(vfs)
-        writer = isWritable ? try vfs.connect(readonly: false) : nil
+        writer = isWritable ? try vfs.connect(isReadOnly: false) : nil
     }
 
     // No flush may outlive the owner's lock on the directory.
     deinit { try? pages.close() }
 
-    static func configuration() -> Configuration {
-        var configuration = Configuration()
-        configuration.prepareDatabase { db in
+    /// Opens a connection with the index's settings.
+    ///
+    /// - Parameter location: a URI that names an encrypting VFS.
+    static func connect(to location: String, isReadOnly: Bool = false) throws -> DatabaseConnection
+    {
+        try DatabaseConnection(path: location, isReadOnly: isReadOnly) { db in
             let cacheBytes =
-                db.configuration.readonly
-                ? IndexLimits.readerCacheBytes : IndexLimits.writerCacheBytes
-            try db.execute(sql: "PRAGMA cache_size = -\(cacheBytes >> 10)")
-            db.add(function: CompiledLink.targets)
-            guard !db.configuration.readonly else { return }
+                isReadOnly ? IndexLimits.readerCacheBytes : IndexLimits.writerCacheBytes
+            try db.execute("PRAGMA cache_size = -\(cacheBytes >> 10)")
+            try db.define("targets", argumentCount: 3, CompiledLink.targets)
+            guard !isReadOnly else { return }
             // Neither VFS has rollback journals.
-            if try String.fetchOne(db, sql: "PRAGMA journal_mode") != "wal" {
-                try db.execute(sql: "PRAGMA journal_mode = MEMORY")
+            if try db.texts("PRAGMA journal_mode") != ["wal"] {
+                try db.execute("PRAGMA journal_mode = MEMORY")
             }
-            try db.execute(sql: "PRAGMA secure_delete = ON")
+            try db.execute("PRAGMA secure_delete = ON")
         }
-        return configuration
     }
 
     /// Applies a batch. Throws `IndexError.identityConflict` where it contradicts the index.
@@ -107,16 +109,7 @@ package final class Index: Sendable {
         let writer = try requireWriter()
         try IndexError.naming {
             try pages.makeRoom()
-            try writer.inDatabase { db in
-                try RawStatement("BEGIN IMMEDIATE", db).run()
-                do {
-                    try body(db)
-                    try RawStatement("COMMIT", db).run()
-                } catch {
-                    if db.isInsideTransaction { try RawStatement("ROLLBACK", db).run() }
-                    throw error
-                }
-            }
+            try writer.withDatabase { db in try db.transaction { try body(db) } }
         }
     }
 
@@ -126,9 +119,9 @@ package final class Index: Sendable {
     /// Repeats the last flush if it failed, and throws if it fails again.
     package func retryFailedFlush() throws { try IndexError.naming(pages.retryFailedFlush) }
 
-    func requireWriter() throws -> DatabaseQueue {
+    func requireWriter() throws -> DatabaseConnection {
         guard let writer else {
-            throw DatabaseError(resultCode: .SQLITE_READONLY, message: "read-only copy")
+            throw DatabaseError(code: SQLITE_READONLY, message: "read-only copy")
         }
         return writer
     }
@@ -148,8 +141,7 @@ package final class Index: Sendable {
     package var appliedHeight: UInt64? {
         get throws {
             try look { db in
-                let sql = "SELECT value FROM meta WHERE key = 'applied_height'"
-                return try RawStatement(sql, db).first { $0.integer(0) }
+                try db.first(IndexSchema.selectHeight) { $0.integer(0) }
                     .map { value in
                         guard let height = UInt64(exactly: value) else {
                             throw IndexError.malformed(table: "meta", row: 0)
@@ -162,21 +154,15 @@ package final class Index: Sendable {
 
     /// Whether the entries have the current extraction version; older releases extracted less.
     package var isCurrent: Bool {
-        get throws {
-            try read { db in
-                let known = try Int64.fetchOne(
-                    db, sql: "SELECT value FROM meta WHERE key = 'reading'")
-                return known == IndexSchema.reading
-            }
-        }
+        get throws { try storedReading == IndexSchema.reading }
     }
 
     /// A value that a batch set.
     package func meta(_ key: String) throws -> [UInt8]? {
         try read { db in
-            try Data.fetchOne(
-                db, sql: "SELECT value FROM meta WHERE key = ?", arguments: ["app." + key]
-            ).map { [UInt8]($0) }
+            try db.first(
+                "SELECT value FROM meta WHERE key = ? AND value NOTNULL", [.text("app." + key)]
+            ) { $0.bytes(0) }
         }
     }
 
@@ -197,7 +183,7 @@ package final class Index: Sendable {
             guard type != Index.unlistedType, let number = try names.number(.type, type, db) else {
                 return nil
             }
-            return try RawStatement(IndexRow.byFHIRID, db).first(.integer(number), .text(fhirId)) {
+            return try db.first(IndexRow.byFHIRID, [.integer(number), .text(fhirId)]) {
                 try IndexRow($0, type: type)
             }
         }
@@ -205,10 +191,7 @@ package final class Index: Sendable {
 
     package func resource(record: Identifier) throws -> IndexRow? {
         try look { db in
-            try RawStatement(IndexRow.byRecord, db).first(.blob(record.bytes)) { row in
-                let type = try names.text(.type, row.integer(IndexRow.typeColumn), db)
-                return try IndexRow(row, type: type ?? "")
-            }
+            try db.first(IndexRow.byRecord, [.blob(record.bytes)]) { try resource($0, db) }
         }
     }
 
@@ -223,25 +206,26 @@ package final class Index: Sendable {
             else { return [] }
             // Each type is one seek, and there are some hundred.
             let types = "SELECT id FROM names WHERE kind = \(IndexNames.Kind.type.rawValue)"
-            let statement = try db.cachedStatement(
-                sql: IndexRow.select + """
+            let sql =
+                IndexRow.select + """
                     WHERE r.id IN (SELECT resource FROM refs WHERE type IN (\(types))
                         AND parameter = ? AND target = ? AND target_type = ?) ORDER BY r.id
-                    """)
-            return try Row.fetchAll(statement, arguments: [parameter, target, type]).map { row in
-                try IndexRow(row, type: names.text(.type, row[IndexRow.typeColumn], db) ?? "")
+                    """
+            return try db.all(sql, [.integer(parameter), .text(target), .integer(type)]) {
+                try resource($0, db)
             }
         }
     }
 
     /// All indexed versions of a record, the newest first.
     package func history(_ record: Identifier) throws -> [IndexVersionRow] {
-        try versions("r.record = ? ORDER BY v.version DESC", [Data(record.bytes)])
+        try versions("r.record = ? ORDER BY v.version DESC", [.blob(record.bytes)])
     }
 
     package func version(_ record: Identifier, _ version: UInt64) throws -> IndexVersionRow? {
         try versions(
-            "r.record = ? AND v.version = ?", [Data(record.bytes), Int64(clamping: version)]
+            "r.record = ? AND v.version = ?",
+            [.blob(record.bytes), .integer(Int64(clamping: version))]
         ).first
     }
 
@@ -249,51 +233,49 @@ package final class Index: Sendable {
     /// calls it for every shared copy.
     package func has(_ record: Identifier, _ version: UInt64) throws -> Bool {
         try look { db in
-            let statement = try db.cachedStatement(
-                sql: """
-                    SELECT 1 FROM versions
-                    WHERE resource = (SELECT id FROM resources WHERE record = ?) AND version = ?
-                    """)
-            return try Int.fetchOne(
-                statement, arguments: [Data(record.bytes), Int64(clamping: version)]) != nil
+            try db.integer(
+                """
+                SELECT 1 FROM versions
+                WHERE resource = (SELECT id FROM resources WHERE record = ?) AND version = ?
+                """, [.blob(record.bytes), .integer(Int64(clamping: version))]) != nil
         }
     }
 
     /// The search entries of the newest version, for following references.
     package func entries(_ record: Identifier) throws -> [SearchEntry] {
         try look { db in
-            let statement = try db.cachedStatement(
-                sql: "SELECT id, entries FROM resources WHERE record = ?")
-            guard let row = try Row.fetchOne(statement, arguments: [Data(record.bytes)]) else {
-                return []
-            }
-            return try unpack(row[1], row: row[0], db)
+            try db.first(
+                "SELECT id, entries FROM resources WHERE record = ?", [.blob(record.bytes)]
+            ) {
+                try unpack($0.buffer(1), row: $0.integer(0), db)
+            } ?? []
         }
     }
 
-    func versions(
-        _ condition: String, _ arguments: StatementArguments
-    ) throws -> [IndexVersionRow] {
+    func versions(_ condition: String, _ values: [SQLValue]) throws -> [IndexVersionRow] {
         try look { db in
-            let statement = try db.cachedStatement(sql: IndexVersionRow.select + condition)
-            return try Row.fetchAll(statement, arguments: arguments).map { row in
-                try IndexVersionRow(
-                    row, type: names.text(.type, row[IndexVersionRow.typeColumn], db) ?? "")
+            try db.all(IndexVersionRow.select + condition, values) { row in
+                let type = try names.text(.type, row.integer(IndexVersionRow.typeColumn), db)
+                return try IndexVersionRow(row, type: type ?? "")
             }
         }
+    }
+
+    /// Reads a row of `IndexRow.columns`, and looks up the name of its type.
+    func resource(_ row: Row, _ db: Database) throws -> IndexRow {
+        try IndexRow(row, type: names.text(.type, row.integer(IndexRow.typeColumn), db) ?? "")
     }
 
     /// The entries in packed form, with their names.
-    func unpack(_ bytes: Data, row: Int64, _ db: Database) throws -> [SearchEntry] {
+    func unpack(_ bytes: UnsafeRawBufferPointer, row: Int64, _ db: Database) throws -> [SearchEntry]
+    {
         var entries = [SearchEntry]()
-        let isWhole = try bytes.withUnsafeBytes { bytes in
-            try PackedView.forEach(bytes) { entry in
-                guard let view = PackedView(entry) else {
-                    throw IndexError.malformed(table: "resources", row: row)
-                }
-                entries.append(try unpack(PackedEntry(view), db))
-                return true
+        let isWhole = try PackedView.forEach(bytes) { entry in
+            guard let view = PackedView(entry) else {
+                throw IndexError.malformed(table: "resources", row: row)
             }
+            entries.append(try unpack(PackedEntry(view), db))
+            return true
         }
         guard isWhole else { throw IndexError.malformed(table: "resources", row: row) }
         return entries

@@ -1,7 +1,8 @@
+import CSQLite
 package import Crypto
 import Foundation
-import GRDB
 import Glibc
+import SQLite
 
 /// Everything the index holds of one record, for comparison with what it should hold.
 package struct IndexedRecord: Sendable {
@@ -34,8 +35,7 @@ package final class IndexCopy: Sendable {
     /// rows. Empty if all is sound.
     package func integrityCheck() throws -> [String] {
         try index.read { db in
-            let trees = try String.fetchAll(db, sql: "PRAGMA integrity_check(100)")
-                .filter { $0 != "ok" }
+            let trees = try db.texts("PRAGMA integrity_check(100)").filter { $0 != "ok" }
             guard trees.allSatisfy({ !$0.contains(IndexCopy.unreadable) }) else {
                 throw IndexError.altered
             }
@@ -46,56 +46,56 @@ package final class IndexCopy: Sendable {
     }
 
     /// How SQLite's check reports an undecryptable page.
-    private static let unreadable = "error code=\(ResultCode.SQLITE_IOERR_DATA.rawValue)"
+    private static let unreadable = "error code=\(CAIRN_SQLITE_IOERR_DATA)"
 
     /// Compares the tables' definitions with those of a new index.
     private static func schemaCheck(_ db: Database) throws -> [String] {
-        let fresh = try DatabaseQueue()
-        try IndexSchema.migrator.migrate(fresh)
-        let expected = try fresh.read(schema)
+        let expected = try DatabaseConnection(path: ":memory:").withDatabase { fresh in
+            try IndexSchema.migrate(fresh)
+            return try schema(fresh)
+        }
         return try schema(db) == expected ? [] : ["the table definitions do not match the schema"]
     }
 
-    private static func schema(_ db: Database) throws -> [Row] {
-        try Row.fetchAll(
-            db, sql: "SELECT type, name, tbl_name, sql FROM sqlite_master ORDER BY name")
-            + Row.fetchAll(db, sql: "SELECT identifier FROM grdb_migrations ORDER BY identifier")
+    private static func schema(_ db: Database) throws -> [String] {
+        try db.texts(
+            """
+            SELECT quote(type) || quote(name) || quote(tbl_name) || quote(sql)
+            FROM sqlite_master ORDER BY name
+            """) + db.texts("SELECT quote(identifier) FROM grdb_migrations ORDER BY identifier")
     }
 
-    /// Values of another type than their column's: SQLite stores what it is given, and readers
-    /// would stop at them.
+    /// Finds values of another type than their column's, which SQLite stores without complaint.
     private static func typesCheck(_ db: Database) throws -> [String] {
-        let columns = try Row.fetchAll(
-            db,
-            sql: """
-                SELECT m.name, c.name, lower(c.type), c."notnull" OR c.pk > 0
-                FROM sqlite_master m, pragma_table_info(m.name) c
-                WHERE m.type = 'table' AND c.type <> ''
-                """)
-        return try columns.compactMap { column in
-            let (table, name): (String, String) = (column[0], column[1])
-            let types = column[3] as Bool ? "?" : "?, 'null'"
-            let count = try Int.fetchOne(
-                db, sql: "SELECT count(*) FROM \(table) WHERE typeof(\(name)) NOT IN (\(types))",
-                arguments: [column[2] as String])
+        let columns = try db.all(
+            """
+            SELECT m.name, c.name, lower(c.type), c."notnull" OR c.pk > 0
+            FROM sqlite_master m, pragma_table_info(m.name) c
+            WHERE m.type = 'table' AND c.type <> ''
+            """
+        ) { ($0.text(0), $0.text(1), $0.text(2), $0.integer(3) != 0) }
+        return try columns.compactMap { table, name, type, isRequired in
+            let types = isRequired ? "?" : "?, 'null'"
+            let count = try db.integer(
+                "SELECT count(*) FROM \(table) WHERE typeof(\(name)) NOT IN (\(types))",
+                [.text(type)])
             return count == 0 ? nil : "\(count ?? 0) values of \(table).\(name) have the wrong type"
         }
     }
 
     private static func derivedRowsCheck(_ db: Database) throws -> [String] {
         var problems = [String]()
-        let strings = try Row.fetchCursor(db, sql: "SELECT value, folded FROM strings")
+        let strings = try db.rows("SELECT value, folded FROM strings")
         var folded = 0
         while let row = try strings.next() {
-            if IndexText.fold(row[0]) != row[1] as String { folded += 1 }
+            if IndexText.fold(row.text(0)) != row.text(1) { folded += 1 }
         }
         if folded > 0 { problems.append("\(folded) folded strings do not match their values") }
-        let systems = try Int.fetchOne(
-            db,
-            sql: """
-                SELECT count(*) FROM (SELECT type, parameter, system FROM tokens
-                    EXCEPT SELECT type, parameter, system FROM token_systems)
-                """)
+        let systems = try db.integer(
+            """
+            SELECT count(*) FROM (SELECT type, parameter, system FROM tokens
+                EXCEPT SELECT type, parameter, system FROM token_systems)
+            """)
         if let systems, systems > 0 {
             problems.append("\(systems) token systems are not listed")
         }
@@ -169,28 +169,27 @@ extension Index {
     package func forEachRecord(_ visit: (IndexedRecord) throws -> Void) throws -> UInt64 {
         try read { db in
             var merged = try SearchTable.all.map { try SearchTableWalk($0, db) }
-            let versions = try Row.fetchCursor(
-                db, sql: IndexVersionRow.select + "TRUE ORDER BY r.id, v.version")
-            var nextVersion = try versions.next()?.copy()
+            let versions = try db.rows(
+                IndexVersionRow.select + "TRUE ORDER BY r.id, v.version")
+            var nextVersion = try versions.next()
             var orphans: UInt64 = 0
-            let rows = try Row.fetchCursor(
-                db,
-                sql: "SELECT \(IndexRow.columns), r.entries FROM resources r ORDER BY r.id")
+            let rows = try db.rows(
+                "SELECT \(IndexRow.columns), r.entries FROM resources r ORDER BY r.id")
             while let row = try rows.next() {
-                let id: Int64 = row[IndexRow.idColumn]
-                let type: Int64 = row[IndexRow.typeColumn]
+                let id = row.integer(IndexRow.idColumn)
+                let type = row.integer(IndexRow.typeColumn)
                 let name = try names.text(.type, type, db) ?? ""
                 var history = [IndexVersionRow]()
-                while let version = nextVersion, version[0] as Int64 == id {
+                while let version = nextVersion, version.integer(0) == id {
                     history.append(try IndexVersionRow(version, type: name))
-                    nextVersion = try versions.next()?.copy()
+                    nextVersion = try versions.next()
                 }
                 var entries = [SearchEntry]()
                 for index in merged.indices {
                     orphans += try merged[index].skip(before: id)
                     try merged[index].take(id, type: type) { entries.append(try unpack($0, db)) }
                 }
-                let packed: Data = row[IndexRow.entriesColumn]
+                let packed = row.buffer(IndexRow.entriesColumn)
                 try visit(
                     IndexedRecord(
                         row: IndexRow(row, type: name), versions: history, entries: entries,
@@ -209,16 +208,16 @@ private struct SearchTable {
 
     static let all = [
         SearchTable(select: "resource, type, parameter, system, code FROM tokens") {
-            .token(parameter: $0[2], system: $0[3], code: $0[4])
+            .token(parameter: $0.integer(2), system: $0.integer(3), code: $0.text(4))
         },
         SearchTable(select: "resource, type, parameter, value FROM strings") {
-            .string(parameter: $0[2], value: $0[3])
+            .string(parameter: $0.integer(2), value: $0.text(3))
         },
         SearchTable(select: "resource, type, parameter, low, high FROM dates") {
-            .date(parameter: $0[2], low: $0[3], high: $0[4])
+            .date(parameter: $0.integer(2), low: $0.integer(3), high: $0.integer(4))
         },
         SearchTable(select: "resource, type, parameter, target_type, target FROM refs") {
-            .reference(parameter: $0[2], type: $0[3], target: $0[4])
+            .reference(parameter: $0.integer(2), type: $0.integer(3), target: $0.text(4))
         },
     ]
 }
@@ -230,11 +229,11 @@ private struct SearchTableWalk {
 
     init(_ table: SearchTable, _ db: Database) throws {
         self.table = table
-        cursor = try Row.fetchCursor(db, sql: "SELECT \(table.select) ORDER BY resource")
+        cursor = try db.rows("SELECT \(table.select) ORDER BY resource")
         row = try cursor.next()
     }
 
-    private var resource: Int64? { row.map { $0[0] } }
+    private var resource: Int64? { row?.integer(0) }
 
     /// Steps over the rows of lower resources; how many there were.
     mutating func skip(before id: Int64) throws -> UInt64 {
@@ -252,7 +251,7 @@ private struct SearchTableWalk {
         _ id: Int64, type: Int64, _ visit: (PackedEntry) throws -> Void
     ) throws {
         while let found = row, resource == id {
-            if found[1] as Int64 == type { try visit(table.entry(found)) }
+            if found.integer(1) == type { try visit(table.entry(found)) }
             row = try cursor.next()
         }
     }

@@ -1,4 +1,4 @@
-import GRDB
+import SQLite
 import Synchronization
 
 /// Texts that repeat in every row (types, parameter codes, systems) as small integers.
@@ -40,9 +40,8 @@ final class IndexNames: Sendable {
     func number(_ kind: Kind, _ text: String, _ db: Database) throws -> Int64? {
         let key = Key(kind: kind, text: text)
         if let number = cache.withLock({ $0.numbers[key] }) { return number }
-        let statement = try db.cachedStatement(
-            sql: "SELECT id FROM names WHERE kind = ? AND text = ?")
-        guard let number = try Int64.fetchOne(statement, arguments: [kind.rawValue, text]) else {
+        let sql = "SELECT id FROM names WHERE kind = ? AND text = ?"
+        guard let number = try db.integer(sql, [.integer(kind.rawValue), .text(text)]) else {
             return nil
         }
         cache.withLock { $0.keep(key, number) }
@@ -61,11 +60,13 @@ final class IndexNames: Sendable {
     }
 
     private func read(_ number: Int64, _ db: Database) throws -> Key {
-        let statement = try db.cachedStatement(sql: "SELECT kind, text FROM names WHERE id = ?")
-        guard let row = try Row.fetchOne(statement, arguments: [number]),
-            let kind = Kind(rawValue: row[0])
-        else { throw IndexError.malformed(table: "names", row: number) }
-        let key = Key(kind: kind, text: row[1])
+        let row = try db.first("SELECT kind, text FROM names WHERE id = ?", [.integer(number)]) {
+            (kind: $0.integer(0), text: $0.text(1))
+        }
+        guard let row, let kind = Kind(rawValue: row.kind) else {
+            throw IndexError.malformed(table: "names", row: number)
+        }
+        let key = Key(kind: kind, text: row.text)
         cache.withLock { $0.keep(key, number) }
         return key
     }
@@ -77,12 +78,12 @@ final class IndexNames: Sendable {
 
     /// Whether there is a system that no token has.
     func hasUnusedSystems(_ db: Database) throws -> Bool {
-        try Int.fetchOne(db, sql: "SELECT 1 " + Self.unusedSystems) != nil
+        try db.integer("SELECT 1 " + Self.unusedSystems) != nil
     }
 
     /// Removes those. Called outside of a transaction, while nobody reads.
     func removeUnusedSystems(_ db: Database) throws {
-        try db.execute(sql: "DELETE " + Self.unusedSystems)
+        try db.execute("DELETE " + Self.unusedSystems)
         cache.withLock { $0 = Cache() }
     }
 
@@ -101,11 +102,12 @@ final class IndexNames: Sendable {
                 given[key] = number
                 return number
             }
-            let statement = try db.cachedStatement(
-                sql: "INSERT INTO names (kind, text) VALUES (?, ?)")
-            try statement.execute(arguments: [kind.rawValue, text])
-            given[key] = db.lastInsertedRowID
-            return db.lastInsertedRowID
+            try db.run(
+                "INSERT INTO names (kind, text) VALUES (?, ?)",
+                [.integer(kind.rawValue), .text(text)])
+            let number = try db.lastRowID
+            given[key] = number
+            return number
         }
     }
 }

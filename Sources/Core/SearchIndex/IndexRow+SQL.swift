@@ -1,6 +1,5 @@
-import Foundation
-import GRDB
 import LedgerCore
+import SQLite
 
 extension IndexRow {
     static let columns = """
@@ -15,7 +14,7 @@ extension IndexRow {
     /// The column after `columns`, in queries that select the entries.
     static let entriesColumn = 11
 
-    init(_ row: some Columns, type: String) throws {
+    init(_ row: Row, type: String) throws {
         let deleted = row.integer(5)
         guard let record = row.identifier(1), let locator = row.identifier(7),
             (0...1).contains(deleted)
@@ -38,38 +37,24 @@ extension IndexVersionRow {
     static let typeColumn = 2
 
     init(_ row: Row, type: String) throws {
-        let id: Int64 = row[0]
         guard let record = row.identifier(1), let locator = row.identifier(7),
-            let method = UInt8(exactly: row[5] as Int64).flatMap(VersionMethod.init),
-            let transaction = Digest(row[9] as Data)
-        else { throw IndexError.malformed(table: "versions", row: id) }
+            let method = UInt8(exactly: row.integer(5)).flatMap(VersionMethod.init),
+            let transaction = Digest(row.buffer(9))
+        else { throw IndexError.malformed(table: "versions", row: row.integer(0)) }
         self.init(
-            record: record, type: type, fhirId: row[3],
-            version: UInt64(bitPattern: row[4] as Int64), method: method, lastUpdatedMs: row[6],
-            locator: locator, height: UInt64(bitPattern: row[8] as Int64),
-            transaction: transaction)
+            record: record, type: type, fhirId: row.text(3),
+            version: UInt64(bitPattern: row.integer(4)), method: method,
+            lastUpdatedMs: row.integer(6), locator: locator,
+            height: UInt64(bitPattern: row.integer(8)), transaction: transaction)
     }
 }
 
-/// A result row, of GRDB or of a `RawStatement`.
-protocol Columns {
-    func integer(_ column: Int) -> Int64
-    func text(_ column: Int) -> String
-    func bytes(_ column: Int) -> [UInt8]
+extension Row {
     /// The 16-byte identifier in a column; `nil` for NULL or another length.
-    func identifier(_ column: Int) -> Identifier?
+    func identifier(_ column: Int) -> Identifier? { Identifier(raw: buffer(column)) }
 }
 
-extension Row: Columns {
-    func integer(_ column: Int) -> Int64 { self[column] }
-
-    func text(_ column: Int) -> String { self[column] }
-
-    func bytes(_ column: Int) -> [UInt8] { [UInt8](self[column] as Data) }
-
-    func identifier(_ column: Int) -> Identifier? {
-        try? withUnsafeData(atIndex: column) { data in
-            data?.withUnsafeBytes { Identifier(raw: $0) }
-        }
-    }
+extension SQLValue {
+    /// The 16 bytes, or NULL.
+    static func identifier(_ id: Identifier?) -> SQLValue { id.map { .blob($0.bytes) } ?? .null }
 }

@@ -1,4 +1,4 @@
-import GRDB
+import SQLite
 
 /// The tables. A released migration never changes; a new one is added behind it.
 ///
@@ -9,24 +9,41 @@ import GRDB
 /// remaining clauses on a candidate without looking into other tables. Texts and groups
 /// stand only there. `dates` also holds numbers, as integers that sort alike.
 enum IndexSchema {
-    static var migrator: DatabaseMigrator {
-        var migrator = DatabaseMigrator()
-        migrator.registerMigration("1") { try $0.execute(sql: version1) }
-        migrator.registerMigration("2") { db in
+    /// Migration n is recorded as the text "n".
+    private static let migrations: [@Sendable (Database) throws -> Void] = [
+        { try $0.execute(version1) },
+        { db in
             try foldAnew(db)
             // Existing rows keep the extraction version of the release that wrote them.
-            let height = try Int64.fetchOne(
-                db, sql: "SELECT value FROM meta WHERE key = 'applied_height'")
-            guard height == nil else { return }
-            try db.execute(
-                sql: "INSERT OR REPLACE INTO meta (key, value) VALUES ('reading', ?)",
-                arguments: [reading])
+            guard try db.integer(selectHeight) == nil else { return }
+            try db.run(
+                "INSERT OR REPLACE INTO meta (key, value) VALUES ('reading', ?)",
+                [.integer(reading)])
+        },
+        { try $0.execute(version3) },
+        { try $0.execute(version4) },
+        foldAnew,
+    ]
+
+    /// Applies each missing migration in a transaction of its own.
+    ///
+    /// - Throws: `IndexError.newerVersion` if the database records an unknown migration.
+    static func migrate(_ db: Database) throws {
+        // The name and text are part of the file format, and `cairn verify` compares them.
+        try db.execute(
+            "CREATE TABLE IF NOT EXISTS grdb_migrations (identifier TEXT NOT NULL PRIMARY KEY)")
+        let applied = try db.texts("SELECT identifier FROM grdb_migrations")
+        let known = migrations.indices.map { String($0 + 1) }
+        guard applied.allSatisfy(known.contains) else { throw IndexError.newerVersion }
+        for (identifier, migration) in zip(known, migrations) where !applied.contains(identifier) {
+            try db.transaction {
+                try migration(db)
+                try db.run("INSERT INTO grdb_migrations VALUES (?)", [.text(identifier)])
+            }
         }
-        migrator.registerMigration("3") { try $0.execute(sql: version3) }
-        migrator.registerMigration("4") { try $0.execute(sql: version4) }
-        migrator.registerMigration("5", migrate: foldAnew)
-        return migrator
     }
+
+    static let selectHeight = "SELECT value FROM meta WHERE key = 'applied_height'"
 
     /// The extraction version of search entries. Increase it when the extraction changes.
     static let reading: Int64 = 6
@@ -34,11 +51,10 @@ enum IndexSchema {
     /// Refolds stored strings after a change of `IndexText.fold`. Memory is bounded by SQLite's
     /// caches.
     @Sendable private static func foldAnew(_ db: Database) throws {
-        db.add(
-            function: DatabaseFunction("fold", argumentCount: 1, pure: true) { values in
-                String.fromDatabaseValue(values[0]).map(IndexText.fold)
-            })
-        try db.execute(sql: "UPDATE strings SET folded = fold(value) WHERE folded <> fold(value)")
+        try db.define("fold", argumentCount: 1) {
+            IndexText.fold(String(decoding: $0.buffer(0), as: UTF8.self))
+        }
+        try db.execute("UPDATE strings SET folded = fold(value) WHERE folded <> fold(value)")
     }
 
     private static let version1 = """

@@ -1,7 +1,8 @@
+import CSQLite
 import CivilTime
-import GRDB
 import KeyValue
 package import LedgerCore
+import SQLite
 
 /// One value by which a resource can be found: a search parameter's code and what the resource
 /// says.
@@ -193,10 +194,10 @@ package enum IndexError: Error, Sendable, Equatable, CustomStringConvertible {
         do {
             return try body()
         } catch let error as DatabaseError {
-            switch error.extendedResultCode {
-            case .SQLITE_IOERR_DATA, .SQLITE_NOTADB: throw IndexError.altered
+            switch error.code {
+            case CAIRN_SQLITE_IOERR_DATA, SQLITE_NOTADB: throw IndexError.altered
             // SHMSIZE: the log's shared-memory index could not grow.
-            case .SQLITE_FULL, .SQLITE_IOERR_SHMSIZE: throw IndexError.full
+            case SQLITE_FULL, CAIRN_SQLITE_IOERR_SHMSIZE: throw IndexError.full
             default: throw error
             }
         }

@@ -1,6 +1,5 @@
-import Foundation
-import GRDB
 import LedgerCore
+import SQLite
 
 /// Applies one batch inside one write transaction. Its statements are prepared once a connection.
 struct IndexWriter {
@@ -11,28 +10,28 @@ struct IndexWriter {
     /// Systems that lost a token, perhaps their last one.
     private var leftSystems: Set<SIMD3<Int64>> = []
 
-    private let lookup: RawStatement
+    private let lookup: Statement
     private let into:
         (
-            tokens: RawStatement, strings: RawStatement, dates: RawStatement, refs: RawStatement,
-            resources: RawStatement, versions: RawStatement, systems: RawStatement
+            tokens: Statement, strings: Statement, dates: Statement, refs: Statement,
+            resources: Statement, versions: Statement, systems: Statement
         )
 
     init(_ db: Database, _ names: IndexNames) throws {
-        func insert(_ table: String) throws -> RawStatement {
-            try RawStatement("INSERT OR IGNORE INTO \(table) VALUES (?, ?, ?, ?, ?)", db)
+        func insert(_ table: String) throws -> Statement {
+            try db.statement("INSERT OR IGNORE INTO \(table) VALUES (?, ?, ?, ?, ?)")
         }
         into = try (
             insert("tokens"), insert("strings"), insert("dates"), insert("refs"),
-            RawStatement("INSERT INTO resources VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", db),
-            RawStatement("INSERT OR REPLACE INTO versions VALUES (?, ?, ?, ?, ?, ?, ?)", db),
-            RawStatement("INSERT OR IGNORE INTO token_systems VALUES (?, ?, ?)", db)
+            db.statement("INSERT INTO resources VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"),
+            db.statement("INSERT OR REPLACE INTO versions VALUES (?, ?, ?, ?, ?, ?, ?)"),
+            db.statement("INSERT OR IGNORE INTO token_systems VALUES (?, ?, ?)")
         )
         self.db = db
         self.names = IndexNames.Pending(names)
-        lookup = try RawStatement(
-            "SELECT id, type, version, entries FROM resources WHERE record = ?", db)
-        let last = try RawStatement("SELECT max(id) FROM resources", db).first { $0.integer(0) }
+        lookup = try db.statement(
+            "SELECT id, type, version, entries FROM resources WHERE record = ?")
+        let last = try db.integer("SELECT max(id) FROM resources")
         nextResource = (last ?? 0) + 1
     }
 
@@ -49,11 +48,11 @@ struct IndexWriter {
         for row in rows {
             guard let stored = try stored(row.row.record) else { continue }
             let entries = try pack(row.entries)
-            try run(
+            try db.run(
                 "UPDATE resources SET subject = ?, access = ?, entries = ? WHERE id = ?",
                 [
-                    row.subject.map { Data($0.bytes) }, Data(row.access),
-                    Data(entries.bytes), stored.id,
+                    .identifier(row.subject), .blob(row.access), .blob(entries.bytes),
+                    .integer(stored.id),
                 ])
             try replaceRows(of: stored, with: entries)
         }
@@ -63,22 +62,16 @@ struct IndexWriter {
     /// Unlists a system without tokens, because searches without a system seek in each listed one.
     private func removeUnused(_ system: SIMD3<Int64>) throws {
         let key = "type = ? AND parameter = ? AND system = ?"
-        try run(
+        try db.run(
             """
             DELETE FROM token_systems
             WHERE \(key) AND NOT EXISTS (SELECT 1 FROM tokens WHERE \(key))
             """,
-            [system.x, system.y, system.z, system.x, system.y, system.z])
+            [system.x, system.y, system.z, system.x, system.y, system.z].map(SQLValue.integer))
     }
 
-    private func set(_ key: String, _ value: RawStatement.Value) throws {
-        try RawStatement("INSERT OR REPLACE INTO meta VALUES (?, ?)", db).run(.text(key), value)
-    }
-
-    private func run(_ sql: String, _ arguments: StatementArguments) throws {
-        let statement = try db.cachedStatement(sql: sql)
-        statement.setUncheckedArguments(arguments)
-        try statement.execute()
+    private func set(_ key: String, _ value: SQLValue) throws {
+        try db.run("INSERT OR REPLACE INTO meta VALUES (?, ?)", [.text(key), value])
     }
 
     private struct Stored {
@@ -89,7 +82,7 @@ struct IndexWriter {
     }
 
     private func stored(_ record: Identifier) throws -> Stored? {
-        try lookup.first(.blob(record.bytes)) {
+        try lookup.first([.blob(record.bytes)]) {
             Stored(
                 id: $0.integer(0), type: $0.integer(1), version: $0.integer(2), entries: $0.bytes(3)
             )
@@ -113,9 +106,9 @@ struct IndexWriter {
         try insert(version, resource: stored.id)
         if version.version == 1 {
             // A record that was indexed ahead of its block has the largest height until then.
-            try run(
+            try db.run(
                 "UPDATE resources SET created_height = ? WHERE id = ? AND created_height = ?",
-                [Int64(clamping: version.height), stored.id, Int64.max])
+                [.integer(Int64(clamping: version.height)), .integer(stored.id), .integer(.max)])
         }
         guard Int64(clamping: version.version) >= stored.version else { return }
         let entries = try pack(version.entries)
@@ -185,51 +178,58 @@ struct IndexWriter {
         switch entry {
         case .token(let parameter, let system, let code):
             if knownSystems.insert([type, parameter, system]).inserted {
-                try into.systems.run(.integer(type), .integer(parameter), .integer(system))
+                try into.systems.run([.integer(type), .integer(parameter), .integer(system)])
             }
-            try into.tokens.run(
+            try into.tokens.run([
                 .integer(type), .integer(parameter), .integer(system), .text(code),
-                .integer(resource))
+                .integer(resource),
+            ])
         case .string(let parameter, let value):
-            try into.strings.run(
+            try into.strings.run([
                 .integer(type), .integer(parameter), .text(IndexText.fold(value)),
-                .integer(resource), .text(value))
+                .integer(resource), .text(value),
+            ])
         case .text, .group: break
         case .date(let parameter, let low, let high, _):
-            try into.dates.run(
+            try into.dates.run([
                 .integer(type), .integer(parameter), .integer(low), .integer(high),
-                .integer(resource))
+                .integer(resource),
+            ])
         case .reference(let parameter, let targetType, let target):
-            try into.refs.run(
+            try into.refs.run([
                 .integer(type), .integer(parameter), .text(target), .integer(targetType),
-                .integer(resource))
+                .integer(resource),
+            ])
         }
     }
 
     private mutating func delete(_ entry: PackedEntry, type: Int64, resource: Int64) throws {
+        func delete(from table: String, _ parameter: Int64, _ rest: String, _ values: SQLValue...)
+            throws
+        {
+            try db.run(
+                "DELETE FROM \(table) WHERE type = ? AND parameter = ? AND resource = ? AND \(rest)",
+                [.integer(type), .integer(parameter), .integer(resource)] + values)
+        }
         switch entry {
         case .token(let parameter, let system, let code):
             leftSystems.insert([type, parameter, system])
-            try run(
-                "DELETE FROM tokens WHERE \(key) AND system = ? AND code = ?",
-                [type, parameter, resource, system, code])
+            try delete(
+                from: "tokens", parameter, "system = ? AND code = ?", .integer(system), .text(code))
         case .string(let parameter, let value):
-            try run(
-                "DELETE FROM strings WHERE \(key) AND folded = ? AND value = ?",
-                [type, parameter, resource, IndexText.fold(value), value])
+            try delete(
+                from: "strings", parameter, "folded = ? AND value = ?",
+                .text(IndexText.fold(value)), .text(value))
         case .text, .group: break
         case .date(let parameter, let low, let high, _):
-            try run(
-                "DELETE FROM dates WHERE \(key) AND low = ? AND high = ?",
-                [type, parameter, resource, low, high])
+            try delete(
+                from: "dates", parameter, "low = ? AND high = ?", .integer(low), .integer(high))
         case .reference(let parameter, let targetType, let target):
-            try run(
-                "DELETE FROM refs WHERE \(key) AND target = ? AND target_type = ?",
-                [type, parameter, resource, target, targetType])
+            try delete(
+                from: "refs", parameter, "target = ? AND target_type = ?", .text(target),
+                .integer(targetType))
         }
     }
-
-    private let key = "type = ? AND parameter = ? AND resource = ?"
 
     // MARK: Resources and versions
 
@@ -238,7 +238,7 @@ struct IndexWriter {
     ) throws {
         do {
             try insert(version, as: version.fhirId, id: id, type: type, entries: entries)
-        } catch let error as DatabaseError where error.resultCode == .SQLITE_CONSTRAINT {
+        } catch let error as DatabaseError where error.isConstraintViolation {
             // Authors choose the ids of what they sign, so an id may be taken. A block must never
             // stop the index: the later record uses its locator as its id.
             try insert(version, as: "\(version.locator)", id: id, type: type, entries: entries)
@@ -248,34 +248,36 @@ struct IndexWriter {
     private func insert(
         _ version: IndexableVersion, as fhirId: String, id: Int64, type: Int64, entries: [UInt8]
     ) throws {
-        try into.resources.run(
+        try into.resources.run([
             .integer(id), .blob(version.record.bytes), .integer(type), .text(fhirId),
-            .integer(Int64(clamping: version.version)), .integer(version.isDeleted ? 1 : 0),
+            .integer(Int64(clamping: version.version)), .bool(version.isDeleted),
             .integer(version.lastUpdatedMs), .blob(version.locator.bytes),
-            .blob(version.subject?.bytes),
-            .integer(Int64(clamping: version.height)), .blob(version.access), .blob(entries))
+            .identifier(version.subject),
+            .integer(Int64(clamping: version.height)), .blob(version.access), .blob(entries),
+        ])
     }
 
     /// Updates a resource's row, keeping its original FHIR id.
     private func update(_ version: IndexableVersion, id: Int64, entries: [UInt8]) throws {
-        try run(
+        try db.run(
             """
             UPDATE resources SET version = ?, deleted = ?, last_updated = ?, locator = ?,
                 subject = ?, access = ?, entries = ? WHERE id = ?
             """,
             [
-                Int64(clamping: version.version), version.isDeleted, version.lastUpdatedMs,
-                Data(version.locator.bytes),
-                version.subject.map { Data($0.bytes) }, Data(version.access), Data(entries), id,
+                .integer(Int64(clamping: version.version)), .bool(version.isDeleted),
+                .integer(version.lastUpdatedMs), .blob(version.locator.bytes),
+                .identifier(version.subject), .blob(version.access), .blob(entries), .integer(id),
             ])
     }
 
     private func insert(_ version: IndexableVersion, resource: Int64) throws {
-        try into.versions.run(
+        try into.versions.run([
             .integer(resource), .integer(Int64(clamping: version.version)),
             .integer(Int64(version.method.rawValue)), .integer(version.lastUpdatedMs),
             .blob(version.locator.bytes), .integer(Int64(clamping: version.height)),
-            .blob(version.transaction.bytes))
+            .blob(version.transaction.bytes),
+        ])
     }
 
     private mutating func erase(_ record: Identifier) throws {
@@ -283,7 +285,7 @@ struct IndexWriter {
         for entry in try unpack(stored).entries {
             try delete(entry, type: stored.type, resource: stored.id)
         }
-        try run("DELETE FROM versions WHERE resource = ?", [stored.id])
-        try run("DELETE FROM resources WHERE id = ?", [stored.id])
+        try db.run("DELETE FROM versions WHERE resource = ?", [.integer(stored.id)])
+        try db.run("DELETE FROM resources WHERE id = ?", [.integer(stored.id)])
     }
 }

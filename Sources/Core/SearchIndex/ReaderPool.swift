@@ -1,6 +1,7 @@
+import CSQLite
 import Dispatch
-import GRDB
 import Glibc
+import SQLite
 import Synchronization
 
 /// Read-only connections, which run on the caller's thread. Queries take turns, but a lookup never
@@ -8,8 +9,8 @@ import Synchronization
 final class ReaderPool: Sendable {
     private struct State {
         /// The last one has the warmest cache.
-        var idle: [DatabaseQueue] = []
-        var busy: [(thread: pthread_t, connection: DatabaseQueue)] = []
+        var idle: [DatabaseConnection] = []
+        var busy: [(thread: pthread_t, connection: DatabaseConnection)] = []
         var isPaused = false
         var isClosed = false
     }
@@ -22,12 +23,12 @@ final class ReaderPool: Sendable {
 
     init(_ vfs: PageVFS) throws {
         self.vfs = vfs
-        state = Mutex(State(idle: [try vfs.connect(readonly: true)]))
+        state = Mutex(State(idle: [try vfs.connect(isReadOnly: true)]))
     }
 
     /// Runs statements without a transaction of their own. A nested call gets the same connection.
     func look<Result>(_ body: (Database) throws -> Result) throws -> Result {
-        if let current { return try current.unsafeReentrantRead(body) }
+        if let current { return try body(current.heldDatabase) }
         let connection = try take()
         defer {
             state.withLock { state in
@@ -35,25 +36,25 @@ final class ReaderPool: Sendable {
                 state.idle.append(connection)
             }
         }
-        return try connection.inDatabase(body)
+        return try connection.withDatabase(body)
     }
 
     /// Runs statements as of one commit.
     func read<Result>(_ body: (Database) throws -> Result) throws -> Result {
-        if let current { return try current.unsafeReentrantRead(body) }
+        if let current { return try body(current.heldDatabase) }
         queries.wait()
         defer { queries.signal() }
         return try look { db in
-            try RawStatement("BEGIN", db).run()
+            try db.run("BEGIN")
             // It fails only where an error has ended the transaction already.
-            defer { try? RawStatement("ROLLBACK", db).run() }
+            defer { try? db.run("ROLLBACK") }
             return try body(db)
         }
     }
 
     /// Waits for the reads that are running, without delaying others.
     func drain() {
-        for (_, connection) in state.withLock({ $0.busy }) { connection.inDatabase { _ in } }
+        for (_, connection) in state.withLock({ $0.busy }) { connection.withDatabase { _ in } }
     }
 
     /// Runs `body` while nobody reads.
@@ -80,16 +81,16 @@ final class ReaderPool: Sendable {
         }
     }
 
-    private var current: DatabaseQueue? {
+    private var current: DatabaseConnection? {
         let thread = pthread_self()
         return state.withLock { $0.busy.first { $0.thread == thread }?.connection }
     }
 
-    private func take() throws -> DatabaseQueue {
+    private func take() throws -> DatabaseConnection {
         while true {
-            let (taken, isPaused): (DatabaseQueue?, Bool) = try state.withLock { state in
+            let (taken, isPaused): (DatabaseConnection?, Bool) = try state.withLock { state in
                 guard !state.isClosed else {
-                    throw DatabaseError(resultCode: .SQLITE_MISUSE, message: "the index is closed")
+                    throw DatabaseError(code: SQLITE_MISUSE, message: "the index is closed")
                 }
                 guard !state.isPaused, let connection = state.idle.popLast() else {
                     return (nil, state.isPaused)
@@ -101,7 +102,7 @@ final class ReaderPool: Sendable {
             if isPaused {
                 pause.withLock { _ in }
             } else {
-                let connection = try vfs.connect(readonly: true)
+                let connection = try vfs.connect(isReadOnly: true)
                 state.withLock { $0.idle.append(connection) }
             }
         }

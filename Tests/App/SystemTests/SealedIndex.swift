@@ -1,6 +1,6 @@
 import Foundation
-import GRDB
 import Identity
+import SQLite
 @testable import SearchIndex
 
 /// The query index of a stopped node, opened under the node's own key.
@@ -20,9 +20,9 @@ struct SealedIndex {
     private func open<Result>(
         _ path: String, _ body: (Database) throws -> Result
     ) throws -> Result {
-        let queue = try DatabaseQueue(path: seal.location(of: path))
-        defer { try? queue.close() }
-        return try queue.writeWithoutTransaction(body)
+        let connection = try DatabaseConnection(path: seal.location(of: path))
+        defer { try? connection.close() }
+        return try connection.withDatabase(body)
     }
 
     func columns(of table: String) throws -> [String] {
@@ -30,7 +30,7 @@ struct SealedIndex {
     }
 
     private static func columns(of table: String, _ db: Database) throws -> [String] {
-        try String.fetchAll(db, sql: "SELECT name FROM pragma_table_info('\(table)')")
+        try db.texts("SELECT name FROM pragma_table_info('\(table)')")
     }
 
     /// The values of each row as literals.
@@ -41,20 +41,23 @@ struct SealedIndex {
     private static func rows(
         of table: String, where condition: String, _ db: Database
     ) throws -> [[String]] {
-        let columns = try columns(of: table, db).map { "quote(\($0))" }.joined(separator: ", ")
-        return try Row.fetchAll(db, sql: "SELECT \(columns) FROM \(table) WHERE \(condition)")
-            .map { row in row.databaseValues.map { String.fromDatabaseValue($0) ?? "" } }
+        let columns = try columns(of: table, db).map { "quote(\($0))" }
+        return try db.all(
+            "SELECT \(columns.joined(separator: ", ")) FROM \(table) WHERE \(condition)"
+        ) {
+            columns.indices.map($0.text)
+        }
     }
 
     /// - Returns: whether one row was changed; a table may refuse the change.
     func execute(_ sql: String) throws -> Bool {
         try open(path) { db in
             do {
-                try db.execute(sql: sql)
-            } catch let error as DatabaseError where error.resultCode == .SQLITE_CONSTRAINT {
+                try db.execute(sql)
+            } catch let error as DatabaseError where error.isConstraintViolation {
                 return false
             }
-            return db.changesCount == 1
+            return try db.changedRows == 1
         }
     }
 
@@ -66,11 +69,10 @@ struct SealedIndex {
             let copy = "\(folder.path)/\(Index.fileName)"
             try FileManager.default.copyItem(atPath: path, toPath: copy)
             return try open(copy) { db in
-                var lines = try String.fetchAll(db, sql: "PRAGMA integrity_check")
-                lines += try String.fetchAll(
-                    db, sql: "SELECT sql FROM sqlite_master WHERE sql > ''")
+                var lines = try db.texts("PRAGMA integrity_check")
+                lines += try db.texts("SELECT sql FROM sqlite_master WHERE sql > ''")
                 let tables = "SELECT name FROM sqlite_master WHERE type = 'table' ORDER BY name"
-                for table in try String.fetchAll(db, sql: tables) {
+                for table in try db.texts(tables) {
                     lines += try SealedIndex.rows(of: table, where: "TRUE", db)
                         .map { $0.joined(separator: "\t") }
                 }

@@ -1,7 +1,7 @@
+import CSQLite
 import Foundation
-import GRDB
-import GRDBSQLite
 import LedgerCore
+import SQLite
 @testable import SearchIndex
 import Synchronization
 import TestSupport
@@ -101,8 +101,8 @@ import Testing
             let count = index.pages.table.withLock { $0.count }
             try index.close()
             let path = index.pages.seal.location(of: "\(folder.path)/\(Index.fileName)")
-            let clear = try DatabaseQueue(path: path).inDatabase { db throws in
-                #expect(try String.fetchAll(db, sql: "PRAGMA integrity_check") == ["ok"])
+            let clear = try DatabaseConnection(path: path).withDatabase { db throws in
+                #expect(try db.texts("PRAGMA integrity_check") == ["ok"])
                 let file = try SealedFile(SQLITE_FCNTL_FILE_POINTER, of: db)
                 return Data(try (0..<count).flatMap { try file.page($0).bytes })
             }
@@ -119,16 +119,16 @@ import Testing
     @Test(.enabled(if: Soak.isOn)) func aLargeIndexGetsANewKeyToo() throws {
         let (folder, secrets) = (TestFolder(), TestFolder())
         let index = try Self.open(folder, secrets)
-        try index.write { try $0.execute(sql: "CREATE TABLE filler (bytes)") }
+        try index.write { try $0.execute("CREATE TABLE filler (bytes)") }
         for _ in 0..<130 {
-            try index.write { try $0.execute(sql: "INSERT INTO filler VALUES (zeroblob(1 << 24))") }
+            try index.write { try $0.execute("INSERT INTO filler VALUES (zeroblob(1 << 24))") }
         }
         let keys = try secrets.contents()
         try index.erase([], freeBytes: { _ in 64 << 20 })
         try index.close()
         #expect(try secrets.contents() != keys)
         let again = try Self.open(folder, secrets)
-        #expect(try again.read { try String.fetchAll($0, sql: "PRAGMA quick_check") } == ["ok"])
+        #expect(try again.read { try $0.texts("PRAGMA quick_check") } == ["ok"])
     }
 
     /// The process ended after the new key was noted, and before all was written under it.
@@ -182,11 +182,10 @@ import Testing
         let index = try Index.open(in: folder)
         func systems(_ table: String) throws -> [String] {
             try index.read { db in
-                try String.fetchAll(
-                    db,
-                    sql: """
-                        SELECT text FROM names WHERE kind = 3 AND id IN (SELECT \(table)) ORDER BY text
-                        """)
+                try db.texts(
+                    """
+                    SELECT text FROM names WHERE kind = 3 AND id IN (SELECT \(table)) ORDER BY text
+                    """)
             }
         }
         let (listed, known) = ("system FROM token_systems", "id FROM names")

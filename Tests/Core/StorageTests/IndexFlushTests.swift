@@ -1,7 +1,7 @@
 import Dispatch
 import Foundation
-import GRDB
 import LedgerCore
+import SQLite
 @testable import SearchIndex
 import Synchronization
 import TestSupport
@@ -57,7 +57,7 @@ import Testing
         let folder = try folder(files)
         let index = try Index.open(in: folder)
         #expect(try index.appliedHeight == fixture.height)
-        #expect(try index.read { try String.fetchAll($0, sql: "PRAGMA integrity_check") } == ["ok"])
+        #expect(try index.read { try $0.texts("PRAGMA integrity_check") } == ["ok"])
         try fixture.checkRows(of: index)
         try index.close()
         withExtendedLifetime(folder) {}
@@ -184,7 +184,7 @@ import Testing
                 { if $0.appliedHeight % 8 == 0 { try index.pages.rewriteAll(stepPages: 7) } },
                 { _ in
                     let found = try index.read {
-                        try String.fetchAll($0, sql: "PRAGMA integrity_check")
+                        try $0.texts("PRAGMA integrity_check")
                     }
                     guard found == ["ok"] else { throw IndexError.altered }
                 },

@@ -1,5 +1,5 @@
-import GRDB
 import LedgerCore
+import SQLite
 @testable import SearchIndex
 import TestSupport
 import Testing
@@ -27,7 +27,7 @@ import Testing
             }
             try index.removeRules(from: source)
         }
-        #expect(try index.read { try Int.fetchOne($0, sql: "SELECT count(*) FROM rules") } == 0)
+        #expect(try index.read { try $0.integer("SELECT count(*) FROM rules") } == 0)
     }
 
     /// Each start puts all rules there: what has not changed is not written again.
@@ -42,8 +42,8 @@ import Testing
                 StoredRule(for: nil, forbids: true, bytes: [1]),
                 StoredRule(for: person, forbids: false, bytes: [2]),
             ])
-        func written() throws -> Int? {
-            try index.writer?.write { try Int.fetchOne($0, sql: "SELECT total_changes()") }
+        func written() throws -> Int64? {
+            try index.writer?.withDatabase { try $0.integer("SELECT total_changes()") }
         }
         try index.setRules([sourced])
         let first = try written()

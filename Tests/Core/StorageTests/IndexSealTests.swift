@@ -1,7 +1,7 @@
 import Crypto
 import Foundation
-import GRDB
 import LedgerCore
+import SQLite
 @testable import SearchIndex
 import TestSupport
 import Testing
@@ -68,12 +68,12 @@ import Testing
     }
 
     private static func writeClear(_ folder: TestFolder, name: String) throws {
-        let queue = try DatabaseQueue(path: "\(folder.path)/\(file)")
-        try queue.write { db in
-            try db.execute(sql: "CREATE TABLE strings (value TEXT)")
-            try db.execute(sql: "INSERT INTO strings VALUES (?)", arguments: [name])
+        let connection = try DatabaseConnection(path: "\(folder.path)/\(file)")
+        try connection.withDatabase { db in
+            try db.execute("CREATE TABLE strings (value TEXT)")
+            try db.run("INSERT INTO strings VALUES (?)", [.text(name)])
         }
-        try queue.close()
+        try connection.close()
     }
 
     /// Salt and nonce stand at the end of each page, and of each frame of the log.

@@ -1,5 +1,5 @@
-import GRDB
 import LedgerCore
+import SQLite
 @testable import SearchIndex
 import Testing
 
@@ -57,15 +57,31 @@ import Testing
         #expect(try Self.find(.exact("Groß"), index) == ["Groß"])
     }
 
-    /// As an index lies there whose strings were folded otherwise.
-    @Test func anOlderIndexIsFoldedAnew() throws {
+    /// Deleting the rows must use the same bytes as inserting them did.
+    @Test func aNameWithANulCharacterIsFoundAndErased() throws {
+        let folder = TestFolder()
+        let index = try Self.index(folder, ["Ab\0c", "Ab"])
+        #expect(try Self.find(.exact("Ab\0c"), index) == ["Ab\0c"])
+        try index.erase(index.find(IndexQuery(type: "Patient")).rows.map(\.record))
+        #expect(try index.read { try $0.integer("SELECT count(*) FROM strings") } == 0)
+    }
+
+    @Test func anIndexWithAnUnknownMigrationIsRefused() throws {
+        let folder = TestFolder()
+        let index = try Self.index(folder, [])
+        try index.write { try $0.execute("INSERT INTO grdb_migrations VALUES ('999')") }
+        try index.close()
+        #expect(throws: IndexError.newerVersion) { try Index.open(in: folder) }
+    }
+
+    @Test func aMigrationRefoldsTheStringsOfAnOlderIndex() throws {
         let folder = TestFolder()
         let index = try Self.index(folder, ["Wałęsa", "Groß"])
         #expect(try index.isCurrent)
-        try #require(index.writer).write { db in
-            try db.execute(sql: "UPDATE strings SET folded = 'wałesa' WHERE folded = 'walesa'")
-            try db.execute(sql: "DELETE FROM grdb_migrations WHERE identifier = '2'")
-            try db.execute(sql: "DELETE FROM meta WHERE key = 'reading'")
+        try index.write { db in
+            try db.execute("UPDATE strings SET folded = 'wałesa' WHERE folded = 'walesa'")
+            try db.execute("DELETE FROM grdb_migrations WHERE identifier = '2'")
+            try db.execute("DELETE FROM meta WHERE key = 'reading'")
         }
         let old = try index.find(
             IndexQuery(

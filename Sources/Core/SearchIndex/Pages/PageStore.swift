@@ -1,6 +1,6 @@
+import CSQLite
 import Dispatch
-import GRDB
-import GRDBSQLite
+import SQLite
 import Synchronization
 
 /// A write-back cache of the database's pages, shared by all connections
@@ -16,7 +16,7 @@ final class PageStore: Sendable {
     let table: Mutex<PageTable>
     /// An ordinary connection. It locks the files against other processes, lends them to flushes
     /// and serialises those. It runs no statement after it has recovered and migrated the database.
-    private let disk: DatabaseQueue
+    private let disk: DatabaseConnection
     let background = DispatchQueue(label: "cairn.index")
     private let state: Mutex<State>
 
@@ -42,22 +42,19 @@ final class PageStore: Sendable {
 
     /// Opens the database in a directory, applies the log that a crash left, and migrates it.
     init(directory: String, _ seal: PageSeal) throws {
-        let disk = try DatabaseQueue(
-            path: seal.location(of: directory + "/" + Index.fileName),
-            configuration: Index.configuration())
-        try disk.inDatabase { db in
-            try db.execute(sql: "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL")
+        let disk = try Index.connect(to: seal.location(of: directory + "/" + Index.fileName))
+        let count = try disk.withDatabase { db in
+            let handle = try db.handle
+            try db.execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL")
             // Otherwise closing would delete the log of a flush that failed halfway.
             var isKept: Int32 = 1
-            sqlite3_file_control(db.sqliteConnection, "main", SQLITE_FCNTL_PERSIST_WAL, &isKept)
-            if try IndexSchema.migrator.hasBeenSuperseded(db) { throw IndexError.newerVersion }
+            sqlite3_file_control(handle, "main", SQLITE_FCNTL_PERSIST_WAL, &isKept)
+            try IndexSchema.migrate(db)
+            try DatabaseError.check(
+                sqlite3_wal_checkpoint_v2(handle, "main", SQLITE_CHECKPOINT_TRUNCATE, nil, nil))
+            defer { sqlite3_db_release_memory(handle) }
+            return Int(try db.integer("PRAGMA page_count") ?? 0)
         }
-        try IndexSchema.migrator.migrate(disk)
-        let count = try disk.inDatabase { db in
-            try db.checkpoint(.truncate)
-            return try Int.fetchOne(db, sql: "PRAGMA page_count") ?? 0
-        }
-        disk.releaseMemory()
         (self.disk, self.seal, self.directory) = (disk, seal, directory)
         table = Mutex(PageTable(count: count))
         state = Mutex(State(storedCount: count, freeBytes: Index.freeBytes(at: directory)))
@@ -150,12 +147,9 @@ final class PageStore: Sendable {
     private func flush(
         if isDue: (State) -> Bool, rewriting: Range<Int> = 0..<0, halfway: () throws -> Void = {}
     ) throws {
-        try disk.inDatabase { db in
+        try disk.withDatabase { db in
             let before = state.withLock { $0 }
             guard isDue(before) else { return }
-            guard db.sqliteConnection != nil else {
-                throw DatabaseError(resultCode: .SQLITE_MISUSE, message: "the index is closed")
-            }
             let database = try SealedFile(SQLITE_FCNTL_FILE_POINTER, of: db)
             let log = try SealedFile(SQLITE_FCNTL_JOURNAL_POINTER, of: db)
             if let batch = before.unfinished { try write(batch, log, database, halfway) }

@@ -1,5 +1,5 @@
-import GRDB
-import GRDBSQLite
+import CSQLite
+import SQLite
 import Synchronization
 
 /// The VFS through which connections use a `PageStore`. To SQLite, the database has no write-ahead
@@ -46,12 +46,9 @@ final class PageVFS: Sendable {
 
     deinit { sqlite3_vfs_unregister(sqlite3_vfs_find(name)) }
 
-    func connect(readonly: Bool) throws -> DatabaseQueue {
-        var configuration = Index.configuration()
-        configuration.readonly = readonly
-        return try DatabaseQueue(
-            path: PageSeal.location(of: store.directory + "/" + Index.fileName, vfs: name),
-            configuration: configuration)
+    func connect(isReadOnly: Bool) throws -> DatabaseConnection {
+        let location = PageSeal.location(of: store.directory + "/" + Index.fileName, vfs: name)
+        return try Index.connect(to: location, isReadOnly: isReadOnly)
     }
 }
 
@@ -60,7 +57,7 @@ private func resultCode(_ body: () throws -> Void) -> Int32 {
         try body()
         return SQLITE_OK
     } catch {
-        return (error as? DatabaseError)?.extendedResultCode.rawValue ?? SQLITE_IOERR
+        return (error as? DatabaseError)?.code ?? SQLITE_IOERR
     }
 }
 

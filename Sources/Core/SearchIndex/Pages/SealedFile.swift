@@ -1,5 +1,5 @@
-import GRDB
-import GRDBSQLite
+import CSQLite
+import SQLite
 
 /// A file of the encrypting VFS, used without SQLite's pager, by one thread at a time.
 final class SealedFile {
@@ -13,7 +13,7 @@ final class SealedFile {
             byteCount: Int(vfs.pointee.szOsFile), alignment: 16
         ).bindMemory(to: sqlite3_file.self, capacity: 1)
         isOwned = true
-        try check(vfs.pointee.xOpen(vfs, name, handle, flags, nil))
+        try DatabaseError.check(vfs.pointee.xOpen(vfs, name, handle, flags, nil))
     }
 
     convenience init(temporary seal: PageSeal) throws {
@@ -26,7 +26,7 @@ final class SealedFile {
     /// Borrows the file of a connection that a file control names.
     init(_ control: Int32, of db: Database) throws {
         var found: UnsafeMutablePointer<sqlite3_file>?
-        sqlite3_file_control(db.sqliteConnection, "main", control, &found)
+        sqlite3_file_control(try db.handle, "main", control, &found)
         guard let found, found.pointee.pMethods != nil else { throw IndexError.unsealable }
         (handle, isOwned) = (found, false)
     }
@@ -42,21 +42,19 @@ final class SealedFile {
     func page(_ number: Int) throws -> Page {
         let buffer = UnsafeMutableRawPointer.allocate(byteCount: Page.size, alignment: 16)
         defer { buffer.deallocate() }
-        try check(
+        try DatabaseError.check(
             methods.pointee.xRead(handle, buffer, Int32(Page.size), Int64(number * Page.size)))
         return Page(buffer)
     }
 
     func write(_ bytes: UnsafeRawBufferPointer, at offset: Int) throws {
-        try check(
+        try DatabaseError.check(
             methods.pointee.xWrite(handle, bytes.baseAddress, Int32(bytes.count), Int64(offset)))
     }
 
-    func sync() throws { try check(methods.pointee.xSync(handle, SQLITE_SYNC_NORMAL)) }
-
-    func truncate() throws { try check(methods.pointee.xTruncate(handle, 0)) }
-
-    private func check(_ code: Int32) throws {
-        guard code == SQLITE_OK else { throw DatabaseError(resultCode: ResultCode(rawValue: code)) }
+    func sync() throws {
+        try DatabaseError.check(methods.pointee.xSync(handle, SQLITE_SYNC_NORMAL))
     }
+
+    func truncate() throws { try DatabaseError.check(methods.pointee.xTruncate(handle, 0)) }
 }

@@ -1,12 +1,11 @@
-import Foundation
-import GRDB
 import LedgerCore
+import SQLite
 
 /// The SQL that finds the resources of a clause by index seeks.
 struct ClauseSeek {
     struct Condition {
         let sql: String
-        let arguments: [any DatabaseValueConvertible]
+        let arguments: [SQLValue]
         /// Whether it fixes every column of the key before the resource.
         var isWholeKey = false
     }
@@ -30,7 +29,7 @@ struct ClauseSeek {
         return tables.isEmpty ? union : "WITH \(tables.map(\.sql).joined(separator: ", ")) \(union)"
     }
 
-    var arguments: [any DatabaseValueConvertible] { (tables + selects).flatMap(\.arguments) }
+    var arguments: [SQLValue] { (tables + selects).flatMap(\.arguments) }
 
     /// What to count to know its cost.
     var cost: ClauseSeek { ClauseSeek(selects: work ?? selects, tables: tables) }
@@ -47,11 +46,11 @@ struct ClauseSeek {
     init?(_ clause: CompiledClause, type: Int64, steps: inout Int) {
         switch clause {
         case .entry(let parameter, let test): self.init(test, type, parameter)
-        case .fhirId(let ids): self.init("type = ? AND fhir_id", type, Array(ids))
+        case .fhirId(let ids): self.init("type = ? AND fhir_id", type, ids.map(SQLValue.text))
         case .record(let records):
-            self.init("+type = ? AND record", type, records.map { Data($0.bytes) })
+            self.init("+type = ? AND record", type, records.map(SQLValue.identifier))
         case .subject(let subjects):
-            self.init("type = ? AND subject", type, subjects.map { Data($0.bytes) })
+            self.init("type = ? AND subject", type, subjects.map(SQLValue.identifier))
         case .lastUpdated(let matches):
             let conditions = matches.flatMap {
                 $0.conditions(low: "last_updated", high: "last_updated", hasZones: false)
@@ -79,12 +78,12 @@ struct ClauseSeek {
 
     /// The same rows, found now, for a seek that is too costly to run twice.
     func evaluated(_ db: Database) throws -> ClauseSeek {
-        let ids = try String.fetchOne(
-            db.queryStatement(
-                sql: "WITH found(id) AS (\(sql)) SELECT json_group_array(DISTINCT id) FROM found"),
-            arguments: StatementArguments(arguments))
+        let ids = try db.texts(
+            "WITH found(id) AS (\(sql)) SELECT json_group_array(DISTINCT id) FROM found", arguments)
         return ClauseSeek(
-            selects: [Condition(sql: "SELECT value FROM json_each(?)", arguments: [ids ?? "[]"])])
+            selects: [
+                Condition(sql: "SELECT value FROM json_each(?)", arguments: ids.map(SQLValue.text))
+            ])
     }
 
     private init(selects: [Condition], tables: [Condition] = []) {
@@ -167,7 +166,7 @@ struct ClauseSeek {
         }
     }
 
-    private init(_ column: String, _ type: Int64, _ values: [any DatabaseValueConvertible]) {
+    private init(_ column: String, _ type: Int64, _ values: [SQLValue]) {
         let list = Condition(sql: "\(column) IN (\(places(values.count)))", arguments: values)
         self.init("SELECT id FROM resources WHERE +deleted = 0 AND ", [type], [list])
     }
@@ -175,14 +174,12 @@ struct ClauseSeek {
     private init(_ select: String, _ key: [Int64], _ conditions: [Condition]) {
         self.init(
             selects: conditions.map {
-                Condition(sql: select + $0.sql, arguments: key + $0.arguments)
+                Condition(sql: select + $0.sql, arguments: key.map(SQLValue.integer) + $0.arguments)
             })
     }
 }
 
-private func places(_ count: Int) -> String {
-    Array(repeating: "?", count: count).joined(separator: ",")
-}
+private func places(_ count: Int) -> String { SQLValue.placeholders(count) }
 
 extension CompiledClause.Token {
     /// Tokens of one group differ in the code alone.
@@ -192,25 +189,27 @@ extension CompiledClause.Token {
 extension ClauseSeek.Condition {
     /// Tokens of one group.
     fileprivate init(tokens: [CompiledClause.Token], _ type: Int64, _ parameter: Int64) {
-        let codes = tokens.compactMap(\.code).map { String(decoding: $0, as: UTF8.self) }
+        let codes = tokens.compactMap(\.code).map {
+            SQLValue.text(String(decoding: $0, as: UTF8.self))
+        }
         guard let system = tokens.first?.system else {
             sql = "\(Self.inAnySystem) AND code IN (\(places(codes.count)))"
-            arguments = [type, parameter] + codes
+            arguments = [.integer(type), .integer(parameter)] + codes
             return
         }
         guard !codes.isEmpty else {
             sql = "system = ?"
-            arguments = [system]
+            arguments = [.integer(system)]
             return
         }
         sql = "system = ? AND code " + (codes.count == 1 ? "= ?" : "IN (\(places(codes.count)))")
-        arguments = [system] + codes
+        arguments = [.integer(system)] + codes
         isWholeKey = codes.count == 1
     }
 
     /// Targets of one type, or all without one.
     fileprivate init(targets: [CompiledClause.Target]) {
-        let ids = targets.map { String(decoding: $0.id, as: UTF8.self) }
+        let ids = targets.map { SQLValue.text(String(decoding: $0.id, as: UTF8.self)) }
         let target = ids.count == 1 ? "target = ?" : "target IN (\(places(ids.count)))"
         guard let type = targets.first?.type else {
             sql = target
@@ -218,7 +217,7 @@ extension ClauseSeek.Condition {
             return
         }
         sql = target + " AND target_type = ?"
-        arguments = ids + [type]
+        arguments = ids + [.integer(type)]
         isWholeKey = ids.count == 1
     }
 
@@ -227,14 +226,14 @@ extension ClauseSeek.Condition {
         let prefix = String(decoding: bytes, as: UTF8.self)
         let end = IndexText.end(ofPrefix: prefix)
         sql = "\(column) >= ?" + (end == nil ? "" : " AND \(column) < ?")
-        arguments = [prefix] + (end.map { [$0] } ?? [])
+        arguments = [.text(prefix)] + (end.map { [.text($0)] } ?? [])
     }
 
     /// Matches a code by prefix, in any system.
     fileprivate init(codePrefix: [UInt8], _ type: Int64, _ parameter: Int64) {
         let range = Self("code", prefix: codePrefix)
         sql = "\(Self.inAnySystem) AND \(range.sql)"
-        arguments = [type, parameter] + range.arguments
+        arguments = [.integer(type), .integer(parameter)] + range.arguments
     }
 
     /// A parameter has few systems; each is one seek.
@@ -245,13 +244,15 @@ extension ClauseSeek.Condition {
         let bytes = String(decoding: text.bytes, as: UTF8.self)
         switch text.match {
         case .contains, .word, .suffix:
-            self.init(sql: "instr(folded, ?) > 0", arguments: [bytes])
+            self.init(sql: "instr(folded, ?) > 0", arguments: [.text(bytes)])
         case .exact:
-            self.init(sql: "folded = ? AND value = ?", arguments: [IndexText.fold(bytes), bytes])
+            self.init(
+                sql: "folded = ? AND value = ?",
+                arguments: [.text(IndexText.fold(bytes)), .text(bytes)])
         case .prefix: self.init("folded", prefix: text.bytes)
-        case .equal: self.init(sql: "folded = ?", arguments: [bytes])
-        case .before: self.init(sql: "folded < ?", arguments: [bytes])
-        case .after: self.init(sql: "folded > ?", arguments: [bytes])
+        case .equal: self.init(sql: "folded = ?", arguments: [.text(bytes)])
+        case .before: self.init(sql: "folded < ?", arguments: [.text(bytes)])
+        case .after: self.init(sql: "folded > ?", arguments: [.text(bytes)])
         }
     }
 }
@@ -264,7 +265,7 @@ extension DateMatch {
     func conditions(low: String, high: String, hasZones: Bool) -> [ClauseSeek.Condition] {
         let slack = hasZones && isWallClock ? UTCOffsets.reachMs : 0
         func one(_ sql: String, _ arguments: Int64...) -> ClauseSeek.Condition {
-            ClauseSeek.Condition(sql: sql, arguments: arguments)
+            ClauseSeek.Condition(sql: sql, arguments: arguments.map(SQLValue.integer))
         }
         let (afterLow, beforeLow) = (lowMs - slack, lowMs + slack)
         let (afterHigh, beforeHigh) = (highMs - slack, highMs + slack)

@@ -1,6 +1,6 @@
 import Foundation
-import GRDB
 import LedgerCore
+import SQLite
 
 /// A clause with interned names and texts as bytes, for testing a candidate's packed entries.
 ///

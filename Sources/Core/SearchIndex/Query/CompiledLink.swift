@@ -1,5 +1,4 @@
-import Foundation
-import GRDB
+import SQLite
 
 /// One step of a chain within one query, and what is known so far of the resources at its far end.
 final class CompiledLink {
@@ -16,8 +15,6 @@ final class CompiledLink {
     /// For each reference followed, the resources that satisfy the chain, starting with this step's
     /// far end; empty if it does not match.
     var known: [Reference: [IndexRow]] = [:]
-    /// Not shared, because the next step runs while this one's rows are read.
-    private var statements: [String: Statement] = [:]
 
     struct Reference: Hashable {
         /// An id, or else a canonical URL.
@@ -73,28 +70,22 @@ final class CompiledLink {
             } else {
                 "resources r WHERE r.type = \(farType) AND r.fhir_id = ? AND +r.deleted = 0"
             }
-        let statement = try statements[source] ?? db.makeStatement(sql: Candidate.select + source)
-        statements[source] = statement
-        return try Row.fetchCursor(statement, arguments: [reference.target])
+        return try db.rows(Candidate.select + source, [.text(reference.target)])
     }
 
     /// `targets(entries, parameter, type)`: the ids that a resource refers to, as a JSON array. The
     /// table of references leads only the other way.
-    static let targets = DatabaseFunction("targets", argumentCount: 3, pure: true) { values in
-        let (parameter, wanted) = (
-            Int64.fromDatabaseValue(values[1]), Int64.fromDatabaseValue(values[2])
-        )
+    @Sendable static func targets(_ arguments: Database.Arguments) -> String {
+        let (parameter, wanted) = (arguments.integer(1), arguments.integer(2))
         var ids = [String]()
-        _ = Data.fromDatabaseValue(values[0])?.withUnsafeBytes { entries in
-            PackedView.forEach(entries) { bytes in
-                if let entry = PackedView(bytes), entry.parameter == parameter,
-                    case .reference(let type, let id) = entry.value, type == wanted
-                {
-                    // Logical ids need no escapes.
-                    ids.append("\"\(String(decoding: id, as: UTF8.self))\"")
-                }
-                return true
+        _ = PackedView.forEach(arguments.buffer(0)) { bytes in
+            if let entry = PackedView(bytes), entry.parameter == parameter,
+                case .reference(let type, let id) = entry.value, type == wanted
+            {
+                // Logical ids need no escapes.
+                ids.append("\"\(String(decoding: id, as: UTF8.self))\"")
             }
+            return true
         }
         return "[\(ids.joined(separator: ","))]"
     }

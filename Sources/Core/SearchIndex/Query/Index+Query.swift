@@ -1,6 +1,5 @@
-import Foundation
-import GRDB
 package import LedgerCore
+import SQLite
 
 extension Index {
     /// Answers a query as of one commit, as if what the scope does not admit were not there.
@@ -70,15 +69,14 @@ extension Index {
             guard let plan = try QueryPlanner(query, after: nil, chains, self, db)?.countPlan()
             else { return }
             let matcher = Matcher(db, chains, for: planning.judgesFor)
-            let statement = try db.makeStatement(sql: plan.sql)
-            let raw = RawRow(handle: statement.sqliteStatement)
-            let rows = try Row.fetchCursor(statement, arguments: StatementArguments(plan.arguments))
+            let rows = try db.rows(plan.sql, plan.arguments)
             while let row = try rows.next() {
                 guard try matcher.holds(plan.remaining, Candidate(row: row)) else { continue }
-                guard let record = raw.identifier(1) else {
-                    throw IndexError.malformed(table: "resources", row: row[IndexRow.idColumn])
+                guard let record = row.identifier(1) else {
+                    throw IndexError.malformed(
+                        table: "resources", row: row.integer(IndexRow.idColumn))
                 }
-                try visit(record, raw.identifier(8), raw.blob(10))
+                try visit(record, row.identifier(8), row.buffer(10))
             }
         }
     }
@@ -86,14 +84,13 @@ extension Index {
     /// Whether a record matches all clauses. An `IndexScope` may call this within a query.
     package func holds(_ clauses: [IndexClause], for record: Identifier) throws -> Bool {
         try look { db in
-            let row = try Row.fetchOne(
-                db, sql: Candidate.select + "resources r WHERE r.record = ?",
-                arguments: [Data(record.bytes)])
-            guard let row else { return false }
-            let clause = try CompiledClause(
-                .all(clauses), type: row[IndexRow.typeColumn], names, db)
-            return try Matcher(db, .whole, for: planning.judgesFor).holds(
-                clause, Candidate(row: row))
+            try db.first(Candidate.select + "resources r WHERE r.record = ?", [.blob(record.bytes)])
+            { row in
+                let clause = try CompiledClause(
+                    .all(clauses), type: row.integer(IndexRow.typeColumn), names, db)
+                return try Matcher(db, .whole, for: planning.judgesFor).holds(
+                    clause, Candidate(row: row))
+            } ?? false
         }
     }
 
@@ -104,10 +101,7 @@ extension Index {
                 return []
             }
             return try planner.pagePlans.filter { try !planner.isTooMuch($0) }.flatMap { plan in
-                try Row.fetchAll(
-                    db, sql: "EXPLAIN QUERY PLAN " + plan.sql,
-                    arguments: StatementArguments(plan.arguments)
-                ).map { $0["detail"] as String }
+                try db.all("EXPLAIN QUERY PLAN " + plan.sql, plan.arguments) { $0.text(3) }
             }
         }
     }

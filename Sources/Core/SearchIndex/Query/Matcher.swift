@@ -1,6 +1,5 @@
-import Foundation
-import GRDB
 import LedgerCore
+import SQLite
 
 /// A row of `resources` while a cursor stands on it. Its columns are read only when needed.
 struct Candidate {
@@ -8,24 +7,20 @@ struct Candidate {
 
     let row: Row
 
-    var id: Int64 { row[IndexRow.idColumn] }
-    var fhirId: String { row[3] }
-    var lastUpdatedMs: Int64 { row[6] }
+    var id: Int64 { row.integer(IndexRow.idColumn) }
+    var fhirId: String { row.text(3) }
+    var lastUpdatedMs: Int64 { row.integer(6) }
 
     /// Whether any value of a parameter passes a test.
     func hasValue(of parameter: Int64, _ test: (PackedView.Value) throws -> Bool) throws -> Bool {
         var found = false
-        let isWhole = try row.withUnsafeData(atIndex: IndexRow.entriesColumn) { data in
-            try (data ?? Data()).withUnsafeBytes { entries in
-                try PackedView.forEach(entries) { bytes in
-                    var head = bytes
-                    guard head.takeVarint() == parameter, let entry = PackedView(bytes) else {
-                        return true
-                    }
-                    found = try test(entry.value)
-                    return !found
-                }
+        let isWhole = try PackedView.forEach(row.buffer(IndexRow.entriesColumn)) { bytes in
+            var head = bytes
+            guard head.takeVarint() == parameter, let entry = PackedView(bytes) else {
+                return true
             }
+            found = try test(entry.value)
+            return !found
         }
         guard isWhole else { throw IndexError.malformed(table: "resources", row: id) }
         return found

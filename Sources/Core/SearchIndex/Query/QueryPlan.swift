@@ -1,10 +1,9 @@
-import Foundation
-import GRDB
+import SQLite
 
 /// Where the candidates of a query come from, and what is still to be tested on each.
 struct QueryPlan {
     let sql: String
-    let arguments: [any DatabaseValueConvertible]
+    let arguments: [SQLValue]
     let remaining: CompiledClause
     /// After this many candidates the next plan is tried from the start.
     var candidatesMax = Int.max
@@ -98,7 +97,8 @@ struct QueryPlanner {
     var numbers: ClauseSeek.Condition? {
         guard let driver else {
             let all = "SELECT id FROM resources WHERE type = ? AND deleted = 0"
-            return clauses.isEmpty ? ClauseSeek.Condition(sql: all, arguments: [type]) : nil
+            return clauses.isEmpty
+                ? ClauseSeek.Condition(sql: all, arguments: [.integer(type)]) : nil
         }
         guard driver.remaining.isEmpty else { return nil }
         let seek = driver.seek
@@ -110,7 +110,8 @@ struct QueryPlanner {
     func hasCandidates(atLeast limit: Int) throws -> Bool {
         guard let driver else {
             return try count(
-                "SELECT id FROM resources WHERE type = ? AND deleted = 0", [type], limit) == limit
+                "SELECT id FROM resources WHERE type = ? AND deleted = 0", [.integer(type)], limit)
+                == limit
         }
         guard limit > planning.manyRows, driver.rows == planning.manyRows else {
             return driver.rows >= limit
@@ -125,11 +126,8 @@ struct QueryPlanner {
         return try cost(of: seek, planning.collectMax) >= planning.collectMax
     }
 
-    func count(_ sql: String, _ arguments: [any DatabaseValueConvertible], _ limit: Int) throws
-        -> Int
-    {
-        let statement = try db.queryStatement(sql: "SELECT count(*) FROM (\(sql) LIMIT ?)")
-        return try Int.fetchOne(statement, arguments: StatementArguments(arguments + [limit])) ?? 0
+    func count(_ sql: String, _ arguments: [SQLValue], _ limit: Int) throws -> Int {
+        Int(try db.integer("SELECT count(*) FROM (\(sql) LIMIT ?)", arguments + [.int(limit)]) ?? 0)
     }
 
     private func cost(of seek: ClauseSeek, _ limit: Int) throws -> Int {
@@ -185,7 +183,7 @@ private struct Builder {
         return QueryPlan(
             sql: Candidate.select
                 + "resources r WHERE \(condition) \(after) ORDER BY \(order(sign: "+"))",
-            arguments: seek.arguments + [type] + arguments, remaining: .all(remaining))
+            arguments: seek.arguments + [.integer(type)] + arguments, remaining: .all(remaining))
     }
 
     func alongKey(_ seek: ClauseSeek, _ remaining: [CompiledClause]) -> QueryPlan? {
@@ -206,7 +204,7 @@ private struct Builder {
             sql: Candidate.select
                 + "resources r INDEXED BY \(index) WHERE r.type = ? AND r.deleted = 0 \(after) "
                 + "ORDER BY \(order(sign: ""))",
-            arguments: [type] + arguments, remaining: .all(remaining))
+            arguments: [.integer(type)] + arguments, remaining: .all(remaining))
     }
 
     private func order(sign: String) -> String {
@@ -217,13 +215,16 @@ private struct Builder {
         }
     }
 
-    private func afterCursor(time: String, id: String) -> (String, [any DatabaseValueConvertible]) {
+    private func afterCursor(time: String, id: String) -> (String, [SQLValue]) {
         guard let cursor else { return ("", []) }
         switch sort {
-        case .creation, .keys: return ("AND \(id) > ?", [cursor.resource])
+        case .creation, .keys: return ("AND \(id) > ?", [.integer(cursor.resource)])
         case .lastUpdatedAscending, .lastUpdatedDescending:
             let sign = sort == .lastUpdatedAscending ? ">" : "<"
-            return ("AND (\(time), \(id)) \(sign) (?, ?)", [cursor.lastUpdatedMs, cursor.resource])
+            return (
+                "AND (\(time), \(id)) \(sign) (?, ?)",
+                [.integer(cursor.lastUpdatedMs), .integer(cursor.resource)]
+            )
         }
     }
 }

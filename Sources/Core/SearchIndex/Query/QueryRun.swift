@@ -1,4 +1,4 @@
-import GRDB
+import SQLite
 
 /// Runs the plans of one request within its time.
 struct QueryRun {
@@ -112,9 +112,7 @@ struct QueryRun {
         _ plan: QueryPlan,
         _ visit: (Candidate) throws -> Bool
     ) throws -> Ending {
-        let rows = try Row.fetchCursor(
-            matcher.db.queryStatement(sql: plan.sql),
-            arguments: StatementArguments(plan.arguments))
+        let rows = try matcher.db.rows(plan.sql, plan.arguments)
         var candidates = 0
         while let row = try rows.next() {
             candidates += 1

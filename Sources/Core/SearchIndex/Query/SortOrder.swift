@@ -1,4 +1,4 @@
-import GRDB
+import SQLite
 
 /// The keys of a sort with their names as numbers.
 ///
@@ -65,7 +65,7 @@ struct SortOrder {
         .Condition?
     {
         guard let (key, parameters) = keys.first, cursor?.key.first != 1 else { return nil }
-        var arguments: [any DatabaseValueConvertible] = []
+        var arguments: [SQLValue] = []
         var source: String
         let column: String
         let joined =
@@ -113,7 +113,7 @@ struct SortOrder {
     func isBehind(_ row: Row, _ place: IndexCursor) -> Bool {
         let (key, column) = (keys[0].key, IndexRow.entriesColumn + 1)
         let bytes =
-            key.isNumber ? key.bytes(row[column] as Int64) : key.bytes((row[column] as String).utf8)
+            key.isNumber ? key.bytes(row.integer(column)) : key.bytes(row.text(column).utf8)
         return place.key.prefix(bytes.count).lexicographicallyPrecedes(bytes)
     }
 }
@@ -135,12 +135,14 @@ extension SortKey {
     }
 
     /// The value at the start of a cursor's bytes; `nil` where it was cut.
-    fileprivate func value(beginning bytes: [UInt8]) -> (any DatabaseValueConvertible)? {
+    fileprivate func value(beginning bytes: [UInt8]) -> SQLValue? {
         let plain = bytes.dropFirst().map { $0 ^ mask }
         guard !isNumber else {
-            return Int64(bitPattern: plain.prefix(8).reduce(0) { $0 << 8 | UInt64($1) } ^ 1 << 63)
+            let bits: UInt64 = plain.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
+            return .integer(Int64(bitPattern: bits ^ 1 << 63))
         }
         let text = plain.prefix { $0 != 0 }
-        return text.count < SortOrder.textBytesMax ? String(decoding: text, as: UTF8.self) : nil
+        return text.count < SortOrder.textBytesMax
+            ? .text(String(decoding: text, as: UTF8.self)) : nil
     }
 }

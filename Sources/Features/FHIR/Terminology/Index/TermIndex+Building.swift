@@ -1,5 +1,5 @@
-import GRDB
 import NodeSupport
+import SQLite
 
 extension TermIndex {
     /// A draft that fails is deleted, so it needs no journal.
@@ -28,49 +28,59 @@ extension TermIndex {
     static func build(_ system: TermSystem, version: String?, lines: [UInt8], at path: String)
         throws
     {
-        let queue = try DatabaseQueue(path: path)
-        try queue.writeWithoutTransaction { try $0.execute(sql: tables) }
-        try queue.write { db in
-            var (count, inactive) = (0, 0)
-            for line in lines.split(separator: 0x0a) {
-                count += 1
-                guard let entry = TermEntry(line: line) else {
-                    throw NodeError(.badRequest, "line \(count) of the upload is not a concept")
-                }
-                try db.cachedStatement(sql: "INSERT OR IGNORE INTO concept VALUES (?, ?, ?)")
-                    .execute(arguments: [count, entry.code, String(decoding: line, as: UTF8.self)])
-                guard db.changesCount == 1 else {
-                    throw NodeError(.badRequest, "the code \(entry.code.prefix(40)) occurs twice")
-                }
-                try index(entry, id: count, of: system, db)
-                if !entry.isActive { inactive += 1 }
-            }
-            guard count > inactive else {
-                throw NodeError(.badRequest, "the release has no active concept")
-            }
-            try db.execute(
-                sql: "INSERT INTO about VALUES (?, ?, ?)", arguments: [version, count, inactive])
-            try db.execute(sql: ranking)
+        let connection = try DatabaseConnection(path: path)
+        try connection.withDatabase { db in
+            try db.execute(tables)
+            try db.transaction { try fill(system, version: version, lines: lines, db) }
         }
-        try queue.close()
+        try connection.close()
+    }
+
+    private static func fill(_ system: TermSystem, version: String?, lines: [UInt8], _ db: Database)
+        throws
+    {
+        var (count, inactive) = (0, 0)
+        for line in lines.split(separator: 0x0a) {
+            count += 1
+            guard let entry = TermEntry(line: line) else {
+                throw NodeError(.badRequest, "line \(count) of the upload is not a concept")
+            }
+            try db.run(
+                "INSERT OR IGNORE INTO concept VALUES (?, ?, ?)",
+                [.int(count), .text(entry.code), .text(String(decoding: line, as: UTF8.self))])
+            guard try db.changedRows == 1 else {
+                throw NodeError(.badRequest, "the code \(entry.code.prefix(40)) occurs twice")
+            }
+            try index(entry, id: count, of: system, db)
+            if !entry.isActive { inactive += 1 }
+        }
+        guard count > inactive else {
+            throw NodeError(.badRequest, "the release has no active concept")
+        }
+        try db.run(
+            "INSERT INTO about VALUES (?, ?, ?)",
+            [version.map(SQLValue.text) ?? .null, .int(count), .int(inactive)])
+        try db.execute(ranking)
     }
 
     private static func index(_ entry: TermEntry, id: Int, of system: TermSystem, _ db: Database)
         throws
     {
         for parent in entry.parents where parent != entry.code {
-            try db.cachedStatement(sql: "INSERT OR IGNORE INTO edge VALUES (?, ?)")
-                .execute(arguments: [parent, entry.code])
+            try db.run(
+                "INSERT OR IGNORE INTO edge VALUES (?, ?)", [.text(parent), .text(entry.code)])
         }
         let marks = entry.kinds.map { " _" + $0.rawValue }.joined()
         for name in entry.names {
             if system == .rxNorm, !entry.parents.isEmpty {
-                try db.cachedStatement(sql: "INSERT OR IGNORE INTO drug VALUES (?, ?)")
-                    .execute(arguments: [key(name), entry.code])
+                try db.run(
+                    "INSERT OR IGNORE INTO drug VALUES (?, ?)",
+                    [.text(key(name)), .text(entry.code)])
             }
             guard entry.isActive, !marks.isEmpty else { continue }
-            try db.cachedStatement(sql: "INSERT INTO name VALUES (?, ?, ?)")
-                .execute(arguments: [id, name.utf8.count, key(name) + marks])
+            try db.run(
+                "INSERT INTO name VALUES (?, ?, ?)",
+                [.int(id), .int(name.utf8.count), .text(key(name) + marks)])
         }
     }
 

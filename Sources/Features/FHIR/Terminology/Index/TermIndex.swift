@@ -1,4 +1,4 @@
-import GRDB
+import SQLite
 
 /// One imported terminology: an SQLite file that never changes once it is built.
 final class TermIndex: Sendable {
@@ -11,32 +11,29 @@ final class TermIndex: Sendable {
 
     let system: TermSystem
     let summary: ImportedTerminology
-    private let queue: DatabaseQueue
+    private let connection: DatabaseConnection
     private let vocabulary: [Words.Word]
     private let bySound: [Words.Word: [Words.Word]]
 
     init(_ system: TermSystem, path: String) throws {
-        var configuration = Configuration()
-        configuration.readonly = true
         self.system = system
-        queue = try DatabaseQueue(path: path, configuration: configuration)
-        (summary, vocabulary) = try queue.read { db in
+        connection = try DatabaseConnection(path: path, isReadOnly: true)
+        (summary, vocabulary) = try connection.withDatabase { db in
             let summary = ImportedTerminology(
                 name: system.title, system: system.rawValue,
-                version: try String.fetchOne(db, sql: "SELECT version FROM about"),
-                codes: try Int.fetchOne(db, sql: "SELECT codes FROM about") ?? 0,
-                inactive: try Int.fetchOne(db, sql: "SELECT inactive FROM about") ?? 0)
-            let words = try String.fetchAll(db, sql: "SELECT term FROM word ORDER BY rowid")
-            return (summary, words.map { Array($0.utf8) })
+                version: try db.texts("SELECT version FROM about WHERE version NOTNULL").first,
+                codes: Int(try db.integer("SELECT codes FROM about") ?? 0),
+                inactive: Int(try db.integer("SELECT inactive FROM about") ?? 0))
+            return (summary, try db.all("SELECT term FROM word ORDER BY rowid") { $0.bytes(0) })
         }
         bySound = Dictionary(grouping: vocabulary, by: Words.sound)
     }
 
-    func entry(_ code: String) throws -> TermEntry? { try entries("code = ?", [code]).first }
+    func entry(_ code: String) throws -> TermEntry? { try entries("code = ?", [.text(code)]).first }
 
     /// The RxNorm concepts with exactly this name.
     func drugs(named name: String) throws -> [TermEntry] {
-        try entries("code IN (SELECT code FROM drug WHERE name = ?)", [Self.key(name)])
+        try entries("code IN (SELECT code FROM drug WHERE name = ?)", [.text(Self.key(name))])
     }
 
     /// A concept and all above it.
@@ -51,7 +48,7 @@ final class TermIndex: Sendable {
     }
 
     func children(of code: String) throws -> [TermEntry] {
-        try entries("code IN (SELECT child FROM edge WHERE parent = ?)", [code])
+        try entries("code IN (SELECT child FROM edge WHERE parent = ?)", [.text(code)])
     }
 
     /// A code and all below it; `nil` if they are more than `limit`.
@@ -61,7 +58,7 @@ final class TermIndex: Sendable {
             WITH RECURSIVE below (code) AS (
                 VALUES (?) UNION SELECT child FROM edge JOIN below ON parent = code LIMIT ?)
             SELECT code FROM below
-            """, [code, limit + 1])
+            """, [.text(code), .int(limit + 1)])
         return codes.count > limit ? nil : codes
     }
 
@@ -72,13 +69,13 @@ final class TermIndex: Sendable {
         if let code = query.code {
             found = try entries(
                 "code >= ? AND code < ? ORDER BY code LIMIT ?",
-                [code, code + "~", Self.candidatesMax])
+                [.text(code), .text(code + "~"), .int(Self.candidatesMax)])
         }
         let groups = query.words.map { "(" + spellings($0, edits: query.edits(in: $0)) + ")" }
         let pattern = (groups + ["_" + kind.rawValue]).joined(separator: " AND ")
         found += try entries(
             "id IN (SELECT rowid & 0xffffffff FROM search(?) ORDER BY rowid LIMIT ?)",
-            [pattern, Self.candidatesMax])
+            [.text(pattern), .int(Self.candidatesMax)])
         return found.filter { $0.isActive && $0.kinds.contains(kind) }
     }
 
@@ -106,17 +103,14 @@ final class TermIndex: Sendable {
         return terms.joined(separator: " OR ")
     }
 
-    private func entries(_ condition: String, _ arguments: StatementArguments) throws -> [TermEntry]
-    {
-        try strings("SELECT line FROM concept WHERE " + condition, arguments).compactMap {
+    private func entries(_ condition: String, _ values: [SQLValue]) throws -> [TermEntry] {
+        try strings("SELECT line FROM concept WHERE " + condition, values).compactMap {
             TermEntry(line: ArraySlice($0.utf8))
         }
     }
 
-    private func strings(_ sql: String, _ arguments: StatementArguments) throws -> [String] {
-        try queue.inDatabase {
-            try String.fetchAll($0.cachedStatement(sql: sql), arguments: arguments)
-        }
+    private func strings(_ sql: String, _ values: [SQLValue]) throws -> [String] {
+        try connection.withDatabase { try $0.texts(sql, values) }
     }
 }
 

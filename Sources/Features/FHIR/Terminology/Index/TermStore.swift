@@ -1,7 +1,7 @@
 package import FeatureKit
-import GRDB
 import Glibc
 import NodeSupport
+import SQLite
 import Synchronization
 
 /// The terminologies imported at this node. They are reference data: not encrypted, and not on
