@@ -2,10 +2,10 @@ import CEthereum
 import LedgerCore
 import NodeSupport
 
-/// Keccak-256, which has SHA3-256's rate and capacity, and no suffix bits.
+/// The Keccak-256 hash that Ethereum uses, which differs from SHA3-256.
 func keccak256(_ message: some Collection<UInt8>) -> [UInt8] {
     var hash = [UInt8](repeating: 0, count: 32)
-    _ = KeccakWidth1600_Sponge(1_088, 512, Array(message), message.count, 1, &hash, 32)
+    cairn_keccak256(&hash, Array(message), message.count)
     return hash
 }
 
