@@ -6,9 +6,9 @@
 # Without a network, set PIP_NO_INDEX=1 and PIP_FIND_LINKS to a folder that holds the wheel.
 # Sources/Core/Wasm/Wasmtime.swift has the version too, and the digests of the libraries.
 set -euo pipefail
-version=51.0.0
-x86_64=cb4a48bae3de3c0ca99a67e05debbe4bfe48bea7f25ac71ee42fb3fd681ef93c
-aarch64=4c1ea115c98b1b0fe6dca5f7feb72691ec570fd153a6f9402920233118cacadb
+version=48.0.0
+x86_64=58544d539053dff7bd4cf30c40d7a540862d683013c0dfa6ba46a063f5b682f7
+aarch64=26fce3613fefbe29a28e9d659dca3326e800593858e5758cad086eb802b3b766
 
 folder=${1:?usage: Scripts/wasmtime.sh FOLDER}
 environment=$("$(dirname "$0")/python-environment.sh" "wasmtime-$version" --no-deps \

@@ -6,11 +6,11 @@ import Synchronization
 
 /// The one build of wasmtime that this release runs programs with (`Scripts/wasmtime.sh`).
 package enum Wasmtime {
-    static let version = "51.0.0"
+    static let version = "48.0.0"
     /// SHA-256 of the library for x86-64 and for arm64. It has no function that tells its version.
     private static let digests = [
-        "e3b6f82a76730979875b0c336e573583e1bd9deb052ac44be771e19b1dc51e00",
-        "ed81f5ae191b0215640b9ea6df1ea16205240e70f2c238333065badca78cd3c2",
+        "82d77282a932ab09e4bad32cd3ac082114da981559db04c49b70049f98ae7644",
+        "083db8f31104cfa7b587a26047bb86f9cd5151597ae92470abc8aadf292fc841",
     ]
     private static let isLoaded = Mutex(false)
 

@@ -1,4 +1,4 @@
-// The part of wasmtime 51's C interface that Cairn uses. The wheel has no headers.
+// The part of wasmtime 48's C interface that Cairn uses. The wheel has no headers.
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
