@@ -3,9 +3,6 @@ import PackageDescription
 
 let strict: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
-    // A clone builds with the newest minor versions of its dependencies: what they call deprecated
-    // by then is told, and stops nobody.
-    .treatWarning("DeprecatedDeclaration", as: .warning),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
     .enableUpcomingFeature("InternalImportsByDefault"),
@@ -429,6 +426,18 @@ let app: [Target] = [
 /// the other, and would leave the other cores idle.
 let compiledLate: Target.Dependency = "Replication"
 
+/// A product of each package that is listed only to bound its version, or SwiftPM would warn that
+/// it is unused. The condition keeps them from being compiled for this. Only a test target names
+/// them, so the bounds do not reach packages that depend on Cairn.
+let indirect: [Target.Dependency] = [
+    ("Algorithms", "swift-algorithms"), ("AsyncAlgorithms", "swift-async-algorithms"),
+    ("Atomics", "swift-atomics"), ("DequeModule", "swift-collections"),
+    ("Configuration", "swift-configuration"), ("Tracing", "swift-distributed-tracing"),
+    ("RawStructuredFieldValues", "swift-http-structured-headers"), ("NIOHTTP2", "swift-nio-http2"),
+    ("NIOTransportServices", "swift-nio-transport-services"), ("RealModule", "swift-numerics"),
+    ("ServiceContextModule", "swift-service-context"), ("SystemPackage", "swift-system"),
+].map { .product(name: $0, package: $1, condition: .when(platforms: [.windows])) }
+
 let testing: [Target] = [
     // Seeds, long versions, shared data, an authenticator: what tests have in common.
     .target(
@@ -477,7 +486,7 @@ let testing: [Target] = [
     .testTarget(
         name: "FuzzingTests", dependencies: ["TestSupport", "FuzzEntries"],
         swiftSettings: unoptimised),
-    .testTarget(name: "TidyTests", swiftSettings: alwaysOptimised),
+    .testTarget(name: "TidyTests", dependencies: indirect, swiftSettings: alwaysOptimised),
 ]
 
 /// Adds to each target's dependencies the targets that those depend on.
@@ -506,6 +515,13 @@ func closed(_ targets: [Target]) -> [Target] {
     return targets
 }
 
+/// A package on GitHub, from the tested version up to its last patch release.
+func tested(
+    _ repository: String, _ version: Version, traits: Set<Package.Dependency.Trait> = [.defaults]
+) -> Package.Dependency {
+    .package(url: "https://github.com/" + repository, .upToNextMinor(from: version), traits: traits)
+}
+
 let package = Package(
     name: "cairn",
     products: [
@@ -515,22 +531,34 @@ let package = Package(
     ],
     // No traits: SwiftPM passes several in random order, and so recompiles after each new plan.
     dependencies: [
-        .package(url: "https://github.com/apple/swift-crypto", from: "4.5.0"),
-        .package(url: "https://github.com/apple/swift-certificates", from: "1.21.0"),
-        .package(url: "https://github.com/apple/swift-asn1", from: "1.7.0"),
-        .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
-        .package(url: "https://github.com/apple/swift-nio-extras", from: "1.35.0"),
-        .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.37.0"),
-        .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
-        .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
-        .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
-        .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
-        .package(url: "https://github.com/apple/swift-http-types", from: "1.8.0"),
-        .package(
-            url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.0", traits: []),
-        .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
-        .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
-        .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.0"),
+        tested("apple/swift-crypto", "4.5.2"),
+        tested("apple/swift-certificates", "1.21.1"),
+        tested("apple/swift-asn1", "1.7.4"),
+        tested("apple/swift-nio", "2.101.2"),
+        tested("apple/swift-nio-extras", "1.35.2"),
+        tested("apple/swift-nio-ssl", "2.37.6"),
+        tested("apple/swift-protobuf", "1.39.0", traits: []),
+        tested("apple/swift-argument-parser", "1.8.2"),
+        tested("apple/swift-log", "1.16.2"),
+        tested("apple/swift-metrics", "2.13.0"),
+        tested("apple/swift-http-types", "1.8.0"),
+        tested("hummingbird-project/hummingbird", "2.28.1", traits: []),
+        tested("swift-server/async-http-client", "1.37.0"),
+        tested("swift-server/swift-service-lifecycle", "2.13.0"),
+        tested("vapor/jwt-kit", "5.7.1"),
+        // What those depend on; see `indirect`.
+        tested("apple/swift-algorithms", "1.2.1"),
+        tested("apple/swift-async-algorithms", "1.1.4"),
+        tested("apple/swift-atomics", "1.3.0"),
+        tested("apple/swift-collections", "1.6.0"),
+        tested("apple/swift-configuration", "1.4.0", traits: []),
+        tested("apple/swift-distributed-tracing", "1.7.3"),
+        tested("apple/swift-http-structured-headers", "1.7.0"),
+        tested("apple/swift-nio-http2", "1.46.0"),
+        tested("apple/swift-nio-transport-services", "1.28.0"),
+        tested("apple/swift-numerics", "1.1.1"),
+        tested("apple/swift-service-context", "1.5.1"),
+        tested("apple/swift-system", "1.8.1"),
     ],
     targets: closed(
         [system, core, services, api, features.flatMap(\.targets), app, testing].flatMap { $0 })

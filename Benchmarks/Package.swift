@@ -32,16 +32,23 @@ func shared(_ name: String, _ dependencies: [Target.Dependency], path: String? =
         swiftSettings: strict)
 }
 
+/// A package on GitHub, from the tested version up to its last patch release.
+func tested(
+    _ repository: String, _ version: Version, traits: Set<Package.Dependency.Trait> = [.defaults]
+) -> Package.Dependency {
+    .package(url: "https://github.com/" + repository, .upToNextMinor(from: version), traits: traits)
+}
+
 let package = Package(
     name: "cairn",
     dependencies: [
-        .package(url: "https://github.com/apple/swift-crypto", from: "4.5.0"),
-        .package(url: "https://github.com/apple/swift-certificates", from: "1.21.0"),
-        .package(url: "https://github.com/apple/swift-asn1", from: "1.7.0"),
-        .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
-        .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
-        .package(url: "https://github.com/apple/swift-http-types", from: "1.8.0"),
-        .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.0"),
+        tested("apple/swift-crypto", "4.5.2"),
+        tested("apple/swift-certificates", "1.21.1"),
+        tested("apple/swift-asn1", "1.7.4"),
+        tested("apple/swift-nio", "2.101.2"),
+        tested("apple/swift-protobuf", "1.39.0", traits: []),
+        tested("apple/swift-http-types", "1.8.0"),
+        tested("vapor/jwt-kit", "5.7.1"),
     ],
     targets: [
         .systemLibrary(name: "CRocksDB", path: sources + "System/CRocksDB"),

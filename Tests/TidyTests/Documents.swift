@@ -77,10 +77,7 @@ enum Documents {
 
     /// Names of the packages that a manifest depends on.
     static func dependencies(in manifest: String) -> [String] {
-        manifest.components(separatedBy: "url: \"").dropFirst().compactMap { rest in
-            let last = rest.prefix { $0 != "\"" }.split(separator: "/").last.map(String.init)
-            return last?.replacing(".git", with: "").replacing(".swift", with: "")
-        }
+        manifest.matches(of: #/tested\("[\w-]+/([\w.-]+)"/#).map { String($0.1) }
     }
 
     /// First cells of a table, head aside.

@@ -66,7 +66,7 @@ struct FuzzPackage {
     /// The packages that a manifest depends on, with their versions.
     static func packages(in manifest: String) -> [String] {
         manifest.split(separator: "\n").map { $0.filter { $0 != " " } }
-            .filter { $0.hasPrefix(".package(url:") }
+            .filter { $0.hasPrefix("tested(\"") }
     }
 
     /// Names of the types that a file declares at its outermost level.

@@ -55,7 +55,8 @@ struct RepositoryTests {
         let manifest = Repository.text("Package.swift")
         let names = Documents.dependencies(in: manifest)
         #expect(names.count > 5)
-        #expect(names.filter { !page.contains("| \($0) |") } == [])
+        // Indirect dependencies are named in a sentence, not in the table.
+        #expect(names.filter { !page.contains("| \($0) |") && !page.contains("`\($0)`") } == [])
         let explained = Documents.explained(in: page)
         let gone = explained.filter { !names.contains($0) && !$0.hasPrefix("lib") }
         #expect(gone == [], "the manifest does not name them")
@@ -69,7 +70,12 @@ struct RepositoryTests {
             #expect(Repository.swift.contains(where: target.holds), "\(target.name)")
         }
         expectNone(package.findings(in: Repository.swift))
-        // Where both name a package, they mean the same.
+    }
+
+    @Test(arguments: ["Package.swift", "Benchmarks/Package.swift", FuzzPackage.manifest])
+    func dependenciesAreBoundToTheTestedVersions(_ path: String) {
+        let text = Repository.text(path)
+        #expect(text.ranges(of: ".package(").count == 1, "declare dependencies with tested()")
         let known = FuzzPackage.packages(in: Repository.text("Package.swift"))
         #expect(FuzzPackage.packages(in: text).filter { !known.contains($0) } == [])
     }

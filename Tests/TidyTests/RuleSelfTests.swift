@@ -161,8 +161,9 @@ struct RuleSelfTests {
     }
 
     @Test func dependenciesAreRead() {
-        let manifest = ".package(url: \"https://github.com/x/GRDB.swift\", from: \"7\"),"
-        #expect(Documents.dependencies(in: manifest) == ["GRDB"])
+        let manifest = "    tested(\"x/jwt-kit\", \"5.7.1\"),"
+        #expect(Documents.dependencies(in: manifest) == ["jwt-kit"])
+        #expect(FuzzPackage.packages(in: manifest).count == 1)
         #expect(Documents.explained(in: "| dependency |\n| --- |\n| jwt-kit | x |") == ["jwt-kit"])
     }
 
