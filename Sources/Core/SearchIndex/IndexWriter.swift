@@ -207,8 +207,9 @@ struct IndexWriter {
         func delete(from table: String, _ parameter: Int64, _ rest: String, _ values: SQLValue...)
             throws
         {
+            let key = "type = ? AND parameter = ? AND resource = ?"
             try db.run(
-                "DELETE FROM \(table) WHERE type = ? AND parameter = ? AND resource = ? AND \(rest)",
+                "DELETE FROM \(table) WHERE \(key) AND \(rest)",
                 [.integer(type), .integer(parameter), .integer(resource)] + values)
         }
         switch entry {

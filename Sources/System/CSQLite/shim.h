@@ -12,7 +12,7 @@ static inline void cairn_sqlite_make_strict(sqlite3 *db) {
     sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, (int *)0);
 }
 
-/* These copy the bytes. SQLite would take a null pointer, which an empty buffer may have, for NULL. */
+/* These copy the bytes. An empty buffer may have a null pointer, which would bind NULL. */
 static inline int cairn_sqlite_bind_text(
     sqlite3_stmt *statement, int place, const void *bytes, long count
 ) {

@@ -75,9 +75,9 @@ bool cairn_wasm_load(const char *path, cairn_wasm_message *message) {
     wasmtime_config_max_wasm_stack_set(config, GUEST_STACK);
     wasmtime_config_async_stack_size_set(config, STACK);
     // Explicit bounds checks, and memory from malloc: no signal handlers, and no mmap for each call.
-    // With signals, a trap would kill a node whose thread blocks them, where others refuse the call.
-    // The price: wasmtime then turns off its Spectre guards on memory and table bounds checks, which
-    // rely on a fault at address 0 (docs/reference/program-interface.md, "The engine").
+    // With signals, a trap would kill a node whose thread blocks them, while others refuse the
+    // call. The price: wasmtime then omits its Spectre guards on memory and table bounds checks,
+    // which rely on a fault at address 0 (docs/reference/program-interface.md, "Spectre").
     wasmtime_config_signals_based_traps_set(config, false);
     wasmtime_config_memory_guard_size_set(config, 0);
     wasmtime_config_memory_reservation_set(config, 0);
