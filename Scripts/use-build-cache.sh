@@ -16,7 +16,7 @@ mkdir -p "$cache"
 cache=$(readlink -f "$cache")
 ln -sfn "$cache" .build
 key=$({ swift --version 2>&1; cat Scripts/{build-flags,swiftc.sh,optimised-modules}
-    grep -o 'url: .*' Package.swift; } | sha256sum)
+    grep -F 'tested(' Package.swift; } | sha256sum)
 
 if [ "$(cat "$cache/key" 2>/dev/null)" != "$key" ]; then
     find "$cache" -mindepth 1 -delete
