@@ -1,5 +1,5 @@
 # What a newcomer needs. The work itself is in Scripts.
-.PHONY: help run check test soak build install package lint format clean
+.PHONY: help run check test soak build install package release lint format clean
 .NOTPARALLEL:
 
 PREFIX ?= /usr/local
@@ -12,6 +12,7 @@ help:
 	@echo "make build    leave the optimised program at .build/release/cairn"
 	@echo "make install  install it under PREFIX (default /usr/local)"
 	@echo "make package  build a Debian package in dist/"
+	@echo "make release  build and check the package, an archive and a bill of materials in dist/"
 	@echo "make format   format all Swift files"
 	@echo "make clean    remove what was built; ./data stays"
 
@@ -35,6 +36,9 @@ install: build
 
 package: build
 	@Scripts/package.sh
+
+release: build
+	@Scripts/release.sh
 
 lint:
 	@Scripts/lint.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs the built program, the Swift runtime libraries, wasmtime, its manual page and its shell
-# completions. The result runs without a Swift toolchain and can be moved as a whole.
+# Installs the built program, the Swift runtime libraries, wasmtime, the manual page, shell
+# completions and licences. The result runs without a Swift toolchain and can be moved as a whole.
 #
 # usage: Scripts/install.sh PREFIX
 # DESTDIR is put in front of PREFIX. CAIRN_BINARY names another program than .build/release/cairn.
@@ -53,5 +53,6 @@ share() {
 "$prefix/bin/cairn" --generate-completion-script fish | share fish/vendor_completions.d/cairn.fish
 share man/man1/cairn.1 <"$root/Packaging/cairn.1"
 cat "$root/Packaging/copyright" "$root/LICENSE" | share doc/cairn/copyright
+"$root/Scripts/third-party.py" licences | share doc/cairn/third-party-licences
 
 echo "Installed $prefix/bin/cairn"

@@ -34,12 +34,14 @@ depends=$(cd "$scratch" && dpkg-shlibdeps -O --warnings=0 -l"$tree/usr/lib/cairn
     { cat "$scratch/log" >&2; exit 1; }
 version=$("$tree/usr/bin/cairn" --version)
 architecture=$(dpkg --print-architecture)
+# The result of du would depend on the file system.
+size_kib=$(find "$tree" -type f -printf '%s\n' | awk '{ sum += int(($1 + 1023) / 1024) } END { print sum }')
 
 control=$(<Packaging/control)
 control=${control/@VERSION@/"$version"}
 control=${control/@ARCHITECTURE@/"$architecture"}
 control=${control/@MAINTAINER@/"$maintainer"}
-control=${control/@SIZE@/"$(du -sk "$tree" | cut -f 1)"}
+control=${control/@SIZE@/"$size_kib"}
 control=${control/@DEPENDS@/"${depends#shlibs:Depends=}"}
 echo "$control" >"$tree/DEBIAN/control"
 

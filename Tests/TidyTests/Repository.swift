@@ -68,8 +68,8 @@ enum Repository {
     /// What `.gitignore` leaves out, and git itself.
     private static func isIgnored(_ path: String) -> Bool {
         let name = path.split(separator: "/").last.map(String.init) ?? path
-        return path == "data" || name == ".git" || name == "__pycache__" || name == ".venv"
-            || name.hasPrefix(".build") || name.hasSuffix(".o")
+        return path == "data" || path == "dist" || name == ".git" || name == "__pycache__"
+            || name == ".venv" || name.hasPrefix(".build") || name.hasSuffix(".o")
     }
 
     /// Relative paths of all files, sorted.
