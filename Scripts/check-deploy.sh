@@ -1,27 +1,30 @@
 #!/usr/bin/env bash
-# Checks the files in Deploy without a Docker daemon or a cluster.
+# Checks the files in Deploy and the GitHub workflows, without a Docker daemon or a cluster.
 #
-# usage: Scripts/check-deploy.sh            promtool, helm lint, helm template, docker compose config
-#        Scripts/check-deploy.sh --prepare  only install Helm and Compose below .build, which needs
-#                                           micromamba and a network once
+# usage: Scripts/check-deploy.sh            promtool, helm lint, helm template, docker compose config,
+#                                           actionlint
+#        Scripts/check-deploy.sh --prepare  only install Helm, Compose and actionlint below .build,
+#                                           which needs micromamba and a network once
 #        Scripts/check-deploy.sh CAIRN [CHECK]
 #                                           run Tests/Deployment/CHECK.py with this program: start
 #                                           (the default), etcd, kubernetes, image or openid
-# Exits with 3 where Helm and Compose cannot be installed.
+# Exits with 3 where those tools cannot be installed.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 helm_version=4.2.0
 compose_version=5.5.1
-tools=$root/.build/helm-$helm_version-compose-$compose_version
+actionlint_version=1.7.12
+tools=$root/.build/helm-$helm_version-compose-$compose_version-actionlint-$actionlint_version
 export PATH=$tools/bin:$PATH
 
 prepare() {
     [ ! -e "$tools/ready" ] || return 0
     rm -rf "$tools"
     if ! command -v micromamba >/dev/null || ! micromamba create --quiet --yes --prefix "$tools" \
-        --channel conda-forge "kubernetes-helm=$helm_version" "docker-compose=$compose_version" >&2
+        --channel conda-forge "kubernetes-helm=$helm_version" "docker-compose=$compose_version" \
+        "actionlint=$actionlint_version" >&2
     then
-        echo "error: Helm and Docker Compose cannot be installed" >&2
+        echo "error: Helm, Docker Compose and actionlint cannot be installed" >&2
         echo "hint: it needs micromamba, and a network" >&2
         exit 3
     fi
@@ -54,4 +57,6 @@ for wrong in found=false invitationSecret=both etcd.endpoints=null etcd.tlsSecre
         exit 1
     fi
 done
-echo "The compose file and the chart are valid."
+cd "$root"
+actionlint .github/workflows/*.yml
+echo "The compose file, the chart and the workflows are valid."

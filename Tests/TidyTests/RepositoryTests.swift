@@ -5,7 +5,7 @@ import Testing
 struct RepositoryTests {
     static let fileBytesMax = 1024 * 1024
 
-    @Test(arguments: ["README.md", "CONTRIBUTING.md", "CHANGELOG.md"])
+    @Test(arguments: ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md"])
     func documentsNameOnlyWhatExists(_ path: String) {
         let text = Repository.text(path)
         #expect(!text.isEmpty)
