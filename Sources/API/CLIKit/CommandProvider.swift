@@ -23,7 +23,7 @@ package enum CommandAudience: String, Sendable, CaseIterable {
 package enum Installation {
     /// The software's version, defined only here. `--version`, the server's discovery documents and
     /// contract activations use it.
-    package static let release = "0.6.0"
+    package static let release = "0.7.0"
 
     /// The features of the running command. The argument parser makes commands without arguments,
     /// so `CommandRun` binds them here.
