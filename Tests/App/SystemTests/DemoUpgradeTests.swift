@@ -2,12 +2,29 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The demo of 0.5.0 has data of every feature. This program continues it in the same folder.
-@Suite("Every feature's data survives an upgrade")
+/// A release's demo has data of every feature. This program continues it in the same folder.
+@Suite("Every feature's data survives an upgrade", .serialized)
 struct DemoUpgradeTests {
-    /// The released program, beside the shared test data.
-    private static let archive = SharedData.root?.deletingLastPathComponent()
-        .appending(path: "releases/0a93774f-cairn.xz").path
+    /// A released program, which lies beside the shared test data (`Tests/Fixtures/README.md`).
+    struct Release: Sendable {
+        let commit: String
+        /// The version of wasmtime that it loads, if any.
+        let wasmtime: String?
+
+        var archive: String? {
+            SharedData.root?.deletingLastPathComponent()
+                .appending(path: "releases/\(commit)-cairn.xz").path
+        }
+    }
+
+    /// 0.5.0 and 0.6.0.
+    static let releases = [
+        Release(commit: "0a93774f", wasmtime: nil), Release(commit: "13911278", wasmtime: "51.0.0"),
+    ]
+
+    private static let hasPrograms = releases.allSatisfy {
+        FileManager.default.fileExists(atPath: $0.archive ?? "")
+    }
 
     /// The lists that must not shrink, by the wallet that reads them.
     private static let lists = [
@@ -24,12 +41,15 @@ struct DemoUpgradeTests {
         "public-health-officer": ["/api/v1/public-health/cases"],
     ]
 
-    @Test(.soak, .enabled(if: SharedData.isPresent, "\(SharedData.absence)"))
-    func everybodyFindsWhatTheReleaseStored() async throws {
+    @Test(
+        .soak, .enabled(if: hasPrograms, "needs the released programs: Tests/Fixtures/README.md"),
+        arguments: releases)
+    func everybodyFindsWhatTheReleaseStored(_ release: Release) async throws {
         let folder = try TempFolder("demo-upgrade")
         let port = try SampleNetwork.freePorts(7)
+        let program = try await unpack(release, into: folder)
         let released = try await RunningDemo(
-            in: folder, isBasic: false, port: port, program: try await unpack(into: folder))
+            in: folder, isBasic: false, port: port, program: program)
         let before = try await items(in: released.report, folder)
         #expect(before.filter(\.value.isEmpty).keys.sorted() == [])
         #expect(try await released.stop().exit == 0)
@@ -50,15 +70,20 @@ struct DemoUpgradeTests {
     }
 
     /// Returns a script that starts the released program with this toolchain's libraries.
-    private func unpack(into folder: TempFolder) async throws -> String {
+    private func unpack(_ release: Release, into folder: TempFolder) async throws -> String {
         let script = """
             xz -dc "$1" >release
             libraries=$(swiftc -print-target-info | grep -A1 runtimeLibraryPaths | cut -sd'"' -f2 | tail -1)
             printf '#!/bin/sh\\nLD_LIBRARY_PATH=%s exec %s/release "$@"\\n' "$libraries" "$PWD" >cairn
             chmod +x release cairn
+            [ -n "$2" ] || exit 0
+            wheel=$("$3" "released-wasmtime-$2" --no-deps --only-binary :all: "wasmtime==$2")
+            cp "$wheel"/lib/python3*/site-packages/wasmtime/linux-*/_libwasmtime.so libwasmtime.so
             """
+        let installer = CairnBinary.repository.appending(path: "Scripts/python-environment.sh").path
+        let arguments = [try #require(release.archive), release.wasmtime ?? "", installer]
         let shell = try ChildProcess(
-            "/bin/sh", ["-ec", script, "unpack", try #require(Self.archive)], folder: folder.path)
+            "/bin/sh", ["-ec", script, "unpack"] + arguments, folder: folder.path)
         let result = try await shell.result(timeoutSeconds: 120)
         try #require(result.exit == 0, "\(result)")
         return folder.url("cairn").path
