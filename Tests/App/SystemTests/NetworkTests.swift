@@ -75,11 +75,9 @@ struct NetworkTests {
         for result in try await network.stopAndVerify() { #expect(result.exit == 0, "\(result)") }
     }
 
-    /// The node that orders is killed while the other writes, and sometimes the other with it: what
-    /// was acknowledged stays, what was not is found out by asking again, and nothing is there
-    /// twice.
-    @Test(.soak) func theFirstNodeKilledDuringWritesAtTheSecondLosesAndDoublesNothing() async throws
-    {
+    /// The ordering node is killed while clients write at the follower, and in every second round
+    /// the follower too. Acknowledged writes survive, and retries of the others store no duplicate.
+    @Test func killingTheOrderingNodeLosesAndDuplicatesNoWrite() async throws {
         var random = SeededGenerator(announcing: "leader killed")
         let note = Comment(rawValue: "CAIRN_SEED=\(random.seed)")
         let network = try await Network.pair()
@@ -106,7 +104,7 @@ struct NetworkTests {
                 "POST", "/fhir/Patient", Data(#"{"resourceType":"Patient"}"#.utf8))
             #expect(refused.status == 503, "\(refused)")
             #expect(refused.issue?.text.contains("not reachable") == true, "\(refused)")
-            // What it had not seen in a block dies with it.
+            // The follower forgets the writes that it has not yet seen in a block.
             let both = item.number % 2 == 1
             if both { try await network.second().kill() }
             try await network.startHospital()

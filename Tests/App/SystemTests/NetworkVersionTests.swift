@@ -88,9 +88,9 @@ struct NetworkVersionTests {
         for result in try await network.stopAndVerify() { #expect(result.exit == 0, "\(result)") }
     }
 
-    /// Versions that no program has: both nodes halt before the same block, say which release has
-    /// them, and go on reading.
-    @Test(.soak) func bothHaltBeforeAVersionThatTheyLack() async throws {
+    /// Members activate a contract version before their nodes are upgraded. Both nodes halt before
+    /// the same block, name the release to install, and keep serving reads.
+    @Test func nodesThatMissAnUpgradeHaltAndKeepServingReads() async throws {
         let network = try await Network.pair()
         let (hospital, clinic) = (network.hospital, try network.second())
         let refused = try await hospital.run(["network", "activate", "people=77"])
