@@ -1,14 +1,12 @@
 import Foundation
+import TestSupport
 import Testing
 
-/// The shared folders of real data, which lie beside the checkout where it is developed.
+/// The files of `SharedData`, for suites that are skipped without it.
 enum RealData {
-    static let folder = CairnBinary.repository.deletingLastPathComponent()
-        .appending(path: "shared/data")
-
-    static let isThere = FileManager.default.fileExists(atPath: folder.path)
-
-    static let missing: Comment = "../shared/data is not there: tests on real data are left out"
+    static let folder = SharedData.root ?? URL(filePath: "shared/data")
+    static let isThere = SharedData.isPresent
+    static let missing: Comment = "\(SharedData.absence)"
 
     static func path(_ name: String) -> String { folder.appending(path: name).path }
 
