@@ -1,5 +1,5 @@
 # What a newcomer needs. The work itself is in Scripts.
-.PHONY: help run check test soak build install package lint format clean
+.PHONY: help run check test soak build install package release docs lint format clean
 .NOTPARALLEL:
 
 PREFIX ?= /usr/local
@@ -12,11 +12,14 @@ help:
 	@echo "make build    leave the optimised program at .build/release/cairn"
 	@echo "make install  install it under PREFIX (default /usr/local)"
 	@echo "make package  build a Debian package in dist/"
+	@echo "make release  build and check the package, an archive and a bill of materials in dist/"
+	@echo "make docs     render the manual as a searchable site in dist/site"
 	@echo "make format   format all Swift files"
 	@echo "make clean    remove what was built; ./data stays"
 
-run: build
-	@.build/release/cairn demo
+run:
+	@Scripts/build.sh quick
+	@.build/quick/release/cairn demo
 
 check:
 	@Scripts/check.sh
@@ -36,6 +39,12 @@ install: build
 package: build
 	@Scripts/package.sh
 
+release: build
+	@Scripts/release.sh
+
+docs:
+	@Scripts/docs.sh
+
 lint:
 	@Scripts/lint.sh
 
@@ -44,4 +53,4 @@ format:
 	@Scripts/wrap-comments.py Sources Tests
 
 clean:
-	@rm -rf .build .build-debug .build-protoc dist
+	@rm -rf .build .build-protoc dist

@@ -3,13 +3,10 @@ import PackageDescription
 
 let strict: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
-    // A clone builds with the newest minor versions of its dependencies: what they call deprecated
-    // by then is told, and stops nobody.
-    .treatWarning("DeprecatedDeclaration", as: .warning),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
     .enableUpcomingFeature("InternalImportsByDefault"),
-    // `make test` builds in release, and tests look inside.
+    // Both builds use the release configuration, and tests look inside.
     .unsafeFlags(["-enable-testing"]),
     // Swift 6.3.1 checks its own optimiser and stops at sound classes with a Mutex in them.
     .unsafeFlags(["-Xfrontend", "-disable-sil-ownership-verifier"]),
@@ -18,21 +15,12 @@ let strict: [SwiftSetting] = [
         ["-Xfrontend", "-enable-single-module-llvm-emission"], .when(configuration: .release)),
 ]
 
-/// For code that works byte by byte, which would slow down every test of `make check`.
-let alwaysOptimised =
-    strict + [
-        .unsafeFlags(
-            ["-O", "-whole-module-optimization", "-num-threads", "2"], .when(configuration: .debug))
-    ]
-
 let crypto: Target.Dependency = .product(name: "Crypto", package: "swift-crypto")
 let cryptoExtras: Target.Dependency = .product(name: "CryptoExtras", package: "swift-crypto")
 let protobuf: Target.Dependency = .product(name: "SwiftProtobuf", package: "swift-protobuf")
 let x509: Target.Dependency = .product(name: "X509", package: "swift-certificates")
 let asn1: Target.Dependency = .product(name: "SwiftASN1", package: "swift-asn1")
 let jwt: Target.Dependency = .product(name: "JWTKit", package: "jwt-kit")
-let grdb: Target.Dependency = .product(name: "GRDB", package: "GRDB.swift")
-let sqlite: Target.Dependency = .product(name: "GRDBSQLite", package: "GRDB.swift")
 let nioCore: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
 let nioPosix: Target.Dependency = .product(name: "NIOPosix", package: "swift-nio")
 let nioHTTP1: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio")
@@ -65,11 +53,11 @@ enum Layer: String {
 /// A target in a layer. It may also import what its dependencies depend on.
 func target(
     _ layer: Layer, _ name: String, _ dependencies: [Target.Dependency],
-    resources: [Resource]? = nil, settings: [SwiftSetting] = strict
+    exclude: [String] = [], settings: [SwiftSetting] = strict
 ) -> Target {
     .target(
         name: name, dependencies: dependencies, path: "Sources/\(layer.rawValue)/\(name)",
-        resources: resources, swiftSettings: settings)
+        exclude: exclude, swiftSettings: settings)
 }
 
 /// The tests of a target, in the same layer's folder under Tests. They compile far sooner without
@@ -112,6 +100,8 @@ struct Feature {
         case parser
         /// `Assets`: scripts and styles, embedded in the program.
         case assets
+        /// `Embedded`: large files, which a C target in `uses` builds into the program.
+        case embedded
         /// `Tests/Features/AREA/NAMETests`.
         case tests
     }
@@ -132,18 +122,20 @@ struct Feature {
         (self.uses, self.parts, self.settings) = (uses, parts, settings)
     }
 
+    var folder: String { "Features/\(area.rawValue)" }
     var contract: String? { parts.contains(.contract) ? name + "Contract" : nil }
     var parser: String? { parts.contains(.parser) ? name + "Parser" : nil }
 
     var targets: [Target] {
-        let folder = "Features/\(area.rawValue)"
         let path = "Sources/\(folder)/\(name)"
-        let shared = ["CLIKit", "Intake", "LedgerAPI", "Notifications", "PeerAPI", "SignIn"]
-        let imports = shared + uses + [parser].compactMap { $0 }
+        let imports = ["CairnKit"] + uses + [parser].compactMap { $0 }
+        let folders: [Part: String] = [
+            .contract: "Contract", .parser: "Parser", .embedded: "Embedded",
+        ]
         var targets: [Target] = [
             .target(
                 name: name, dependencies: imports.map { .target(name: $0) }, path: path,
-                exclude: (contract == nil ? [] : ["Contract"]) + (parser == nil ? [] : ["Parser"]),
+                exclude: folders.filter { parts.contains($0.key) }.values.sorted(),
                 resources: parts.contains(.assets) ? [.embedInCode("Assets")] : nil,
                 swiftSettings: settings)
         ]
@@ -155,16 +147,19 @@ struct Feature {
                     path: path + "/Contract", swiftSettings: strict))
         }
         if let parser {
-            let below = ["FHIR", "FHIRXML", "LedgerCore"] + uses.filter { $0.hasSuffix("Parser") }
+            let used = uses.filter { $0.hasSuffix("Parser") || $0 == "CFeatureFiles" }
+            let below = ["FHIR", "FHIRXML", "LedgerCore"] + used
             targets.append(
                 .target(
                     name: parser, dependencies: below.map { .target(name: $0) },
                     path: path + "/Parser", swiftSettings: strict))
         }
-        if parts.contains(.tests) {
-            targets.append(tests(folder, name + "Tests", ["NodeTestSupport", "LocalEtcd"]))
-        }
         return targets
+    }
+
+    var testTarget: Target? {
+        parts.contains(.tests)
+            ? tests(folder, name + "Tests", ["NodeTestSupport", "LocalEtcd"]) : nil
     }
 }
 
@@ -251,7 +246,9 @@ let features = [
         .connectors, "DocumentExchange",
         uses: ["ClinicalDocuments", "ClinicalDocumentsParser", "ImagingParser", "PatientIdentity"],
         [.parser, .tests], settings: unoptimised),
-    Feature(.connectors, "HL7v2", uses: ["PatientIdentity"], [.parser, .tests]),
+    Feature(
+        .connectors, "HL7v2", uses: ["CFeatureFiles", "PatientIdentity"],
+        [.parser, .embedded, .tests]),
     Feature(.connectors, "Imaging", uses: ["ChildProcess"], [.parser, .assets, .tests]),
     Feature(
         .connectors, "IntakeQueue", uses: ["Erasure", "PatientIdentity"], [.tests],
@@ -260,7 +257,7 @@ let features = [
     Feature(.connectors, "Spreadsheets", [.parser, .tests], settings: unoptimised),
     Feature(.fhir, "BulkExport"),
     Feature(.fhir, "FHIROperations", [.tests]),
-    Feature(.fhir, "Profiles", uses: ["Terminology"], settings: strict),
+    Feature(.fhir, "Profiles", uses: ["Terminology"], [.embedded], settings: strict),
     Feature(.fhir, "Reindexing", settings: unoptimised),
     Feature(.fhir, "Terminology", [.assets, .tests]),
     Feature(.fhir, "Views", [.tests], settings: strict),
@@ -282,10 +279,11 @@ let features = [
         .operations, "Offline", uses: ["Consent", "Erasure"], [.assets, .tests],
         settings: unoptimised),
     Feature(
-        .operations, "Programs", uses: ["Wasm"], [.contract, .assets, .tests], settings: unoptimised
-    ),
+        .operations, "Programs", uses: ["CFeatureFiles", "Wasm"],
+        [.contract, .assets, .embedded, .tests], settings: unoptimised),
     Feature(
-        .operations, "PublicAnchor", uses: ["CEthereum", "Genomes", "Insurance", "Studies"],
+        .operations, "PublicAnchor",
+        uses: ["CEthereum", "CFeatureFiles", "Genomes", "Insurance", "Studies"], [.embedded],
         settings: unoptimised),
     Feature(.operations, "Replicas", uses: ["Erasure"]),
     Feature(.operations, "SampleLogin", [.assets], settings: unoptimised),
@@ -302,6 +300,7 @@ let system: [Target] = [
     .systemLibrary(name: "CGFShare", path: "Sources/System/CGFShare"),
     .systemLibrary(name: "CQREncode", path: "Sources/System/CQREncode"),
     .systemLibrary(name: "CLibXML2", path: "Sources/System/CLibXML2", pkgConfig: "libxml-2.0"),
+    .systemLibrary(name: "CSQLite", path: "Sources/System/CSQLite"),
     .systemLibrary(name: "CTimex", path: "Sources/System/CTimex"),
     .systemLibrary(name: "CZlib", path: "Sources/System/CZlib"),
     .systemLibrary(name: "CZstd", path: "Sources/System/CZstd"),
@@ -311,8 +310,11 @@ let system: [Target] = [
     .target(
         name: "CSealedVFS", path: "Sources/System/CSealedVFS",
         linkerSettings: [.linkedLibrary("sqlite3")]),
+    // These four embed files with #embed. `.embedInCode` takes 0.1 to 0.2 s a kilobyte to compile.
+    .target(name: "CConsoleAssets", path: "Sources/System/CConsoleAssets"),
+    .target(name: "CFHIRTables", path: "Sources/System/CFHIRTables"),
+    .target(name: "CFeatureFiles", path: "Sources/System/CFeatureFiles"),
     .target(name: "CCatalogs", path: "Sources/System/CCatalogs", exclude: ["po"]),
-    .target(name: "CConformances", path: "Sources/System/CConformances"),
     .target(name: "CWasmtime", path: "Sources/System/CWasmtime"),
     .target(name: "CPKCS11", path: "Sources/System/CPKCS11"),
     .target(
@@ -321,37 +323,37 @@ let system: [Target] = [
 ]
 
 let core: [Target] = [
-    target(.core, "CivilTime", [], settings: alwaysOptimised),
-    target(.core, "FHIR", ["CivilTime"], settings: alwaysOptimised),
-    target(.core, "FHIRXML", ["CLibXML2", "FHIR"], settings: alwaysOptimised),
-    target(.core, "FHIRPath", ["FHIR"]),
+    target(.core, "CivilTime", []),
+    target(.core, "FHIR", ["CFHIRTables", "CivilTime"], exclude: ["Embedded"]),
+    target(.core, "FHIRXML", ["CLibXML2", "FHIR"]),
+    target(.core, "FHIRPath", ["FHIR"], exclude: ["Embedded"]),
     target(.core, "Localization", ["CCatalogs", "FHIR"], settings: sizeOptimised),
     target(.core, "QRCodes", ["CQREncode"], settings: unoptimised),
     target(.core, "Compression", ["CZstd"]),
     target(.core, "Threads", [nioCore, nioPosix]),
     target(.core, "ChildProcess", [nioPosix]),
     target(.core, "KeyValue", ["CRocksDB"]),
-    target(.core, "LedgerCore", [crypto, protobuf], settings: alwaysOptimised),
+    target(.core, "LedgerCore", [crypto, protobuf]),
     target(.core, "Ordering", []),
     target(
         .core, "Etcd", ["CivilTime", "Ordering", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
     target(.core, "EtcdOrdering", ["Etcd", "LedgerCore"]),
-    target(.core, "SampleData", ["FHIR", "LedgerCore"], settings: alwaysOptimised),
+    target(.core, "SampleData", ["FHIR", "LedgerCore"]),
     target(.core, "ChainStore", ["KeyValue", "LedgerCore"]),
     target(.core, "Contracts", ["CivilTime", "LedgerCore"]),
     target(
         .core, "Identity",
         ["CPKCS11", "CivilTime", "LedgerCore", asn1, cryptoExtras, httpTypes, jwt, x509]),
     target(.core, "Wasm", ["CWasmtime", "Contracts"]),
-    target(.core, "VaultJournal", ["LedgerCore"], settings: alwaysOptimised),
+    target(.core, "VaultJournal", ["LedgerCore"]),
     target(
         .core, "Vault",
-        ["CISAL", "CivilTime", "Compression", "KeyValue", "Ordering", "Threads", "VaultJournal"],
-        settings: alwaysOptimised),
+        ["CISAL", "CivilTime", "Compression", "KeyValue", "Ordering", "Threads", "VaultJournal"]),
     target(.core, "BackendHTTP", ["Vault", httpClient, nioHTTP1]),
     target(.core, "S3Backend", ["BackendHTTP", "FHIRXML"]),
     target(.core, "IPFSBackend", ["BackendHTTP"], settings: sizeOptimised),
-    target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", "CivilTime", grdb, sqlite]),
+    target(.core, "SQLite", ["CSQLite"]),
+    target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", "CivilTime", "SQLite"]),
     target(.core, "FHIRSearch", ["FHIRPath", "SearchIndex"]),
     target(.core, "VaultSharing", ["CGFShare", "Vault"]),
     target(
@@ -366,7 +368,7 @@ let services: [Target] = [
     target(
         .services, "NodeSupport",
         [
-            "CConformances", "FHIR", "IPFSBackend", "Identity", "Ordering", "S3Backend",
+            "FHIR", "IPFSBackend", "Identity", "Ordering", "S3Backend",
             "StandardContracts",
         ]),
     target(.services, "LedgerRuntime", ["ChainStore", "Etcd", "NodeSupport", "SearchIndex"]),
@@ -385,7 +387,7 @@ let services: [Target] = [
 let api: [Target] = [
     target(
         .api, "ConsoleAssets", ["LedgerCore", httpTypes, hummingbird],
-        resources: [.embedInCode("Assets")], settings: unoptimised),
+        exclude: ["Assets"], settings: unoptimised),
     target(.api, "CLIKit", ["CairnClient", "FeatureKit", arguments], settings: sizeOptimised),
     target(
         .api, "HTTPKit",
@@ -403,7 +405,9 @@ let api: [Target] = [
         .api, "RecordsCLI", ["CLIKit", "CZlib", "FHIRPath", "FHIRXML"], settings: sizeOptimised),
     target(.api, "AdminCLI", ["QRCodes", "RecordsCLI"], settings: unoptimised),
     target(.api, "SignIn", ["ConsoleKit"], settings: unoptimised),
-    target(.api, "Console", ["LedgerAPI", "SignIn"], settings: sizeOptimised),
+    target(
+        .api, "CairnKit", ["CLIKit", "Intake", "LedgerAPI", "Notifications", "PeerAPI", "SignIn"]),
+    target(.api, "Console", ["CConsoleAssets", "LedgerAPI", "SignIn"], settings: sizeOptimised),
     target(.api, "Gateway", ["Console", lifecycle]),
 ]
 
@@ -415,7 +419,7 @@ let app: [Target] = [
             "CLIKit", "Devices", "HL7v2", "ImagingParser", "LocalEtcd", "SampleData", "SampleLogin",
             "BridgesContract", signals,
         ],
-        settings: unoptimised),
+        exclude: ["Embedded"], settings: unoptimised),
     target(
         .app, "CairnServer",
         ["CMalloc", "Gateway", signals] + features.map { .target(name: $0.name) }),
@@ -428,6 +432,18 @@ let app: [Target] = [
 /// Delays a test target that does not import it. The targets above Replication compile one after
 /// the other, and would leave the other cores idle.
 let compiledLate: Target.Dependency = "Replication"
+
+/// A product of each package that is listed only to bound its version, or SwiftPM would warn that
+/// it is unused. The condition keeps them from being compiled for this. Only a test target names
+/// them, so the bounds do not reach packages that depend on Cairn.
+let indirect: [Target.Dependency] = [
+    ("Algorithms", "swift-algorithms"), ("AsyncAlgorithms", "swift-async-algorithms"),
+    ("Atomics", "swift-atomics"), ("DequeModule", "swift-collections"),
+    ("Configuration", "swift-configuration"), ("Tracing", "swift-distributed-tracing"),
+    ("RawStructuredFieldValues", "swift-http-structured-headers"), ("NIOHTTP2", "swift-nio-http2"),
+    ("NIOTransportServices", "swift-nio-transport-services"), ("RealModule", "swift-numerics"),
+    ("ServiceContextModule", "swift-service-context"), ("SystemPackage", "swift-system"),
+].map { .product(name: $0, package: $1, condition: .when(platforms: [.windows])) }
 
 let testing: [Target] = [
     // Seeds, long versions, shared data, an authenticator: what tests have in common.
@@ -477,33 +493,18 @@ let testing: [Target] = [
     .testTarget(
         name: "FuzzingTests", dependencies: ["TestSupport", "FuzzEntries"],
         swiftSettings: unoptimised),
-    .testTarget(name: "TidyTests", swiftSettings: alwaysOptimised),
 ]
 
-/// Adds to each target's dependencies the targets that those depend on.
-///
-/// SwiftPM recompiles a target only when a direct dependency's module changes. If a struct grows
-/// further down, the code in between would keep the old layout, and the program crash.
-func closed(_ targets: [Target]) -> [Target] {
-    let byName = Dictionary(uniqueKeysWithValues: targets.map { ($0.name, $0) })
-    func direct(_ target: Target) -> [String] {
-        target.dependencies.compactMap { dependency in
-            switch dependency {
-            case .targetItem(let name, _), .byNameItem(let name, _): name
-            default: nil
-            }
-        }
-    }
-    for target in targets {
-        var (known, open) = (Set(direct(target)), direct(target))
-        while let next = open.popLast().flatMap({ byName[$0] }) {
-            for name in direct(next) where known.insert(name).inserted {
-                open.append(name)
-                target.dependencies.append(.target(name: name))
-            }
-        }
-    }
-    return targets
+let tidyTests = Target.testTarget(name: "TidyTests", dependencies: indirect, swiftSettings: strict)
+
+/// `Scripts/build.sh` leaves the other tests out, since they take longest to plan.
+let withTests = Context.environment["CAIRN_WITHOUT_TESTS"] == nil
+
+/// A package on GitHub, from the tested version up to its last patch release.
+func tested(
+    _ repository: String, _ version: Version, traits: Set<Package.Dependency.Trait> = [.defaults]
+) -> Package.Dependency {
+    .package(url: "https://github.com/" + repository, .upToNextMinor(from: version), traits: traits)
 }
 
 let package = Package(
@@ -515,24 +516,38 @@ let package = Package(
     ],
     // No traits: SwiftPM passes several in random order, and so recompiles after each new plan.
     dependencies: [
-        .package(url: "https://github.com/apple/swift-crypto", from: "4.5.0"),
-        .package(url: "https://github.com/apple/swift-certificates", from: "1.21.0"),
-        .package(url: "https://github.com/apple/swift-asn1", from: "1.7.0"),
-        .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
-        .package(url: "https://github.com/apple/swift-nio-extras", from: "1.35.0"),
-        .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.37.0"),
-        .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
-        .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
-        .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
-        .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
-        .package(url: "https://github.com/apple/swift-http-types", from: "1.8.0"),
-        .package(
-            url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.0", traits: []),
-        .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
-        .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
-        .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
-        .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.0"),
+        tested("apple/swift-crypto", "4.5.2"),
+        tested("apple/swift-certificates", "1.21.1"),
+        tested("apple/swift-asn1", "1.7.4"),
+        tested("apple/swift-nio", "2.101.2"),
+        tested("apple/swift-nio-extras", "1.35.2"),
+        tested("apple/swift-nio-ssl", "2.37.6"),
+        tested("apple/swift-protobuf", "1.39.0", traits: []),
+        tested("apple/swift-argument-parser", "1.8.2"),
+        tested("apple/swift-log", "1.16.2"),
+        tested("apple/swift-metrics", "2.13.0"),
+        tested("apple/swift-http-types", "1.8.0"),
+        tested("hummingbird-project/hummingbird", "2.28.1", traits: []),
+        tested("swift-server/async-http-client", "1.37.0"),
+        tested("swift-server/swift-service-lifecycle", "2.13.0"),
+        tested("vapor/jwt-kit", "5.7.1"),
+        // What those depend on; see `indirect`.
+        tested("apple/swift-algorithms", "1.2.1"),
+        tested("apple/swift-async-algorithms", "1.1.4"),
+        tested("apple/swift-atomics", "1.3.0"),
+        tested("apple/swift-collections", "1.6.0"),
+        tested("apple/swift-configuration", "1.4.0", traits: []),
+        tested("apple/swift-distributed-tracing", "1.7.3"),
+        tested("apple/swift-http-structured-headers", "1.7.0"),
+        tested("apple/swift-nio-http2", "1.46.0"),
+        tested("apple/swift-nio-transport-services", "1.28.0"),
+        tested("apple/swift-numerics", "1.1.1"),
+        tested("apple/swift-service-context", "1.5.1"),
+        tested("apple/swift-system", "1.8.1"),
     ],
-    targets: closed(
-        [system, core, services, api, features.flatMap(\.targets), app, testing].flatMap { $0 })
+    targets: [system, core, services, api, features.flatMap(\.targets), app, [tidyTests]].flatMap {
+        $0
+    }
+        + (withTests ? testing + features.compactMap(\.testTarget) : []),
+    cxxLanguageStandard: .cxx17
 )

@@ -9,8 +9,6 @@ let sources = ".build-sources/"
 
 let strict: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
-    // As in the package above.
-    .treatWarning("DeprecatedDeclaration", as: .warning),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
     .enableUpcomingFeature("InternalImportsByDefault"),
@@ -25,10 +23,12 @@ let jwt: Target.Dependency = .product(name: "JWTKit", package: "jwt-kit")
 let httpTypes: Target.Dependency = .product(name: "HTTPTypes", package: "swift-http-types")
 
 /// A target of the main package, with the same settings.
-func shared(_ name: String, _ dependencies: [Target.Dependency], path: String? = nil) -> Target {
+func shared(
+    _ name: String, _ dependencies: [Target.Dependency], path: String? = nil, exclude: [String] = []
+) -> Target {
     .target(
         name: name, dependencies: dependencies, path: sources + (path ?? "Core/\(name)"),
-        swiftSettings: strict)
+        exclude: exclude, swiftSettings: strict)
 }
 
 /// The fuzzer of one entry.
@@ -44,15 +44,22 @@ let entries = [
     "bridge",
 ]
 
+/// A package on GitHub, from the tested version up to its last patch release.
+func tested(
+    _ repository: String, _ version: Version, traits: Set<Package.Dependency.Trait> = [.defaults]
+) -> Package.Dependency {
+    .package(url: "https://github.com/" + repository, .upToNextMinor(from: version), traits: traits)
+}
+
 let package = Package(
     name: "cairn",
     dependencies: [
-        .package(url: "https://github.com/apple/swift-crypto", from: "4.5.0"),
-        .package(url: "https://github.com/apple/swift-certificates", from: "1.21.0"),
-        .package(url: "https://github.com/apple/swift-asn1", from: "1.7.0"),
-        .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
-        .package(url: "https://github.com/apple/swift-http-types", from: "1.8.0"),
-        .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.0"),
+        tested("apple/swift-crypto", "4.5.2"),
+        tested("apple/swift-certificates", "1.21.1"),
+        tested("apple/swift-asn1", "1.7.4"),
+        tested("apple/swift-protobuf", "1.39.0", traits: []),
+        tested("apple/swift-http-types", "1.8.0"),
+        tested("vapor/jwt-kit", "5.7.1"),
     ],
     targets: [
         shared("CivilTime", []),
@@ -100,7 +107,8 @@ let package = Package(
                 "BridgesContract", "ChannelsContract", "CrossBorderContract", "SupplyChainContract",
                 "PrescriptionsContract", "InsuranceContract", "StudiesContract", protobuf,
             ]),
-        shared("FHIR", ["CivilTime"]),
+        .target(name: "CFHIRTables", path: sources + "System/CFHIRTables"),
+        shared("FHIR", ["CFHIRTables", "CivilTime"], exclude: ["Embedded"]),
         .systemLibrary(
             name: "CLibXML2", path: sources + "System/CLibXML2", pkgConfig: "libxml-2.0"),
         shared("FHIRXML", ["CLibXML2", "FHIR"]),
@@ -112,8 +120,9 @@ let package = Package(
             "DocumentExchangeParser",
             ["FHIRXML", "ClinicalDocumentsParser", "FHIR", "ImagingParser", "LedgerCore"],
             path: "Features/Connectors/DocumentExchange/Parser"),
+        .target(name: "CFeatureFiles", path: sources + "System/CFeatureFiles"),
         shared(
-            "HL7v2Parser", ["CivilTime", "FHIR", "LedgerCore"],
+            "HL7v2Parser", ["CFeatureFiles", "CivilTime", "FHIR", "LedgerCore"],
             path: "Features/Connectors/HL7v2/Parser"),
         shared("ImagingParser", ["FHIR"], path: "Features/Connectors/Imaging/Parser"),
         shared("SignalsParser", ["FHIR"], path: "Features/Connectors/Signals/Parser"),

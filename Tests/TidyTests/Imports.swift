@@ -13,15 +13,16 @@ enum Imports {
 
     /// All that a target of the core may import from this package, besides CivilTime.
     static let arrows: [String: Set<String>] = [
-        "LedgerCore": [], "FHIR": [], "Ordering": [], "Threads": [], "ChildProcess": [],
+        "LedgerCore": [], "Ordering": [], "Threads": [], "ChildProcess": [],
         "CivilTime": [],
+        "FHIR": ["CFHIRTables"],
         "SampleData": ["FHIR", "LedgerCore"],
         "Contracts": ["LedgerCore"],
         "Wasm": ["CWasmtime", "Contracts", "LedgerCore"],
         "Etcd": ["Ordering"],
         "EtcdOrdering": ["Etcd", "LedgerCore", "Ordering"],
         "FHIRXML": ["FHIR", "CLibXML2"],
-        "FHIRPath": ["FHIR"],
+        "FHIRPath": ["CFHIRTables", "FHIR"],
         "Localization": ["CCatalogs", "FHIR"],
         "FHIRSearch": ["FHIR", "FHIRPath", "SearchIndex"],
         "KeyValue": ["CRocksDB"],
@@ -37,7 +38,8 @@ enum Imports {
         "VaultSharing": ["LedgerCore", "KeyValue", "Vault", "CGFShare"],
         "Identity": ["LedgerCore", "CPKCS11"],
         "ChainStore": ["LedgerCore", "KeyValue"],
-        "SearchIndex": ["LedgerCore", "ChainStore", "CSealedVFS", "KeyValue"],
+        "SQLite": ["CSQLite"],
+        "SearchIndex": ["LedgerCore", "ChainStore", "CSealedVFS", "CSQLite", "KeyValue", "SQLite"],
         "CairnClient": [
             "LedgerCore", "Contracts", "ReleasesContract", "StandardContracts", "Identity", "FHIR",
             "BridgesContract", "ProgramsContract",
@@ -61,8 +63,8 @@ enum Imports {
 
     /// Heavy libraries, and the targets or layers that may import them.
     static let wrapped: [String: Set<String>] = [
-        "GRDB": ["SearchIndex", "Terminology"],
-        "GRDBSQLite": ["SearchIndex"],
+        "SQLite": ["SearchIndex", "Terminology"],
+        "CSQLite": ["SQLite", "SearchIndex"],
         "Wasm": ["ProgramsContract", "Programs", "Bench"],
         "JWTKit": ["Identity"],
         "X509": ["Identity"],

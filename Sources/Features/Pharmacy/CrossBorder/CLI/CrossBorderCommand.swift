@@ -16,7 +16,7 @@ extension CrossBorderFeature: CommandProvider {
 struct CrossBorderCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "cross-border", "Dispense and bill prescriptions from abroad.",
-        discussion: "docs/guides/cross-border.md explains locks and claims.",
+        discussion: "docs/guides/abroad.md explains locks and claims.",
         examples: "lookup RX19C2E…",
         subcommands: [
             Lookup.command, Dispense.command, List.command, Show.command, Undo.command,
