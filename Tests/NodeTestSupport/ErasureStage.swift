@@ -79,9 +79,9 @@ struct ErasureStage: Sendable {
 
     /// Erases records and waits for the certificate.
     func erase(
-        _ target: Records.ErasureTarget, ground: String = "unlawful"
+        _ target: ErasureTarget, ground: String = "unlawful"
     ) async throws -> (id: Digest, certificate: [UInt8]) {
-        let scope = try await records.erasureScope(target).map(\.record)
+        let scope = try await records.erasure.scope(target).map(\.record)
         let given = try await give(.request(records: scope, ground: ground, reason: "checked"))
         guard given.refusal == nil else { throw Refused(reason: given.refusal ?? "") }
         return (given.id, try await node.node.certificates.certificate(given.id))

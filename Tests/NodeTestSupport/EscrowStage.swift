@@ -194,7 +194,7 @@ final class EscrowStage: Sendable {
         let officer = PeopleCommand.grantRole(
             person: wallet.person, role: Role.privacyOfficer.rawValue)
         _ = try await EscrowStage.give("people", officer.bytes, version: 1, at: owner)
-        let records = try await owner.records.erasureScope(.record("Patient/\(id)")).map(\.record)
+        let records = try await owner.records.erasure.scope(.record("Patient/\(id)")).map(\.record)
         let act = ErasureContractCommand.request(
             records: records, ground: "unlawful", reason: "checked")
         let erasure = try await EscrowStage.give("erasure", act.bytes, version: 1, at: owner)

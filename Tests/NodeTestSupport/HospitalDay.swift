@@ -52,7 +52,8 @@ struct HospitalDay {
         for entries in [people + patients, visits] {
             let all = entries.joined(separator: ",")
             let bundle = #"{"resourceType":"Bundle","type":"transaction","entry":[\#(all)]}"#
-            _ = try await node.node.records.bundle(Array(bundle.utf8), node.request())
+            _ = try await BundleProcessor(node.node.records, node.request()).process(
+                Array(bundle.utf8))
         }
         subjects = try (0..<HospitalDay.patients).map {
             try node.node.subject(ofPatient: "\($0)")

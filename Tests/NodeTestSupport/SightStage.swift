@@ -102,7 +102,7 @@ extension ErasureStage {
 
     /// Keeps a file; gives its id.
     func file() async throws -> String {
-        let upload = try await records.beginFile(mediaType: "text/plain", node.request())
+        let upload = try FileUpload(records, mediaType: "text/plain", node.request())
         try await upload.append([1, 2, 3])
         return try required(try await upload.finish().row).fhirID
     }

@@ -113,7 +113,7 @@ final class TestMember: Sendable {
     /// Erases a patient's records, and waits until every holder has confirmed.
     func erase(patient: String) async throws {
         let officer = try await enrol(.privacyOfficer)
-        let records = try await node.records.erasureScope(.subject(patient)).map(\.record)
+        let records = try await node.records.erasure.scope(.subject(patient)).map(\.record)
         let act = ErasureContractCommand.request(
             records: records, ground: "unlawful", reason: "checked")
         let erasure = try await officer.stamp("erasure", act.bytes)

@@ -79,7 +79,7 @@ final class TestNode: Sendable {
 extension CairnNode {
     /// Other members that have something of a patient's records.
     func holders(ofPatient id: String) async throws -> [RecordPlaces.Holder] {
-        try await places(of: try await records.erasureScope(.subject(id))).holders
+        try await places(of: try await records.erasure.scope(.subject(id))).holders
     }
 }
 

@@ -39,7 +39,7 @@ struct BannedConstruct: Sendable {
 
     /// Reads around the decision (docs/design/architecture.md).
     private static let undecided = [
-        "read", "search", "history", "file", "stream", "head", "ledgerHistory", "erasureScope",
+        "read", "search", "history", "file", "stream", "head", "ledgerHistory", "erasure.scope",
     ].map {
         BannedConstruct(
             token: "records.\($0)(", why: "read through the handler's `reader`", targets: ["API"])

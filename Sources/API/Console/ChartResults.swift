@@ -110,8 +110,8 @@ struct ChartResults {
     private mutating func read(_ limit: Int, _ filters: CodeFilter...) async throws
         -> (values: [Measurement], hasOlder: Bool)
     {
-        let (rows, hasOlder) = try reader.latest(
-            ofPatient: patient, types: ["Observation"], where: filters, atMost: limit)
+        let (rows, hasOlder) = try reader.compartment(patient).latest(
+            types: ["Observation"], where: filters, atMost: limit)
         let (versions, unread) = try await reader.readable(rows)
         if unread > 0 { isIncomplete = true }
         return (try Measurement.all(in: versions, interpret), hasOlder)

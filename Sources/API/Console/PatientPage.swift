@@ -23,7 +23,7 @@ extension ConsoleHandler {
         let stored = try await reader.opened(row)
         let members = try MemberNames(node)
         let interpret = try interpreting(for: stored)
-        async let located = reader.missingMembers(asking: row.record)
+        async let located = reader.missing.members(asking: row.record)
         async let summary = Summary(of: row.record, in: reader.forPeople(), interpret: interpret)
         let treats = try caller.roles.contains(where: Permissions.treating.contains)
         let results = try await ChartResults(
@@ -184,7 +184,8 @@ enum PatientPage {
     static func words(
         combining person: CombinedPatient, _ reader: RecordReader, _ members: MemberNames
     ) -> String {
-        let sources = members.list(person.patients.map { reader.custodian(of: $0) ?? members.own })
+        let sources = members.list(
+            person.patients.map { reader.access.custodian(of: $0) ?? members.own })
         return localized("Combines \(person.patients.count) linked records: \(sources)")
     }
 

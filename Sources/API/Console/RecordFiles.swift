@@ -104,7 +104,7 @@ extension ConsoleHandler {
                 .unprocessable, "the file is too large to be checked in a browser",
                 hint: "save its proof with cairn proof, and check it with cairn verify")
         }
-        try await reader.requireProvable(
+        try await reader.lookup.requireProvable(
             file.row.record, isOpened: true, version: file.row.version)
         let bytes = try await node.proofs.proof(
             of: file.row.record, version: file.row.version, opening: true)
@@ -117,8 +117,8 @@ extension ConsoleHandler {
     private func document() async throws -> JSONDocument {
         let reader = try reader
         let patient = try await patientRow()
-        let row = try reader.row(
-            ofPatient: patient.record, type: call.argument(1), id: try call.resourceID(2))
+        let row = try reader.compartment(patient.record).row(
+            type: call.argument(1), id: try call.resourceID(2))
         return try JSONDocument(parsing: try ResourceResponse.json(try await reader.opened(row)))
     }
 

@@ -68,7 +68,7 @@ extension ConsoleHandler {
             return number
         }
         do {
-            try await reader.requireProvable(row.record, isOpened: true, version: version)
+            try await reader.lookup.requireProvable(row.record, isOpened: true, version: version)
         } catch let error as NodeError where error.code == .notFound {
             guard let found = try records.index.found(record: row.record),
                 try reader.judge(found, .read).decision.isPermitted,
@@ -89,8 +89,7 @@ extension ConsoleHandler {
         guard FHIRDefinitions.shared.isResourceType(type) else {
             throw NodeError(.notFound, FHIRDefinitions.shared.unknownTypeMessage(type))
         }
-        return try reader.row(
-            ofPatient: patient.record, type: type, id: try call.resourceID(2))
+        return try reader.compartment(patient.record).row(type: type, id: try call.resourceID(2))
     }
 
     /// The name of the member at which a person acts.

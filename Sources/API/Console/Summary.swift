@@ -82,8 +82,7 @@ struct Summary {
         _ type: String, _ patient: Identifier, _ reader: RecordReader,
         _ body: (Opened) -> Void
     ) async throws -> [Line] {
-        let rows = try reader.versions(
-            ofPatient: patient, type: type, atMost: Summary.readMax)
+        let rows = try reader.compartment(patient).versions(type: type, atMost: Summary.readMax)
         await reader.bring(rows)
         var unread = [VersionRow]()
         for row in rows.reversed() {
@@ -212,7 +211,7 @@ struct Summary {
     ) async throws {
         var rows = [VersionRow]()
         for type in Summary.newsTypes {
-            rows += try reader.newest(ofPatient: patient, type: type, atMost: Summary.newsReadMax)
+            rows += try reader.compartment(patient).newest(type: type, atMost: Summary.newsReadMax)
         }
         var monitored = Set<String>()
         // Sort by clinical time, because years of records may be imported in one day.

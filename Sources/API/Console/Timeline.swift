@@ -309,12 +309,12 @@ extension ConsoleHandler {
         var (rows, hasOlder) = ([VersionRow](), false)
         if part == nil {
             rows = try types.flatMap {
-                try reader.versions(
-                    ofPatient: patient.record, type: $0, atMost: Timeline.recordsPerTypeMax)
+                try reader.compartment(patient.record).versions(
+                    type: $0, atMost: Timeline.recordsPerTypeMax)
             }
         } else {
-            (rows, hasOlder) = try reader.latest(
-                ofPatient: patient.record, types: types, atMost: Timeline.newestMax)
+            (rows, hasOlder) = try reader.compartment(patient.record).latest(
+                types: types, atMost: Timeline.newestMax)
             rows.reverse()
         }
         var timeline = Timeline(try MemberNames(node))
@@ -355,7 +355,7 @@ extension ConsoleHandler {
                                     row, resource, custodian: custodian, nowMs: nowMs, interpret))
                         } catch let error as NodeError where error.isOfOne(since: start) {
                             let found = try reader.records.index.found(record: row.record)
-                            let custodian = found.flatMap(reader.custodian)
+                            let custodian = found.flatMap(reader.access.custodian)
                             part.append(Timeline.Point(unread: row, custodian: custodian))
                         }
                     }

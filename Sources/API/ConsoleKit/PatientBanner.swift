@@ -61,8 +61,8 @@ package struct PatientBanner {
     package var hasDied: Bool { death != nil }
 
     private mutating func readDeath(_ record: Identifier, _ reader: RecordReader) async throws {
-        let linked = try reader.versions(
-            ofPatient: record, type: "Patient", atMost: Self.recordsMax)
+        let linked = try reader.compartment(record).versions(
+            type: "Patient", atMost: Self.recordsMax)
         let (others, unread) = try await reader.readable(linked.filter { $0.record != record })
         let all = try [patient] + others.map { try $0.parsed() }
         if let date = all.compactMap({ $0["deceasedDateTime"]?.filled }).first {
@@ -75,7 +75,7 @@ package struct PatientBanner {
 
     private mutating func readAllergies(_ record: Identifier, _ reader: RecordReader) async throws {
         let type = "AllergyIntolerance"
-        let rows = try reader.versions(ofPatient: record, type: type, atMost: Self.recordsMax)
+        let rows = try reader.compartment(record).versions(type: type, atMost: Self.recordsMax)
         let (versions, unread) = try await reader.readable(rows)
         if reader.rolesHide(type) { gaps.append(Self.hidden) }
         if unread > 0 { gaps.append(localized("Some records cannot be read at the moment")) }
@@ -117,8 +117,8 @@ package struct PatientBanner {
             .codes("code", Self.weightCodes),
             .codes("status", ["cancelled", "entered-in-error"], negated: true),
         ]
-        let latest = try reader.latest(
-            ofPatient: record, types: ["Observation"], where: filters, atMost: Self.weightsMax)
+        let latest = try reader.compartment(record).latest(
+            types: ["Observation"], where: filters, atMost: Self.weightsMax)
         let (versions, unread) = try await reader.readable(latest.rows)
         guard unread == 0 else { return weight.note = localized("Cannot be read at the moment") }
         for stored in versions {

@@ -33,7 +33,7 @@ extension RouteHandler {
             }
             let banner = try await PatientBanner(
                 reader.read(type: "Patient", id: row.fhirID),
-                missing: reader.missingMembers(asking: row.record), reader)
+                missing: reader.missing.members(asking: row.record), reader)
             return { banner.write(to: &$0, isHeading: false) }
         } catch {
             FailureLog.note("reading a patient's banner", error)

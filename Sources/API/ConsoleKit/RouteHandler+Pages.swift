@@ -58,8 +58,7 @@ extension RouteHandler {
             let request = WriteRequest(
                 caller: try caller, idempotencyKey: values.idempotencyKey, base: call.serverBase,
                 reader: try reader ?? self.reader)
-            return try await records.bundle(bundle.bytes, request).entries
-                .compactMap { if case .written(let outcome) = $0 { outcome } else { nil } }
+            return try await BundleProcessor(records, request).process(bundle.bytes).written
         } catch let error as NodeError
             where error.code == .unprocessable && error.message.contains("Idempotency-Key")
         {

@@ -22,7 +22,8 @@ extension Handlers {
         for row in patients {
             var note = AccessNote(.listing, of: try node.subject(ofPatient: row.fhirID), nil)
             // The read of a copy goes to its custodian, where the patient sees it.
-            note.custodian = try records.index.found(record: row.record).flatMap(reader.custodian)
+            note.custodian = try records.index.found(record: row.record).flatMap(
+                reader.access.custodian)
             if note.custodian != nil { note.records = [row.record] }
             notes.insert(note)
         }

@@ -95,12 +95,12 @@ extension FHIRHandler {
     private func sink(id: String?) async throws -> FileSink {
         let mediaType = try fileType()
         let request = try writeRequest()
-        if let earlier = try await records.earlierFile(id: id, mediaType: mediaType, request) {
+        if let earlier = try await RepeatedFile(records, id: id, mediaType: mediaType, request) {
             return .repeated(earlier)
         }
         return .new(
-            try await records.beginFile(
-                id: id, mediaType: mediaType, ifMatch: call.header(.ifMatch), request))
+            try FileUpload(
+                records, id: id, mediaType: mediaType, ifMatch: call.header(.ifMatch), request))
     }
 
     /// Validates a file upload's parameters and headers, and returns its media type.

@@ -17,7 +17,7 @@ extension FHIRHandler {
         return try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) { body in
             // A batch's operations apply the site's rules as they do outside one.
             let outcome = try await services.withWriteRules {
-                try await records.bundle(body, request)
+                try await BundleProcessor(records, request).process(body)
             }
             var headers = HTTPFields()
             headers[.cairnTransaction] = outcome.transaction
@@ -39,7 +39,7 @@ struct BundleAnswer {
     /// Entries that are answered already, by position.
     var operations: [Int: BundleWriter.Entry] = [:]
 
-    func json(_ outcome: Records.BundleOutcome) async throws -> [UInt8] {
+    func json(_ outcome: BundleOutcome) async throws -> [UInt8] {
         let kind: BundleWriter.Kind =
             outcome.kind == .transaction ? .transactionResponse : .batchResponse
         var writer = BundleWriter(kind, capacityBytes: 256 * (outcome.entries.count + 1))
@@ -50,7 +50,7 @@ struct BundleAnswer {
         return writer.finish()
     }
 
-    private func entry(_ outcome: Records.EntryOutcome) async throws -> BundleWriter.Entry {
+    private func entry(_ outcome: EntryOutcome) async throws -> BundleWriter.Entry {
         switch outcome {
         case .written(let outcome): return try await written(outcome)
         case .read(let stored, let subset):

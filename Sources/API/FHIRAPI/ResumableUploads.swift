@@ -24,7 +24,7 @@ extension FHIRHandler {
         }
         let part = try UploadFields.part(call, offset: 0, isLast: isLast)
         let request = try writeRequest()
-        let begun = try await records.beginUpload(
+        let begun = try await records.uploads.begin(
             id: id, mediaType: mediaType, ifMatch: call.header(.ifMatch),
             lengthBytes: part.lengthBytes, request)
         if call.body.isAnnounced {
@@ -52,8 +52,8 @@ extension FHIRHandler {
     /// `HEAD /api/v1/uploads/{id}`
     func uploadStatus() async throws -> Response {
         try call.body.requireNone()
-        let status = try await records.upload(
-            try uploadID(), try writeRequest(), interrupt: call.body.interrupt)
+        let status = try await records.uploads.status(
+            of: try uploadID(), try writeRequest(), interrupt: call.body.interrupt)
         var headers = UploadFields.headers(status, records.files)
         headers[.cairnStamp] = status.stamp
         return Response.empty(.noContent, headers: headers)
@@ -80,7 +80,7 @@ extension FHIRHandler {
     /// `DELETE /api/v1/uploads/{id}`
     func cancelUpload() async throws -> Response {
         try call.body.requireNone()
-        try await records.cancelUpload(
+        try await records.uploads.cancel(
             try uploadID(), try writeRequest(), interrupt: call.body.interrupt)
         return Response.empty(.noContent)
     }
@@ -96,7 +96,7 @@ extension FHIRHandler {
         _ part: UploadPart, to id: Identifier, _ request: WriteRequest
     ) async throws -> Response {
         do {
-            let answer = try await records.append(
+            let answer = try await records.uploads.append(
                 part, to: id, request, interrupt: call.body.interrupt
             ) { take in try await handlers.receive(call, take) }
             switch answer {

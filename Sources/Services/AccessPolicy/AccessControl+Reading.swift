@@ -61,6 +61,11 @@ extension AccessControl {
         }
         return own
     }
+
+    /// The custodian of a copy, who is told of the read; `nil` for a local record.
+    package func custodian(of found: FoundRecord) -> Identifier? {
+        found.data.share.flatMap(shares.share).flatMap { Identifier($0.custodian) }
+    }
 }
 
 extension AccessControl {

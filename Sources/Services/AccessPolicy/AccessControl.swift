@@ -169,7 +169,7 @@ package final class AccessControl: Sendable {
             }
         }
         if rules.contains(where: \.namesContexts) {
-            question.contexts = try data.contexts ?? records.contexts(of: data)
+            question.contexts = try data.contexts ?? records.contexts.ids(of: data)
         }
         // A file's patient is that of the records that reference it.
         question.isAboutNobody = data.subject == nil && data.type != "Binary"

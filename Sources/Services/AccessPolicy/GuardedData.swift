@@ -4,12 +4,12 @@ package import RecordStore
 
 /// Checks for anything that would reveal data in the classes hidden from a guardian. All are false
 /// if no class is hidden.
-extension Records {
+extension RecordIndex {
     /// Whether a record may have data of some classes; true for an erased one. A file is as
     /// sensitive as the records that reference it.
     package func mayHave(_ classes: Choice<Sensitivity>, _ record: Identifier) throws -> Bool {
         guard !classes.isEmpty else { return false }
-        return try index.found(record: record).map { try mayHave(classes, $0) } ?? true
+        return try found(record: record).map { try mayHave(classes, $0) } ?? true
     }
 
     /// Whether a record that was already looked up may have data of some classes.
@@ -17,7 +17,7 @@ extension Records {
         guard !classes.isEmpty, found.row.type == "Binary" else {
             return found.data.sensitivity.isForbidden(by: classes)
         }
-        let naming = try index.found(naming: found.row)
+        let naming = try self.found(naming: found.row)
         return naming.isEmpty
             || naming.contains { $0.data.sensitivity.isForbidden(by: classes) }
     }

@@ -20,7 +20,7 @@ extension RecordReader {
 
     /// Why a file is served to nobody, for a caller who may read a record that refers to it.
     func withholding(of file: VersionRow) throws -> NodeError? {
-        guard file.type == "Binary", try records.readers(of: file) == nil,
+        guard file.type == "Binary", try records.imports.readers(of: file) == nil,
             try records.index.found(naming: file).contains(where: knows)
         else { return nil }
         if try records.index.found(naming: file).contains(where: \.row.isWithdrawal) {

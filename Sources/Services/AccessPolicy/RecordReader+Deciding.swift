@@ -16,7 +16,7 @@ extension RecordReader {
             return false
         }
         var note = AccessNote(decision.isPermitted ? kind : .refusal, of: subject, decision)
-        note.custodian = custodian(of: found)
+        note.custodian = access.custodian(of: found)
         try audit(note, of: found)
         return decision.isPermitted
     }
@@ -24,15 +24,15 @@ extension RecordReader {
     /// Whether the caller has no role other than patient or guardian.
     var isPatientOrGuardian: Bool { caller.roles.allSatisfy { $0 == .patient || $0 == .guardian } }
 
-    /// The custodian of a copy, who is told of the read; `nil` for a local record.
-    package func custodian(of found: FoundRecord) -> Identifier? {
-        found.data.share.flatMap(access.shares.share).flatMap { Identifier($0.custodian) }
-    }
-
     /// Audits a failed lookup, so that absent and hidden records take equally long: storing the
     /// audit event dominates the time.
     package func noteAbsence() {
         if !seesAll { trail.add(AccessNote(.refusal, of: nil, nil)) }
+    }
+
+    /// Whether the caller may read a record. Not audited: whoever shows it MUST `note` the read.
+    package func mayRead(_ found: FoundRecord) throws -> Bool {
+        try judge(found, .read).decision.isPermitted
     }
 
     /// The access decision for a record, and its patient.
@@ -55,7 +55,7 @@ extension RecordReader {
         let own = try decide(found.data, operation)
         // A credential that reaches no files reaches none through a record.
         if own.step == .scope { return (own, nil) }
-        guard var naming = try records.readers(of: found.row) else {
+        guard var naming = try records.imports.readers(of: found.row) else {
             // The file is withheld from everybody.
             var reader = self
             reader.steps = []
@@ -111,6 +111,15 @@ extension RecordReader {
             steps: steps)
         return try linkedRefusal(of: data, operation, despite: decision) ?? decision
     }
+
+    /// Delays a response to the next multiple of the response time quantum, unless nothing can be
+    /// hidden from the caller.
+    package func waitForStep(since start: ContinuousClock.Instant) async {
+        guard !seesAll else { return }
+        // Cancelled only if the client is gone or the node stops, when nobody measures.
+        try? await Task.sleep(
+            until: ResponseTimeQuantizer.next(after: .now, since: start), clock: .continuous)
+    }
 }
 
 extension VersionRow {
@@ -123,16 +132,5 @@ extension VersionRow {
         return fhirID.split(separator: "-on-").dropFirst().first.flatMap {
             Identifier(hex: String($0))
         }
-    }
-}
-
-extension RecordReader {
-    /// Delays a response to the next multiple of the response time quantum, unless nothing can be
-    /// hidden from the caller.
-    package func waitForStep(since start: ContinuousClock.Instant) async {
-        guard !seesAll else { return }
-        // Cancelled only if the client is gone or the node stops, when nobody measures.
-        try? await Task.sleep(
-            until: ResponseTimeQuantizer.next(after: .now, since: start), clock: .continuous)
     }
 }

@@ -78,12 +78,12 @@ extension RecordReader {
         let all = try links(of: patient)
         guard let found, !found.row.deleted, !all.isEmpty, try heard.knows(found) else {
             return CombinedPatient(
-                record: patient, patients: try [found].compactMap(\.self).filter(mayRead),
+                record: patient, patients: try [found].compactMap(\.self).filter(mayReadCurrent),
                 subjects: [found?.data.subject].compactMap(\.self),
                 ids: [found?.row.fhirID].compactMap(\.self), links: [])
         }
         return CombinedPatient(
-            record: patient, patients: try all.compactMap(\.found).filter(mayRead),
+            record: patient, patients: try all.compactMap(\.found).filter(mayReadCurrent),
             subjects: all.compactMap(\.subject), ids: all.compactMap { $0.found?.row.fhirID },
             links: all)
     }
@@ -113,9 +113,10 @@ extension RecordReader {
         Set(try request.own.flatMap { try linked(subject: $0)?.subjects ?? [$0] }).sorted()
     }
 
-    func mayRead(_ found: FoundRecord) throws -> Bool {
+    /// Whether a record is not deleted, and the caller may read it. Not audited.
+    func mayReadCurrent(_ found: FoundRecord) throws -> Bool {
         try !found.row.deleted
-            && (seesAll || doing(.read).judge(found, .read).decision.isPermitted)
+            && (seesAll || doing(.read).mayRead(found))
     }
 
     /// A Patient and all that are linked to it, by rank; none if it has no links. Safe in a scope.
@@ -124,7 +125,8 @@ extension RecordReader {
         if let known = linkCache.state.withLock({ $0.links[patient] }) { return known }
         let others = try source.linked(to: patient).filter { $0.record != patient }
         guard !others.isEmpty else { return [] }
-        let member = try records.index.found(record: patient).flatMap(custodian) ?? access.member
+        let member =
+            try records.index.found(record: patient).flatMap(access.custodian) ?? access.member
         let all = try (Set(others) + [LinkedPatient(member: member, record: patient)])
             .map(resolve).sorted { $0.rank < $1.rank }
         linkCache.state.withLock { state in

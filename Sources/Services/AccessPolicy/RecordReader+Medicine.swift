@@ -18,7 +18,7 @@ extension RecordReader {
         var data = found.data
         data.sensitivity.bits |= medicine.classes.bits
         let named = FoundRecord(row: found.row, data: data)
-        return try judge(named, .read).decision.isPermitted ? medicine.name : nil
+        return try mayRead(named) ? medicine.name : nil
     }
 
     private func lookUp(

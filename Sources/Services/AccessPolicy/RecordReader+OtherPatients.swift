@@ -3,6 +3,7 @@ import Contracts
 import LedgerCore
 package import RecordStore
 import SearchIndex
+import Synchronization
 
 /// The rules of patients whom a record concerns, although it is not filed under them.
 extension RecordReader {
@@ -57,5 +58,88 @@ extension RecordReader {
             return try filed.subject == found.data.subject
                 || reader.decide(filed, .export).step != .objection
         }
+    }
+
+    /// A DetectedIssue repeats the records that it implicates, so an objection to one covers it.
+    func decide(issue: FoundRecord, _ operation: AccessOperation) throws -> AccessDecision {
+        let own = try decide(issue.data, operation)
+        guard own.isPermitted else { return own }
+        var reader = self
+        reader.steps.removeAll { $0 == .scope }
+        return try records.index.quoted(by: issue.row).compactMap(\.self)
+            .map { try reader.decide($0.data, .read) }.first { $0.step == .objection } ?? own
+    }
+}
+
+/// Denials follow links and permits do not. An objection is a person's, so it must not lapse when
+/// staff merge the Patient that carries it, or when the same person's records arrive as copies.
+extension RecordReader {
+    /// The refusal by an objection on another of this member's Patients of the same person, or on
+    /// another Patient of a joint record.
+    ///
+    /// - Parameter decision: about the record by its own Patient's rules.
+    func linkedRefusal(
+        of data: AccessedData, _ operation: AccessOperation, despite decision: AccessDecision
+    ) throws -> AccessDecision? {
+        guard mayHide, decision.isPermitted, steps.contains(.objection),
+            let step = decision.step, !RecordReader.stepsOverObjections.contains(step)
+        else { return nil }
+        var subjects = try objectingSubjects(linkedTo: data)
+        for other in access.rules.mayForbid ? try access.otherPatients(of: data) : [] {
+            subjects += try objectingSubjects(linkedTo: other) + [other.subject].compactMap(\.self)
+        }
+        for subject in subjects {
+            // As if it were filed there: whatever overrides that objection lifts it here, too.
+            var filed = data
+            (filed.subject, filed.share) = (subject, nil)
+            let there = try access.decide(
+                filed, operation, for: request, caller, at: house, since: moment,
+                steps: RecordReader.stepsOverObjections + [.objection])
+            if there.step == .objection { return there }
+        }
+        return nil
+    }
+
+    static let stepsOverObjections: [AccessStep] = [.emergency, .duty, .own, .order]
+
+    /// The subjects of this member's linked Patients that may forbid the caller something.
+    func objectingSubjects(linkedTo data: AccessedData) throws -> [Identifier] {
+        guard mayHide, let subject = data.subject, access.rules.mayForbid, linkSource != nil else {
+            return []
+        }
+        return try localSubjects(linkedTo: subject, data).filter {
+            try access.rules.rules(of: $0, for: caller, since: moment).contains(where: \.mayForbid)
+        }
+    }
+
+    private func localSubjects(
+        linkedTo subject: Identifier, _ data: AccessedData
+    ) throws -> [Identifier] {
+        if let known = linkCache.state.withLock({ $0.localSubjects[subject] }) { return known }
+        let all = try patient(of: subject, data).map(links) ?? []
+        let local = all.filter { !$0.rank.isCopy }.compactMap(\.subject).filter { $0 != subject }
+        linkCache.state.withLock { state in
+            if state.localSubjects.count >= LinkCache.entriesMax { state.localSubjects.removeAll() }
+            state.localSubjects[subject] = local
+        }
+        return local
+    }
+
+    /// The record of the Patient whom a record is about. This runs within queries, where only
+    /// single look-ups are possible.
+    private func patient(of subject: Identifier, _ data: AccessedData) throws -> Identifier? {
+        guard data.type != "Patient" else { return data.record }
+        let index = records.index
+        for entry in try index.ask({ try $0.entries(data.record) }) {
+            guard case .reference("Patient"?, let id) = entry.value,
+                let found = try index.found(type: "Patient", fhirID: id),
+                found.data.subject == subject
+            else { continue }
+            return found.row.record
+        }
+        // It is filed by an identifier, or with a record that it names.
+        let start = VersionPlace(height: 0, locator: nil)
+        return try index.versions(ofSubject: subject, records: [], after: start, limit: .max)
+            .first { $0.row.type == "Patient" }?.row.record
     }
 }

@@ -23,7 +23,7 @@ extension RecordReader {
                 && row.type != "DetectedIssue" && !(mayHide && found.isUnfiled)
             let known = isLabelled ? filter.verdicts.withLock { $0[label] } : .byRecord
             if case .all(let isPermitted) = known { return isPermitted }
-            let isPermitted = try judge(found, .read).decision.isPermitted
+            let isPermitted = try mayRead(found)
             if known == nil {
                 let isByRecord = try tellsRecordsApart(like: found.data)
                 filter.keep(isByRecord ? .byRecord : .all(isPermitted), for: label)

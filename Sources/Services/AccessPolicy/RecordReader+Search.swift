@@ -1,6 +1,6 @@
 import AccessAudit
 import Contracts
-import FHIR
+package import FHIR
 package import FHIRSearch
 import Identity
 import LedgerCore
@@ -24,30 +24,32 @@ extension RecordReader {
     /// A page of one search across several types.
     package func search(_ queries: [SearchQuery]) async throws -> SearchPage {
         guard let query = queries.first else { throw NodeError(.badRequest, "no type to search") }
-        let finding = doing(.search)
-        let scope = finding.scope
-        var plan = try plan(try await resolved(queries))
-        var page = try self.page(plan, in: scope)
-        try requireIndexedChains(plan, in: scope)
+        let audit = SearchAudit(reader: doing(.search))
+        let scope = audit.reader.scope
+        var plan = try SearchPlan(try await resolved(queries), self)
+        var page = try plan.page(in: scope, self)
+        try plan.requireIndexedChains(in: scope, self)
         let fitting = try await records.fitting(page.found.map(\.row), room)
         if fitting < page.found.count {
             for place in plan.queries.indices { plan.queries[place].limit = fitting }
-            page = try self.page(plan, in: scope)
+            page = try plan.page(in: scope, self)
         }
         let plans = plan.queries
-        let included = try await included(query.includes, with: page.found)
-        let shown = try page.found.filter(finding.noteShown)
-        for found in page.linked { _ = try finding.note(.listing, found) }
+        let included =
+            query.includes.isEmpty
+            ? [] : try await includes.resolve(query.includes, with: page.found)
+        let shown = try page.found.filter(audit.noteShown)
+        for found in page.linked { _ = try audit.reader.note(.listing, found) }
         let isWhole = query.cursor == nil && page.nextCursor == nil && !query.isCountOnly
-        let hasCounted = try !isWhole && finding.noteCounted(plans, beside: shown)
+        let hasCounted = try !isWhole && audit.noteCounted(plans, beside: shown)
         let naming = plans.first { SealedMark.query(beside: $0) != nil } ?? plans[0]
         let sealed = try records.index.sealedDocuments(naming, in: scope)
-        let hasSealed = try sealed > 0 && finding.noteSealed(naming, beside: shown)
+        let hasSealed = try sealed > 0 && audit.noteSealed(naming, beside: shown)
         if shown.isEmpty && !hasCounted && !hasSealed {
             trail.add(AccessNote(.listing, of: nil, nil))
         }
         let (versions, unread) = try await open(
-            (shown + included.filter(doing(.reading).noteShown)).map(\.row))
+            (shown + included.filter(SearchAudit(reader: doing(.reading)).noteShown)).map(\.row))
         // Other members may hold what has no link here. Asking them takes a round trip, so it is
         // done only where an empty list would be read as "no allergies" or "no medication".
         let essential = [
@@ -55,7 +57,7 @@ extension RecordReader {
         ]
         if shown.isEmpty, plan.people.isEmpty, isWhole, essential.contains(query.type) {
             for case .reference(let parameter, let targets) in plans[0].clauses
-            where targets.count == 1 && Self.personParameters.contains(parameter) {
+            where targets.count == 1 && SearchPlan.personParameters.contains(parameter) {
                 let patient = try records.index.current(type: "Patient", fhirID: targets[0].id)
                 plan.people = try patient.map { [try combined($0.record)] } ?? []
             }
@@ -109,12 +111,6 @@ extension RecordReader {
         }
     }
 
-    /// Audits a result: a Patient as a listing, since staff search before opening one, and anything
-    /// else as a read.
-    private func noteShown(_ found: FoundRecord) throws -> Bool {
-        try note(found.row.type == "Patient" ? .listing : .opening, found)
-    }
-
     /// Opens search results; an unreadable record does not block the others.
     private func open(
         _ rows: [VersionRow]
@@ -136,59 +132,75 @@ extension RecordReader {
         return (versions, unread)
     }
 
-    /// Audits the named patients that a page reveals only through its total or next link. Returns
-    /// whether there were any.
-    private func noteCounted(_ queries: [IndexQuery], beside shown: [FoundRecord]) throws -> Bool {
-        let all = queries.map {
-            IndexQuery(type: $0.type, clauses: $0.clauses, limit: AccessNote.recordsMax)
+    /// Why records are missing from an answer about some people, as the issues of its
+    /// OperationOutcome.
+    package func omissions(_ missing: [MissingMember]) -> [Issue] {
+        let withheld = withheldCopies.map {
+            Issue(
+                .transient, severity: .warning,
+                "some shared copies of other members' records are omitted: \($0.message)")
         }
-        var searches = queries[0].countOnly ? [all] : []
-        for plan in all {
-            for (place, clause) in plan.clauses.enumerated() {
-                let names = clause.names
-                // A single named patient is already audited through the page's results.
-                guard names.count > 1 || shown.isEmpty else { continue }
-                for name in names {
-                    var one = plan
-                    one.clauses[place] = name
-                    searches.append([one])
+        var seen: Set<String> = []
+        return [withheld].compactMap(\.self)
+            + missing.map(\.issue).filter { seen.insert($0.diagnostics).inserted }
+    }
+
+    /// `SearchPage.withheld`, whose issues are `omissions`.
+    private func withheld(from plan: SearchPlan) async throws -> NodeError? {
+        let asksForRecords = plan.queries.contains { $0.type != "Patient" }
+        let missing =
+            asksForRecords && !plan.people.isEmpty
+            ? try await self.missing.members(of: plan.people) : []
+        guard withheldCopies != nil || !missing.isEmpty else { return nil }
+        let names = Set(missing.map(\.name)).sorted().joined(separator: ", ")
+        return NodeError(
+            .unavailable, withheldCopies?.message ?? "records at \(names) are missing",
+            hint: withheldCopies?.hint, issues: omissions(missing))
+    }
+
+    /// A page of the versions of one resource, newest first.
+    package func history(type: String, id: String, _ asked: HistoryQuery) async throws
+        -> HistoryPage
+    {
+        try await records.history(type: type, id: id, asked, as: self)
+    }
+
+    /// A page of the versions of all resources of a type, or of all types, newest first. It is
+    /// decided and audited as a search is, and each earlier version as when it is read.
+    package func history(type: String?, _ asked: HistoryQuery) async throws -> HistoryPage {
+        let finding = doing(.search)
+        var query = IndexHistoryQuery(
+            type: type, sinceMs: asked.sinceMs, limit: asked.count, cursor: asked.cursor)
+        query.currentMs = asked.currentMs
+        if isPatientOrGuardian { query.subjects = try ownSubjects() }
+        // Features keep records of types of their own, such as EPCIS events.
+        let scope = IndexScope { [visible = finding.scope] row in
+            try FHIRDefinitions.shared.isResourceType(row.type) && visible.admits(row)
+        }
+        var page = try records.index.history(query, in: scope)
+        query.limit = try await records.fitting(page.versions.map(\.row), room)
+        if query.limit < page.versions.count {
+            page = try records.index.history(query, in: scope)
+        }
+        let shown = try page.versions.filter {
+            try finding.note($0.row.type == "Patient" ? .listing : .opening, $0.of)
+        }
+        if shown.isEmpty { trail.add(AccessNote(.listing, of: nil, nil)) }
+        await records.bring(shown.map(\.row).filter { !$0.deleted })
+        var entries = [HistoryEntry]()
+        for (row, found) in shown {
+            do {
+                let entry = try await records.historyEntry(row, isDecided: true, room: room)
+                if try entry.stored.map({ try isShown($0, of: found, by: .search) }) ?? true {
+                    entries.append(entry)
                 }
+            } catch let error as NodeError where error.code == .gone {
+                // It was erased since the index was asked.
             }
         }
-        var known = Set(shown.map(\.data.subject))
-        var hasNoted = false
-        let scope = scope
-        for search in searches {
-            let page = try records.index.page(search, in: scope)
-            let subjects = Set(page.found.map(\.data.subject))
-            guard subjects.count == 1, !subjects.isSubset(of: known) else { continue }
-            known.formUnion(subjects)
-            for found in page.found { _ = try noteShown(found) }
-            for found in page.linked { _ = try note(.listing, found) }
-            hasNoted = true
-        }
-        return hasNoted
-    }
-
-    func requireIndexedChains(_ plan: SearchPlan, in scope: IndexScope) throws {
-        for query in plan.queries {
-            try records.index.requireIndexedChains(query, in: scope) {
-                _ = try doing(.search).note(.listing, $0)
-            }
-        }
-    }
-
-    /// Audits a patient revealed only by the count of end-to-end encrypted documents.
-    private func noteSealed(_ query: IndexQuery, beside shown: [FoundRecord]) throws -> Bool {
-        guard var plan = SealedMark.query(beside: query) else { return false }
-        plan.limit = AccessNote.recordsMax
-        let found = try records.index.rows(plan, in: scope, isBrief: true)
-        let subjects = Set(found.map(\.data.subject))
-        guard subjects.count == 1, !subjects.isSubset(of: shown.map(\.data.subject)) else {
-            return false
-        }
-        for one in found { _ = try note(.listing, one) }
-        return true
+        let isWhole = asked.cursor == nil && page.nextCursor == nil
+        return HistoryPage(
+            versions: entries, total: isWhole ? entries.count : nil, nextCursor: page.nextCursor)
     }
 }
 
@@ -203,28 +215,6 @@ extension IndexClause {
                 && codes.allSatisfy { if case .system = $0 { false } else { true } }
         case .any(let clauses): clauses.allSatisfy(\.isOfFew)
         default: false
-        }
-    }
-
-    /// Splits the clause into one clause per record or patient that it may name.
-    fileprivate var names: [IndexClause] {
-        switch self {
-        case .fhirId(let ids): ids.map { .fhirId(anyOf: [$0]) }
-        case .reference(let parameter, let targets):
-            targets.map { .reference(parameter: parameter, anyOf: [$0]) }
-        case .token(let parameter, let codes, negated: false)
-        where parameter.hasSuffix("identifier"):
-            codes.map { .token(parameter: parameter, anyOf: [$0]) }
-        case .chain(let link, let inner): inner.names.map { .chain(link, $0) }
-        case .reverseChain(let link, let inner): inner.names.map { .reverseChain(link, $0) }
-        case .any(let clauses): clauses.flatMap(\.names)
-        case .all(let clauses):
-            clauses.indices.flatMap { place in
-                clauses[place].names.map { name in
-                    .all(clauses.indices.map { $0 == place ? name : clauses[$0] })
-                }
-            }
-        default: []
         }
     }
 }

@@ -53,7 +53,7 @@ extension RecordReader: WriteAuthorizer {
         if request.caller.scope?.patient == nil || found.data.subject == request.only {
             person.steps.removeAll { $0 == .scope }
         }
-        return try seesAll || person.judge(found, .read).decision.isPermitted
+        return try seesAll || person.mayRead(found)
     }
 
     /// Refuses to write what the caller's token does not reach.

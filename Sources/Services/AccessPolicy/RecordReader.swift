@@ -35,8 +35,6 @@ package struct RecordReader: Sendable {
     package var isForQueue = false
     /// The decision steps that apply to the caller.
     var steps = AccessStep.allCases
-    /// The audit note for officers' lookups, which bypass the decision.
-    var byOffice = AccessNote(.listing, of: nil, nil)
     /// The response's memory budget; `nil` sets no bound.
     package var room: ResponseMemoryBudget?
     /// Cache of Medications; set if their names are to be inserted into prescriptions.
@@ -63,6 +61,20 @@ package struct RecordReader: Sendable {
         reader.request.interactions = interactions
         return reader
     }
+
+    // MARK: Collaborators
+
+    var includes: IncludeResolver { IncludeResolver(reader: self) }
+    var duplicates: DuplicateFilter { DuplicateFilter(index: records.index, access: access) }
+    package var missing: MissingMemberFinder { MissingMemberFinder(reader: self) }
+    package var lookup: RecordLookup { RecordLookup(reader: self) }
+
+    /// The records about a Patient, given by its record id.
+    package func compartment(_ patient: Identifier) -> CompartmentReader {
+        CompartmentReader(reader: self, patient: patient)
+    }
+
+    // MARK: Reading
 
     /// The newest version of a resource, or another one.
     ///
@@ -186,8 +198,8 @@ package struct RecordReader: Sendable {
             // It may have had another visit or author. A copy's rules are not in this table, so
             // copies are always checked.
             if data.share != nil || rules.contains(where: \.namesContexts) {
-                let contexts = try records.contexts(of: stored)
-                if try contexts != records.contexts(of: found.data) { data.contexts = contexts }
+                let contexts = try records.contexts.ids(of: stored)
+                if try contexts != records.contexts.ids(of: found.data) { data.contexts = contexts }
             }
             // It may also have another clinical date.
             if rules.contains(where: \.hasPeriod) {
@@ -200,7 +212,7 @@ package struct RecordReader: Sendable {
         {
             data.entries = try RoleMark.entries(of: stored) + JointRecord.entries(of: stored)
         }
-        if !seesAll, let former = try records.formerPatient(shownIn: stored) {
+        if !seesAll, let former = try records.moves.formerPatient(shownIn: stored) {
             var theirs = data
             theirs.subject = former
             guard try decide(theirs, operation).isPermitted else { return false }

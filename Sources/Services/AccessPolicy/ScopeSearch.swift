@@ -3,17 +3,15 @@ import FHIRSearch
 package import RecordStore
 import SearchIndex
 
-extension Records {
-    /// Whether a scope can be limited by a search.
-    package func limits(_ type: String, by query: String) -> Bool {
-        index.scopeClauses(type, query) != nil
-    }
-}
-
 /// Searches that limit what an application may read, as in `patient/Observation.rs?category=…`.
 extension RecordIndex {
+    /// Whether a scope can be limited by a search.
+    package func limits(_ type: String, by query: String) -> Bool {
+        scopeClauses(type, query) != nil
+    }
+
     /// A scope's search as index clauses; `nil` if it has unknown or non-filter parameters.
-    fileprivate func scopeClauses(_ type: String, _ text: String) -> [IndexClause]? {
+    private func scopeClauses(_ type: String, _ text: String) -> [IndexClause]? {
         guard let pairs = try? QueryString.pairs(text), !pairs.isEmpty,
             let query = try? condition(type: type, pairs, base: nil),
             query.criteria.count == pairs.count

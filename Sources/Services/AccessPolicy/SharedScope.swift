@@ -28,9 +28,7 @@ package struct SharedScope {
         terms.records = Set(rows.map(\.record)).sorted().map { $0.bytes.field }
         return terms
     }
-}
 
-extension Records {
     /// Finds a patient of this member, and records about them.
     ///
     /// - Parameters:
@@ -38,26 +36,26 @@ extension Records {
     ///   - names: `Type/id` or ids of records; none for all.
     /// - Throws: `NodeError`: `notFound`; `forbidden` for what another member keeps;
     ///   `unprocessable` for another patient's record.
-    package func sharedScope(of subject: String, records names: [String]) throws -> SharedScope {
-        let patient = try row(named: subject, type: "Patient")
-        try state.requireOwn(patient.record, committer.member)
-        guard !patient.deleted, let name = try index.subject(of: patient.record) else {
+    package init(of subject: String, records names: [String], in records: Records) throws {
+        patient = try records.row(named: subject, type: "Patient")
+        try records.state.requireOwn(patient.record, records.committer.member)
+        guard !patient.deleted, let name = try records.index.subject(of: patient.record) else {
             throw NodeError(.gone, "this Patient was deleted")
         }
-        guard names.count <= SharedScope.recordsMax else {
+        guard names.count <= Self.recordsMax else {
             throw NodeError(
-                .tooLarge, "at most \(SharedScope.recordsMax) records can be listed at once",
+                .tooLarge, "at most \(Self.recordsMax) records can be listed at once",
                 hint: "list none to cover all of the patient's records, or split the request")
         }
-        let rows = try names.map { try row(named: $0, type: nil) }
+        rows = try names.map { try records.row(named: $0, type: nil) }
         for row in rows {
-            guard try index.subject(of: row.record) == name else {
+            guard try records.index.subject(of: row.record) == name else {
                 throw NodeError(
                     .unprocessable, "\(row.reference) does not belong to this patient",
                     hint: "files are included with the records that refer to them")
             }
         }
-        return SharedScope(patient: patient, name: name, rows: rows)
+        self.name = name
     }
 }
 

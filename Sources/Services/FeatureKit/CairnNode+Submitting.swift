@@ -24,13 +24,14 @@ extension CairnNode {
         if let name = items.lazy.compactMap(\.channel).first(where: { $0 != Self.channel }) {
             return await submit(items, to: name, caller, reader)
         }
-        var results = await records.submit(items, caller: caller, reader: reader) {
+        let submitter = IntentSubmitter(records, caller: caller, reader: reader) {
             [records, services] intent, stamps in
             try records.requireOnline()
             for validator in services.all((any IntentValidator).self) {
                 try await validator.validate(intent, stamps, reader)
             }
         }
+        var results = await submitter.submit(items)
         guard outbox.status.isEnabled else { return results }
         for (place, item) in items.enumerated() where item.contents.isEmpty {
             guard case .failure(let outage) = results[place], outage.code == .unavailable else {

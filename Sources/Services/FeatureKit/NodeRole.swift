@@ -64,7 +64,7 @@ extension CairnNode {
                 }
             }
             group.addTask { await self.asPrimary { await self.vault.tend() } }
-            group.addTask { await self.asPrimary { await self.records.tendUploads() } }
+            group.addTask { await self.asPrimary { await self.records.uploads.run() } }
             group.addTask { [upkeep, role] in
                 await upkeep.run { await role?.waitUntilPrimary() ?? true }
             }

@@ -178,7 +178,7 @@ package struct PatientRecordStore<Value: PatientRecordValue>: Sendable {
         defer { turn.end() }
         for entry in try await named(name) {
             let filing = entry.value.filing
-            _ = try await records.writePrivate(
+            _ = try await PrivateRecordWriter(records).write(
                 entry.row.record, after: entry.row, keys: [PrivateRecord.removedKey],
                 sources: Self.sources(of: filing), data: nil, subject: entry.found.data.subject,
                 sensitivity: entry.found.data.sensitivity)
@@ -202,7 +202,7 @@ package struct PatientRecordStore<Value: PatientRecordValue>: Sendable {
         guard filing.patient == nil || subject != nil, try !sources.contains(where: isGone) else {
             throw NodeError(.gone, "the record that this is about is no longer here")
         }
-        let row = try await records.writePrivate(
+        let row = try await PrivateRecordWriter(records).write(
             record, after: current,
             keys: [Value.kind, Self.key(name: filing.name)] + filing.keys.map(Self.searchKey),
             sources: sources, data: try JSONEncoder().encode(value).base64EncodedString(),

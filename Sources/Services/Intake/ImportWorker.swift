@@ -111,8 +111,8 @@ package final class ImportWorker: ImportFollower, PrimaryWorker, BlockObserver {
     }
 
     private func scan() async throws {
-        for type in FHIRDefinitions.shared.resourceTypes where Records.isMovable(type) {
-            for found in try await all(type, where: records.wasMoved) {
+        for type in FHIRDefinitions.shared.resourceTypes where RecordMoves.isMovable(type) {
+            for found in try await all(type, where: records.moves.wasMoved) {
                 jobs.add(.refile(found.row.record))
             }
         }

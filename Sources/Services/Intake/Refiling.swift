@@ -40,7 +40,7 @@ package struct Refiling: Sendable {
         var formerSubject: Identifier?
         let files = try index.files(namedBy: record).filter { id in
             guard let file = try index.current(type: "Binary", fhirID: id), !file.deleted,
-                let subject = try records.formerPatient(in: file, of: found)
+                let subject = try records.moves.formerPatient(in: file, of: found)
             else { return false }
             formerSubject = subject
             return true
@@ -69,8 +69,8 @@ package struct Refiling: Sendable {
                 .updating(row.reference, with: resource, etag: row.etag),
                 provenance(of: dropped, [former?.reference, row.reference].compactMap { $0 }),
             ]
-        _ = try await records.transaction(
-            JSONObject.transaction(all).bytes, files: contents, WriteRequest(caller: caller))
+        _ = try await BundleProcessor(records, WriteRequest(caller: caller)).transaction(
+            JSONObject.transaction(all).bytes, files: contents)
         stored = try await records.open(try records.index.current(record: row.record) ?? row)
     }
 

@@ -26,7 +26,7 @@ extension AccessControl {
         guard let classes = request.unseen[subject] else { return false }
         switch kind {
         case .written:
-            return try Identifier(hex: about).map { try records.mayHave(classes, $0) } ?? true
+            return try Identifier(hex: about).map { try records.index.mayHave(classes, $0) } ?? true
         case .read, .refused, .erased:
             guard let number = UInt64(about), number > 0 else { return true }
             let receipt = try log.receipts(after: number - 1, limit: 1).first
@@ -35,7 +35,7 @@ extension AccessControl {
             // What staff share reaches no sensitive data.
             guard let basis = try Digest(hex: about).flatMap(state.basis) else { return false }
             let terms = try records.vault.keystore.shareTerms(basis.opened.terms)
-            return try terms.map { try records.touches(classes, basis.opened, $0) } ?? true
+            return try terms.map { try records.index.touches(classes, basis.opened, $0) } ?? true
         default: return false
         }
     }

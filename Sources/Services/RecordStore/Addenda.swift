@@ -23,14 +23,6 @@ extension Records {
             .forbidden, "you may not write a Provenance with this id",
             hint: "let the server choose an id: POST it")
     }
-
-    /// The record that decides who reads the files that an import's note names.
-    func reader(through note: FoundRecord) throws -> FoundRecord {
-        guard note.data.share == nil, let record = note.row.addendumTo,
-            let holder = try index.found(record: record), holder.data.subject == note.data.subject
-        else { return note }
-        return holder
-    }
 }
 
 extension VersionRow {

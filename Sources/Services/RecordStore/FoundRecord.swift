@@ -11,6 +11,9 @@ package struct FoundRecord: Sendable {
         self.row = row
         self.data = data
     }
+
+    /// Whether it is about no patient, and so goes along with any record that refers to it.
+    package var isSupporting: Bool { data.subject == nil && !row.isImportNote }
 }
 
 extension RecordIndex {

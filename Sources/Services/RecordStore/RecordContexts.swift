@@ -190,19 +190,25 @@ enum ContextMark {
     }
 }
 
-extension Records {
+/// Resolves the names in a `ContextMark` to record ids, for consents that select by context.
+///
+/// A context that is unknown, deleted or nested too deeply becomes a placeholder that every denial
+/// matches, so a gap never opens a record.
+package struct ContextResolver: Sendable {
+    let index: RecordIndex
+
     /// Most contexts resolved for one record: visits can nest, even cyclically.
     private static let contextsMax = 256
 
     /// What the newest version of a record belongs to and who wrote it, as
     /// `AccessQuestion.contexts`.
-    package func contexts(of data: AccessedData) throws -> [Identifier] {
+    package func ids(of data: AccessedData) throws -> [Identifier] {
         let entries = try index.ask { try $0.entries(data.record) }
         return try contexts(ContextMark.names(in: entries), of: data.record, data.type)
     }
 
     /// The contexts of one version.
-    package func contexts(of stored: StoredVersion) throws -> [Identifier] {
+    package func ids(of stored: StoredVersion) throws -> [Identifier] {
         var names: [String] = []
         if stored.sidecar.form == .fhirJSON {
             let served = try stored.parsed()
@@ -221,7 +227,7 @@ extension Records {
         var known = Set(names)
         var place = 0
         while place < names.count {
-            guard place < Records.contextsMax else {
+            guard place < Self.contextsMax else {
                 found.formUnion(RecordContext.allAbsent)
                 break
             }
@@ -261,7 +267,7 @@ extension Records {
             let query = IndexQuery(
                 type: type,
                 clauses: [.token(parameter: "identifier", anyOf: [identifier]), CopyMark.absent],
-                limit: Records.contextsMax)
+                limit: Self.contextsMax)
             return try index.rows(query, in: .whole).map(\.row.reference)
         }
     }

@@ -34,7 +34,7 @@ import struct LedgerCore.Digest
         let row = try #require(patient.row)
         let gone = try await records.delete(type: "Patient", id: row.fhirID, node.request())
         #expect(try Self.commitment(node, gone) == "bytes 1")
-        let upload = try await records.beginFile(mediaType: "text/plain", node.request())
+        let upload = try FileUpload(records, mediaType: "text/plain", node.request())
         try await upload.append(Array("a letter".utf8))
         #expect(try Self.commitment(node, try await upload.finish()) == "bytes 1")
         let binary = #"{"resourceType":"Binary","contentType":"text/plain","data":"AAAA"}"#
@@ -69,7 +69,8 @@ import struct LedgerCore.Digest
                 #"{"resourceType":"Bundle","type":"\#(kind)","entry":[\#(all)]}"#.utf8)
             let reader = try BundleReader(try JSONDocument(parsing: bundle).root)
             let stamp = try StampedRequest(header: try #require(try stamps.bundle(reader)).header)
-            let outcome = try await records.bundle(bundle, node.request(stamp: stamp))
+            let outcome = try await BundleProcessor(records, node.request(stamp: stamp)).process(
+                bundle)
             #expect(outcome.entries.count == 3)
             for entry in outcome.entries {
                 guard case .written(let written) = entry else {

@@ -50,7 +50,8 @@ struct LabelTests {
             let bundle =
                 #"{"resourceType":"Bundle","type":"transaction","entry":["#
                 + entries.joined(separator: ",") + "]}"
-            _ = try await stage.records.bundle(Array(bundle.utf8), stage.node.request())
+            _ = try await BundleProcessor(stage.records, stage.node.request()).process(
+                Array(bundle.utf8))
             #expect(try await label("Observation", "o") == ["hiv"])
             #expect(try await label("DiagnosticReport", "r") == ["hiv"])
             let reference = #","code":{"text":"x"},"derivedFrom":[{"reference":"Observation/o"}]"#

@@ -99,7 +99,8 @@ struct MedicineTests {
                 + #""request":{"method":"PUT","url":"MedicationRequest/r"}},{"resource":"#
                 + #"{"resourceType":"Medication","id":"n"\#(Self.atazanavir)},"#
                 + #""request":{"method":"PUT","url":"Medication/n"}}]}"#
-            _ = try await stage.records.bundle(Array(bundle.utf8), stage.node.request())
+            _ = try await BundleProcessor(stage.records, stage.node.request()).process(
+                Array(bundle.utf8))
             #expect(try label("r") == ["hiv"])
         }
     }

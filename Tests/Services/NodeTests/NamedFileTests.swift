@@ -51,7 +51,7 @@ struct NamedFileTests {
             let (records, patient) = (stage.records, try await stage.create("Patient"))
             let url = "urn:uuid:00000000-0000-4000-8000-000000000001"
             let bytes = Array(String(repeating: "0123456789", count: size / 10).utf8)
-            func store(condition: String) async throws -> Records.BundleOutcome {
+            func store(condition: String) async throws -> BundleOutcome {
                 let body = """
                     {"resourceType":"Bundle","type":"transaction","entry":[
                     {"fullUrl":"\(url)",
@@ -61,8 +61,8 @@ struct NamedFileTests {
                     \(Self.content(patient, [url]))},
                     "request":{"method":"PUT","url":"DocumentReference/d"\(condition)}}]}
                     """
-                return try await records.transaction(
-                    Array(body.utf8), files: [url: bytes], stage.node.request())
+                return try await BundleProcessor(records, stage.node.request()).transaction(
+                    Array(body.utf8), files: [url: bytes])
             }
             await #expect(throws: NodeError.self) {
                 try await store(condition: #","ifMatch":"W/\"7\"""#)
@@ -70,7 +70,7 @@ struct NamedFileTests {
             #expect(try records.index.rows(IndexQuery(type: "Binary"), in: .whole).isEmpty)
 
             _ = try await store(condition: "")
-            let erased = try await records.erasureScope(.subject(patient))
+            let erased = try await records.erasure.scope(.subject(patient))
             let file = try await records.file(
                 id: try #require(erased.first { $0.type == "Binary" }).fhirID)
             #expect(file.sidecar.mediaType == "image/png" && file.sizeBytes == bytes.count)

@@ -44,7 +44,8 @@ struct NodeLifeTests {
         let node = try await TestNode(folder.path)
         var count = 0
         for bundle in try SharedData.files("synthea-r4").map(SharedData.bytes) {
-            let outcome = try await node.node.records.bundle(bundle, node.request())
+            let outcome = try await BundleProcessor(node.node.records, node.request()).process(
+                bundle)
             for entry in outcome.entries {
                 guard case .written = entry else {
                     if case .failed(let error) = entry { Testing.Issue.record("\(error)") }

@@ -169,7 +169,7 @@ struct OutboxTests {
             _ = try await EscrowStage.give(
                 "people", Wire.encode(grant), version: 1, at: stage.nodes.node)
             try await stage.put("a", "Erased")
-            let scope = try await stage.records.erasureScope(.subject("a")).map(\.record)
+            let scope = try await stage.records.erasure.scope(.subject("a")).map(\.record)
             let act = ErasureContractCommand.request(
                 records: scope, ground: "unlawful", reason: "checked")
             try await stage.orderUnseen("erasure", act.bytes)

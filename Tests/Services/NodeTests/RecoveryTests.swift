@@ -105,7 +105,7 @@ struct RecoveryTests {
     @Test func readNoFiles() async throws {
         let folder = try TestFolder()
         var node = try await TestNode(folder.path)
-        let upload = try await node.node.records.beginFile(mediaType: "a/b", node.request())
+        let upload = try FileUpload(node.node.records, mediaType: "a/b", node.request())
         try await upload.append([UInt8](repeating: 1, count: 8_500_000))
         let row = try #require(try await upload.finish().row)
         try await node.stop()

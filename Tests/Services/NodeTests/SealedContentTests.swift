@@ -83,8 +83,7 @@ import struct LedgerCore.Digest
         let records = node.node.records
         let ada = try Self.person(node)
         let sealed = try Self.seal(Self.text, try SealingCard(ada))
-        let upload = try await records.beginFile(
-            mediaType: Envelope.mediaType, node.request())
+        let upload = try FileUpload(records, mediaType: Envelope.mediaType, node.request())
         try await upload.append(sealed)
         let row = try #require(try await upload.finish().row)
         let file = try await records.file(id: row.fhirID)
@@ -117,7 +116,7 @@ import struct LedgerCore.Digest
         let folder = try TestFolder()
         let node = try await TestNode(folder.path, configure: { $0.files.provenBytesMax = 3 })
         func prove(_ content: [UInt8], opening: Bool) async throws {
-            let upload = try await node.node.records.beginFile(mediaType: "a/b", node.request())
+            let upload = try FileUpload(node.node.records, mediaType: "a/b", node.request())
             try await upload.append(content)
             let row = try required(try await upload.finish().row)
             _ = try await node.node.proofs.proof(of: row.record, version: nil, opening: opening)
@@ -137,7 +136,7 @@ import struct LedgerCore.Digest
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)
         let (access, records) = (node.node.access, node.node.records)
-        let upload = try await records.beginFile(mediaType: "a/b", node.request())
+        let upload = try FileUpload(records, mediaType: "a/b", node.request())
         try await upload.append([1, 2, 3])
         let file = try required(try await upload.finish().row)
         let data = String(repeating: "A", count: 2 << 20)
@@ -152,7 +151,7 @@ import struct LedgerCore.Digest
         var reader = try access.reader(
             AccessRequest(node.caller, purpose: .treat, workstation: ""), access.trail(), records)
         reader.room = ResponseMemoryBudget { bytes in asked.withLock { $0.append(bytes) } }
-        try await reader.requireProvable(file.record, isOpened: true, version: nil)
+        try await reader.lookup.requireProvable(file.record, isOpened: true, version: nil)
         _ = try await reader.read(type: "DocumentReference", id: document.fhirID)
         #expect(asked.withLock { $0 } == [3, body.count])
         try await node.stop()

@@ -65,7 +65,7 @@ struct SightTests {
 
             // Who names records by their office comes to know that they are there.
             let officer = Viewer(stage.node.node, [.privacyOfficer])
-            _ = try await officer.request { try $0.named("Patient/\(patient)", type: "Patient") }
+            _ = try await officer.request { try $0.lookup.named("Patient/\(patient)") }
             #expect(officer.notes.all.map { $0.map(\.kind) } == [[.listing]])
 
             // Filed with somebody else by mistake, and corrected: the first version stays hidden.
@@ -112,7 +112,8 @@ struct SightTests {
                 #"{"request":{"method":"GET","url":"DocumentReference/\#($0)"}}"#
             }.joined(separator: ",")
             let batch = #"{"resourceType":"Bundle","type":"batch","entry":[\#(entries)]}"#
-            let answers = try await stage.records.bundle(Array(batch.utf8), try nurse.writing())
+            let answers = try await BundleProcessor(stage.records, try nurse.writing()).process(
+                Array(batch.utf8))
             let refusals = answers.entries.compactMap { entry in
                 if case .failed(let error) = entry { error.code } else { nil as NodeError.Code? }
             }
@@ -131,8 +132,8 @@ struct SightTests {
             for (limit, expected) in [(2, Array(ids[1...])), (3, ids)] {
                 let rows = try await Viewer(stage.node.node, [.nurse]).request { reader in
                     let record = try await reader.read(type: "Patient", id: patient).row.record
-                    return try reader.versions(
-                        ofPatient: record, type: "Observation", atMost: limit)
+                    return try reader.compartment(record).versions(
+                        type: "Observation", atMost: limit)
                 }
                 #expect(rows.map(\.fhirID) == expected)
             }
@@ -169,7 +170,7 @@ struct SightTests {
             let record = try #require(Identifier(hex: id))
             let taken = await #expect(throws: NodeError.self) {
                 try await nurse.request {
-                    try await $0.requireProvable(record, isOpened: true, version: 1)
+                    try await $0.lookup.requireProvable(record, isOpened: true, version: 1)
                 }
             }
             #expect(taken?.code == .notFound)
@@ -197,7 +198,7 @@ struct SightTests {
             #expect(deleted.effect == .unchanged && deleted.row == nil)
             #expect(try await records.read(type: "Observation", id: hidden).row.version == 2)
             // Nor do shares name them.
-            #expect(try await nurse.request { try $0.knows("Observation/\(hidden)") } == false)
+            #expect(try await !nurse.request { try $0.lookup.knows("Observation/\(hidden)") })
 
             // A second Q-1 is not made, and this one is not shown.
             let quetzal =
@@ -281,7 +282,7 @@ struct SightTests {
                 let writing = try nurse.writing()
                 let request = WriteRequest(
                     caller: writing.caller, idempotencyKey: "again", reader: writing.reader)
-                return try await stage.records.bundle(bundle, request).isReplay
+                return try await BundleProcessor(stage.records, request).process(bundle).isReplay
             }
             #expect(try await !send())
             #expect(try await send())

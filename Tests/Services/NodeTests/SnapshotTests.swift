@@ -331,7 +331,8 @@ struct SnapshotTests {
                 count: 400)
             let all = entries.joined(separator: ",")
             let bundle = #"{"resourceType":"Bundle","type":"transaction","entry":[\#(all)]}"#
-            _ = try await node.node.records.bundle(Array(bundle.utf8), node.request())
+            _ = try await BundleProcessor(node.node.records, node.request()).process(
+                Array(bundle.utf8))
             let written = node.node.engine.head.tip.height
             passSecond()
             try await TwoNodes.eventually("a seal is begun") {

@@ -16,7 +16,7 @@ import Vault
 
     private func begin(_ node: TestNode, _ stamp: StampedRequest? = nil) async throws -> Identifier
     {
-        try await node.node.records.beginUpload(
+        try await node.node.records.uploads.begin(
             id: nil, mediaType: "image/png", ifMatch: nil, lengthBytes: nil,
             node.request(stamp: stamp)
         ).id
@@ -29,7 +29,7 @@ import Vault
         let part = UploadPart(
             offset: UInt64(range.lowerBound), isLast: isLast, lengthBytes: nil, isSigned: false)
         let bytes = Array(file[range])
-        let answer = try await node.node.records.append(
+        let answer = try await node.node.records.uploads.append(
             part, to: id, node.request(stamp: stamp), interrupt: {}
         ) { take in try await take(bytes) }
         guard case .finished(let outcome) = answer else { return nil }
@@ -37,7 +37,7 @@ import Vault
     }
 
     private func size(_ node: TestNode, _ id: Identifier) async throws -> UInt64 {
-        try await node.node.records.upload(id, node.request(), interrupt: {}).sizeBytes
+        try await node.node.records.uploads.status(of: id, node.request(), interrupt: {}).sizeBytes
     }
 
     /// Why the rest was not taken, and whether that ended the upload.
@@ -105,14 +105,14 @@ import Vault
         try await nodes.connect()
         try await nodes.agree()
         let records = nodes.node.records
-        let id = try await records.beginUpload(
+        let id = try await records.uploads.begin(
             id: nil, mediaType: "image/png", ifMatch: nil, lengthBytes: nil, nodes.request()
         ).id
         func end(with bytes: [UInt8]) async throws -> WriteOutcome? {
             let part = UploadPart(
                 offset: UInt64(file.count - bytes.count), isLast: true, lengthBytes: nil,
                 isSigned: false)
-            let answer = try await records.append(
+            let answer = try await records.uploads.append(
                 part, to: id, nodes.request(), interrupt: {}
             ) { take in
                 if !bytes.isEmpty { try await take(bytes) }
@@ -153,7 +153,7 @@ import Vault
         let records = node.node.records
         let id = try await begin(node)
         _ = try await append(node, id, 0..<200_000)
-        _ = try await records.uploads.with(id, interrupt: {}) { draft in
+        _ = try await records.uploadTable.with(id, interrupt: {}) { draft in
             var sidecar = draft.sidecar
             sidecar.contentBytes = draft.sizeBytes
             let sealed = try await draft.upload.seal(sidecar: sidecar.bytes)
@@ -165,7 +165,7 @@ import Vault
             try await draft.setIntent(ReceivedIntent(bytes: intent))
         }
         let end = UploadPart(offset: 200_000, isLast: true, lengthBytes: nil, isSigned: false)
-        _ = try await records.append(end, to: id, node.request(), interrupt: {}) { _ in }
+        _ = try await records.uploads.append(end, to: id, node.request(), interrupt: {}) { _ in }
         #expect(try node.node.vault.takeEnded(before: 2, limit: 10) == [])
         #expect(node.node.orphans.tally.versions == 0)
         try await node.stop()
@@ -218,7 +218,7 @@ import Vault
         let other = Caller(
             person: Identifier(using: &random), member: node.caller.member, roles: [.nurse],
             tier: .ownKey, key: nil, evidence: .zero)
-        _ = try await node.node.records.beginUpload(
+        _ = try await node.node.records.uploads.begin(
             id: nil, mediaType: "image/png", ifMatch: nil, lengthBytes: nil,
             WriteRequest(caller: other))
         try await node.stop()
@@ -229,11 +229,11 @@ import Vault
         var node = try await TestNode(folder.path)
         let id = try await begin(node)
         _ = try await append(node, id, 0..<100_000)
-        try await node.node.records.cancelOldUploads()
+        try await node.node.records.uploads.cancelExpired()
         #expect(try await size(node, id) == 100_000)
         try await node.stop()
         node = try await TestNode(folder.path, configure: { $0.files.uploadSeconds = 0 })
-        try await node.node.records.cancelOldUploads()
+        try await node.node.records.uploads.cancelExpired()
         do {
             _ = try await size(node, id)
             Issue.record("it is still there")

@@ -66,8 +66,8 @@ struct WriteConditionTests {
                 for number in 0..<24 {
                     let ids = number.isMultiple(of: 2) ? ["a", "b", "c"] : ["c", "b", "a"]
                     group.addTask {
-                        _ = try await node.node.records.bundle(
-                            WriteConditionTests.put(ids), node.request())
+                        _ = try await BundleProcessor(node.node.records, node.request()).process(
+                            WriteConditionTests.put(ids))
                     }
                     group.addTask {
                         _ = try await node.node.records.update(
@@ -137,8 +137,8 @@ struct WriteConditionTests {
     @Test func aConditionIsAskedOfAllRecords() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)
-        _ = try await node.node.records.bundle(
-            WriteConditionTests.put((0..<130).map { "p\($0)" }), node.request())
+        _ = try await BundleProcessor(node.node.records, node.request()).process(
+            WriteConditionTests.put((0..<130).map { "p\($0)" }))
         try await node.stop()
         var planning = IndexPlanning()
         planning.judgesFor = .zero
@@ -225,7 +225,8 @@ struct WriteConditionTests {
             let match = entry(#","identifier":[{"system":"s","value":"1"}]"#)
             let entries = [entry(""), match, match].joined(separator: ",")
             let bundle = #"{"resourceType":"Bundle","type":"transaction","entry":[\#(entries)]}"#
-            let outcome = try await node.node.records.bundle(Array(bundle.utf8), node.request())
+            let outcome = try await BundleProcessor(node.node.records, node.request()).process(
+                Array(bundle.utf8))
             let effects = outcome.entries.map { entry in
                 if case .written(let write) = entry {
                     write.effect
@@ -252,7 +253,8 @@ struct WriteConditionTests {
                 + #""ifNoneExist":"\#(criteria)"}}"#
             let bundle =
                 #"{"resourceType":"Bundle","type":"transaction","entry":[\#(entry),\#(entry)]}"#
-            let outcome = try await stage.records.bundle(Array(bundle.utf8), try nurse.writing())
+            let outcome = try await BundleProcessor(stage.records, try nurse.writing()).process(
+                Array(bundle.utf8))
             let written = outcome.entries.compactMap { entry in
                 if case .written(let write) = entry { write } else { nil as WriteOutcome? }
             }
@@ -274,7 +276,8 @@ struct WriteConditionTests {
                     + #""request":{"method":"POST","url":"Patient","ifNoneExist":"\#(criteria)"}}"#,
             ].joined(separator: ",")
             let bundle = #"{"resourceType":"Bundle","type":"transaction","entry":[\#(entries)]}"#
-            let outcome = try await node.node.records.bundle(Array(bundle.utf8), node.request())
+            let outcome = try await BundleProcessor(node.node.records, node.request()).process(
+                Array(bundle.utf8))
             let written = outcome.entries.compactMap { entry in
                 if case .written(let write) = entry { write } else { nil as WriteOutcome? }
             }

@@ -107,8 +107,8 @@ package struct MedicationList: Sendable {
         let reader = reader.forPeople()
         let nowMs = Int64(clamping: reader.records.clock())
         let rows = try (Self.types + ["MedicationDispense"]).flatMap { type in
-            try reader.versions(
-                ofPatient: patient, type: type, atMost: Self.recordsMax,
+            try reader.compartment(patient).versions(
+                type: type, atMost: Self.recordsMax,
                 onlyActive: !withPast && type == "MedicationRequest")
         }
         let versions = try await open(rows, reader)

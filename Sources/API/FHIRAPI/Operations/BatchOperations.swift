@@ -13,7 +13,7 @@ extension FHIRHandler {
 
     /// Their response entries, by position.
     func operations(
-        in body: [UInt8], after outcome: Records.BundleOutcome
+        in body: [UInt8], after outcome: BundleOutcome
     ) async throws -> [Int: BundleWriter.Entry] {
         let refused = outcome.entries.indices.filter {
             if case .failed = outcome.entries[$0] { true } else { false }

@@ -46,7 +46,7 @@ extension FHIRHandler {
         try input.allow([])
         let type = call.arguments.isEmpty ? nil : try call.resourceType()
         guard let type, call.arguments.count > 1 else {
-            return Self.answer(try reader.metaInUse(type: type))
+            return Self.answer(try MetaInventory(reader).meta(type: type))
         }
         return try Self.answer(
             of: try await reader.read(

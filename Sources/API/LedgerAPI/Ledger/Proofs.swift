@@ -28,7 +28,7 @@ extension LedgerHandler {
 
     func proofOfResource() async throws -> Response {
         let (type, id) = (try call.resourceType(), try call.resourceID())
-        return try await proof(of: try reader.record(type: type, id: id))
+        return try await proof(of: try reader.lookup.record(type: type, id: id))
     }
 
     /// What the state holds under a key, or that it holds nothing there.
@@ -92,7 +92,7 @@ extension LedgerHandler {
                 .forbidden, "your roles do not allow reading the record's content",
                 hint: "omit the opening parameter")
         }
-        try await reader.requireProvable(record, isOpened: opening, version: version)
+        try await reader.lookup.requireProvable(record, isOpened: opening, version: version)
         let bytes = try await node.proofs.proof(
             of: record, version: version, opening: opening,
             state: parameters.value("state") == "true",

@@ -35,7 +35,8 @@ extension LedgerHandler {
 
     /// Where a record, or all of a patient's records, are stored.
     func storagePlaces() async throws -> PlacesReport {
-        let rows = try await reader.erasureScope(handlers.erasureTarget(parameters), all: true)
+        let rows = try await reader.lookup.erasureScope(
+            handlers.erasureTarget(parameters), all: true)
         let places = try await node.places(of: rows)
         return PlacesReport(
             records: places.records, versions: places.versions, packs: places.packs,
@@ -133,7 +134,7 @@ struct PlacesReport: Codable, APIDescribed {
 
 extension Handlers {
     /// The target that the query names: one record, or all of a patient's records.
-    package func erasureTarget(_ parameters: FHIRParameters) throws -> Records.ErasureTarget {
+    package func erasureTarget(_ parameters: FHIRParameters) throws -> ErasureTarget {
         switch (parameters.value("record"), parameters.value("subject")) {
         case (let record?, nil): return .record(record)
         case (nil, let subject?): return .subject(subject)

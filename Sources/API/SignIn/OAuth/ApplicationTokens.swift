@@ -8,6 +8,7 @@ package import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import RecordStore
 import Replication
 
 /// Tokens for applications (RFC 6749, 7009, 7662; SMART App Launch 2.2).
@@ -56,7 +57,8 @@ extension SignInHandler {
         case "refresh_token":
             issued = try applications.refresh(
                 try form.require("refresh_token"), client: client.id, key: key,
-                isProven: client.isConfidential, scope: form["scope"], isSearch: records.limits,
+                isProven: client.isConfidential, scope: form["scope"],
+                isSearch: records.index.limits,
                 nowMs: nowMs)
         case "client_credentials":
             issued = try applications.issue(
@@ -110,7 +112,7 @@ extension SignInHandler {
                 .unauthorizedClient,
                 "client_credentials requires a client with keys and a --person at this member")
         }
-        let asked = AskedScopes(scopes, for: .service, isSearch: records.limits)
+        let asked = AskedScopes(scopes, for: .service, isSearch: records.index.limits)
         guard !asked.grants.isEmpty else {
             throw OAuthError(
                 .invalidScope, "scope must include a system scope, such as system/*.read")

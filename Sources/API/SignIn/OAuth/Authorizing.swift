@@ -196,7 +196,7 @@ extension SignInHandler {
             ? request.scopes.replacing("offline_access", with: "online_access") : request.scopes
         let scopes = AskedScopes(
             wanted, for: .person(patient: patient, profile: profile),
-            isSearch: records.limits)
+            isSearch: records.index.limits)
         guard !scopes.grants.isEmpty || scopes.isIdentified else {
             throw request.sentBack(
                 OAuthError(.invalidScope, "this user cannot grant any of the requested scopes"))

@@ -110,7 +110,7 @@ extension QuestionnairesFeature: PageContributor, ChartContributor {
         -> [PatientAction]
     {
         guard try QuestionnaireHandler(context).isClinician, patient.sidecar.origin == nil,
-            try !context.reader.own("Questionnaire", [], atMost: 1).isEmpty
+            try !QuestionnaireHandler.own("Questionnaire", [], atMost: 1, context.reader).isEmpty
         else { return [] }
         return [
             PatientAction(

@@ -43,7 +43,7 @@ private struct IdentityMatcher: PatientMatcher {
     func patient(describedBy described: JSONView, mayCorrect: Bool, as reader: RecordReader) throws
         -> FoundRecord?
     {
-        switch try reader.identify(described, mayCorrect: mayCorrect) {
+        switch try PatientResolver(reader).identify(described, mayCorrect: mayCorrect) {
         case .known(let found): found
         case .unknown: nil
         case .unclear(let reason): throw Unmappable(reason)

@@ -86,7 +86,8 @@ extension RowResources {
         guard record.sender == nil, let row = record.row else {
             return record.sender == source.sender
         }
-        guard let note = try records.provenances("target", row).first(where: \.row.isImportNote)
+        guard
+            let note = try records.index.provenances("target", row).first(where: \.row.isImportNote)
         else { return false }
         return try await records.open(note.row).parsed()["activity"]?.code == "csv"
     }

@@ -77,6 +77,6 @@ private struct ErasureValidator: IntentValidator {
     let records: Records
 
     func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?) async throws {
-        try await records.requireAllowed(intent, reader)
+        try await ErasureRules(records).requireAllowed(intent, reader)
     }
 }

@@ -72,7 +72,7 @@ extension ShareExchange: PrimaryWorker {
 
 extension ShareExchange: IntentValidator {
     package func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?) throws {
-        try reader?.requireMayShare(intent)
+        try reader?.lookup.requireMayShare(intent)
     }
 }
 

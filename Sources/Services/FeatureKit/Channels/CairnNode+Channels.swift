@@ -30,15 +30,15 @@ extension CairnNode {
                         try await validator.validate(transaction.intent, item.stamps, on: channel)
                     }
                     transactions.append(transaction)
-                } catch { failures[place] = Records.problem(error) }
+                } catch { failures[place] = IntentSubmitter.problem(error) }
             }
             var decided = await channel.engine.submit(transactions)[...]
             return items.indices.map { place in
                 if let failure = failures[place] { return .failure(failure) }
                 return decided.removeFirst().map { SubmittedOutcome(receipt: $0.receipt) }
-                    .mapError(Records.problem)
+                    .mapError(IntentSubmitter.problem)
             }
-        } catch { return items.map { _ in .failure(Records.problem(error)) } }
+        } catch { return items.map { _ in .failure(IntentSubmitter.problem(error)) } }
     }
 
     /// The ledger would refuse other contracts too, but keep their commands in its chain.

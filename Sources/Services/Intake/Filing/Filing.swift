@@ -119,7 +119,8 @@ struct Filing {
                 let isMove =
                     waiting.isContested && item.finish != nil && item.authority == .registers
                 let files = Set([waiting.original.reference, waiting.content.reference])
-                let notes = isMove ? [reader.withholding(files, of: patient.row.reference)] : []
+                let notes =
+                    isMove ? [Original.withholding(files, of: patient.row.reference, reader)] : []
                 waiting.complete(patient: patient.row.fhirID, provenance: provenance)
                 _ = try await reader.commit([waiting.entry] + notes)
             }

@@ -67,7 +67,7 @@ package struct Original: Equatable, Sendable {
 
     func upload(_ input: ImportInput, _ records: Records, _ request: WriteRequest) async throws {
         guard try !isStored(in: records) else { return }
-        let upload = try await records.beginFile(id: id, mediaType: mediaType, request)
+        let upload = try FileUpload(records, id: id, mediaType: mediaType, request)
         do {
             if let large = input.large {
                 try await large.forEachPiece(upload.append)
@@ -85,16 +85,16 @@ package struct Original: Equatable, Sendable {
     package func read(_ reader: RecordReader) async throws -> [UInt8] {
         try await reader.content(of: try await reader.file(id: id))
     }
-}
 
-extension RecordReader {
     /// The entry of a Provenance that keeps files from everybody, since they name a second patient.
-    package func withholding(_ files: Set<String>, of patient: String) -> JSONObject {
+    package static func withholding(
+        _ files: Set<String>, of patient: String, _ reader: RecordReader
+    ) -> JSONObject {
         var random = SystemRandomNumberGenerator()
-        let provenance = records.provenance(
+        let provenance = reader.records.provenance(
             of: [patient],
             .concept("urn:cairn:import", "withholding", "Withholding of an original"),
-            by: request.caller.person,
+            by: reader.request.caller.person,
             entities: files.sorted().map { ImportTransaction.entity($0, JSONObject(["url": $0])) })
         return .putting(
             "Provenance", id: "\(Records.withdrawalPrefix)\(Identifier(using: &random))", provenance

@@ -82,7 +82,7 @@ extension ImportWorker {
         guard !files.isEmpty else { return }
         // Only an earlier version of its item names a correction that was corrected again.
         let items = try await all("Task", [QueueItem.isItem]) { $0.row.version > 1 }
-        let superseded = Set(try await records.files(of: items.map(\.row), all: true))
+        let superseded = Set(try await records.erasure.files(of: items.map(\.row), all: true))
         for row in files.map(\.row) where !superseded.contains(row) {
             let file = try await records.file(id: row.fhirID)
             let head = try await records.head(of: file, bytes: ImportFormat.headBytes)
@@ -102,8 +102,7 @@ extension ImportWorker {
     }
 
     private func write(_ item: QueueItem, as author: AccessRequest) async throws {
-        let bundle = JSONObject.transaction([item.entry])
-        _ = try await records.bundle(bundle.bytes, WriteRequest(caller: author.caller))
+        try await BundleProcessor(records, WriteRequest(caller: author.caller)).write([item.entry])
     }
 
     /// Whether an item without a patient cannot be ruled out to be about this Patient.

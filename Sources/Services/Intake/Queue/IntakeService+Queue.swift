@@ -33,12 +33,7 @@ extension IntakeService {
     package func open(_ found: some Sequence<FoundRecord>, _ reader: RecordReader) async throws
         -> [QueueItem]
     {
-        var items: [QueueItem] = []
-        try await reader.scan(Array(found)) { stored in
-            if let item = try QueueItem(stored) { items.append(try item.shown(to: reader)) }
-            return true
-        }
-        return items
+        try await reader.opening(Array(found)) { try QueueItem($0)?.shown(to: reader) }
     }
 
     /// What a replay reads, audited.
@@ -225,10 +220,7 @@ extension RecordReader {
     package func commit(_ entries: [JSONObject], files: [String: [UInt8]] = [:]) async throws
         -> [WriteOutcome]
     {
-        let bundle = JSONObject.transaction(entries)
-        let outcome = try await records.transaction(bundle.bytes, files: files, writeRequest)
-        return outcome.entries.compactMap {
-            if case .written(let outcome) = $0 { outcome } else { nil }
-        }
+        try await BundleProcessor(records, writeRequest)
+            .transaction(JSONObject.transaction(entries).bytes, files: files).written
     }
 }

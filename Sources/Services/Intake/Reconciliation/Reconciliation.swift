@@ -63,7 +63,7 @@ package final class Reconciliation {
         while next < patients.count {
             let patient = patients[next]
             next += 1
-            let linked = try records.references("link", of: patient.record).map(\.id)
+            let linked = try records.index.references("link", of: patient.record).map(\.id)
             guard !linked.isEmpty else { continue }
             let back = ReferenceMatch(type: "Patient", id: patient.fhirID)
             let clauses: [IndexClause] = [

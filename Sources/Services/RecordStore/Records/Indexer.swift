@@ -86,7 +86,7 @@ package final class Indexer: Sendable {
             if version.row.type == GuardianMark.type { wards.append(former) }
             guard version.patient != former else { continue }
             left.insert(former)
-            guard Records.isMovable(version.row.type) else { continue }
+            guard RecordMoves.isMovable(version.row.type) else { continue }
             provenances += try index.ask {
                 try $0.resources(
                     naming: version.row.fhirID, type: version.row.type, parameter: "target")

@@ -1,3 +1,4 @@
+import Contracts
 import FHIR
 import NodeSupport
 
@@ -48,7 +49,7 @@ extension Records {
             type, id, match.map { String($0.version) }, planner.request.reader)
         let target = try planner.updateTarget(
             after: stored.row, type: type, id: id, ifMatch: ifMatch, position: position)
-        let before = try patchable(stored)
+        let before = try stored.patchable()
         let resource = try patch.apply(to: before)
         try planner.validate(resource, type: type)
         return Patched(
@@ -56,13 +57,26 @@ extension Records {
             settled: Set(ReferenceFinder.references(in: before).map(\.text)))
     }
 
-    /// A version as it is served. A file is served as a Binary without its data, which a patch
+    /// Reads through the author's access, if the request has one.
+    func read(
+        _ type: String, _ id: String, _ version: String?, _ reader: (any WriteAuthorizer)?
+    ) async throws -> StoredVersion {
+        if let reader {
+            return try await reader.read(type: type, id: id, version: version, to: .read)
+        }
+        guard let version else { return try await read(type: type, id: id) }
+        return try await read(type: type, id: id, version: version)
+    }
+}
+
+extension StoredVersion {
+    /// The resource to patch. A file is served as a Binary without its data, which a patch
     /// would store in its place.
-    func patchable(_ stored: StoredVersion) throws -> JSONView {
-        guard stored.sidecar.form == .fhirJSON else {
+    func patchable() throws -> JSONView {
+        guard sidecar.form == .fhirJSON else {
             throw NodeError(
                 .unprocessable, "a file cannot be patched", hint: "PUT its new content")
         }
-        return try stored.parsed()
+        return try parsed()
     }
 }

@@ -1,6 +1,7 @@
 package import FHIR
 package import LedgerCore
 import SearchIndex
+import Vault
 
 /// Links between records and people on the ledger, and versions' ledger positions.
 extension Records {
@@ -44,6 +45,22 @@ extension Records {
     package struct Place: Sendable {
         package let transaction: Digest
         package let height: UInt64
+    }
+
+    /// The `Sidecar.patient` for a Patient record. The mapping survives erasure of the Patient
+    /// alone, and index rebuilds, so that consents still cover the other records.
+    package func subject(ofPatient record: Identifier) throws -> Identifier? {
+        let keystore = vault.keystore
+        // FHIR ids contain no slash, so this cannot collide with one.
+        let name = "Patient/\(record)"
+        if let subject = try index.subject(of: record) {
+            _ = try keystore.patient(named: name) { subject }
+            return subject
+        }
+        let earlier = try keystore.patient(named: name) { nil }
+        if try index.count(ofSubject: earlier) > 0 { return earlier }
+        try keystore.forgetPatient(named: name)
+        return nil
     }
 }
 

@@ -136,12 +136,14 @@ extension Records {
         _ request: WriteRequest, _ repeated: RepeatedWrite, on selector: ResourceSelector? = nil,
         _ plan: (Planner) async throws -> PlannedWrite?
     ) async throws -> WriteOutcome {
-        let idempotency = try idempotencyReservation(request, entry: 0)
+        let idempotency = try replays.reservation(request, entry: 0)
         let turn = await turns.take(selector.map { [$0.target(repeated.type)] } ?? [])
         defer { turn.end() }
         var attempt = 1
         while true {
-            if let idempotency, let earlier = try await replay(idempotency, of: repeated) {
+            if let idempotency,
+                let earlier = try await replays.outcome(under: idempotency, of: repeated)
+            {
                 return earlier
             }
             let planner = try self.planner(request)
@@ -194,21 +196,6 @@ extension Records {
         guard again, attempt <= Records.attemptsMax else {
             throw LedgerProblem.error(refusal.reason)
         }
-    }
-
-    /// The reservation for the request's idempotency key.
-    func idempotencyReservation(_ request: WriteRequest, entry: Int) throws
-        -> IdempotencyReservation?
-    {
-        guard let key = request.idempotencyKey else { return nil }
-        guard (1...ReservationKeys.idempotencyKeyBytesMax).contains(key.utf8.count),
-            key.utf8.allSatisfy({ (0x21...0x7e).contains($0) })
-        else {
-            throw NodeError(
-                .badRequest, "Idempotency-Key must have 1 to 255 visible ASCII characters",
-                hint: "use a random one, such as a UUID, for each new request")
-        }
-        return reservationKeys.idempotency(author: request.caller.person, key: key, entry: entry)
     }
 }
 

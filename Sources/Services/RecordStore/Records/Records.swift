@@ -6,8 +6,10 @@ package import NodeSupport
 package import Replication
 package import Vault
 
-/// FHIR interactions on encrypted records: turns requests into transactions, and reads records
-/// back.
+/// Reads and writes single encrypted records. Bundles, uploads and signed intents have types of
+/// their own, which build on it.
+///
+/// Its reads make no access decision and write no audit event: a request uses a `RecordReader`.
 ///
 /// Writes return when they are durable in chain and vault and visible in state and index. Every
 /// failure is a `NodeError`.
@@ -23,7 +25,7 @@ package final class Records: Sendable {
 
     /// File size limits.
     package let files: FileLimits
-    let uploads: UploadTable
+    let uploadTable: UploadTable
 
     /// Which codes say that data are sensitive.
     package let sensitivity: SensitivityTable
@@ -50,8 +52,30 @@ package final class Records: Sendable {
         self.hearing = hearing
         files = configuration.files
         sensitivity = try SensitivityFile.read(configuration.directory)
-        uploads = try UploadTable(committer.vault)
+        uploadTable = try UploadTable(committer.vault)
     }
+
+    /// The queue of records that are about to get their patient.
+    package var unfiled: UnfiledRecords { committer.indexer.grown.unfiled }
+
+    /// Grows with every indexed block and, at a node with an outbox, with every pending write. For
+    /// caches of what the index says.
+    package var revision: UInt64 {
+        get throws {
+            let indexer = committer.indexer
+            return try (index.appliedHeight ?? 0)
+                + (indexer.queue == nil ? 0 : indexer.changes.sequence)
+        }
+    }
+
+    // MARK: Collaborators
+
+    package var moves: RecordMoves { RecordMoves(index: index, keystore: vault.keystore) }
+    package var imports: ImportedFiles { ImportedFiles(index: index, moves: moves) }
+    var replays: IdempotentReplay { IdempotentReplay(records: self) }
+    package var uploads: UploadService { UploadService(records: self) }
+    package var erasure: ErasureResolver { ErasureResolver(records: self) }
+    package var contexts: ContextResolver { ContextResolver(index: index) }
 
     // MARK: Reading
 
@@ -140,6 +164,24 @@ package final class Records: Sendable {
         guard let number = UInt32(version), String(number) == version,
             let row = try index.version(record: current.record, number)
         else { throw NodeError.noVersion(of: current.type) }
+        return row
+    }
+
+    /// The newest version of a record, named by `Type/id`, its id of that type, or its ledger id.
+    package func row(named text: String, type: String?) throws -> VersionRow {
+        // Many clients choose FHIR ids that look like record ids.
+        if let type, let row = try index.current(type: type, fhirID: text) { return row }
+        if let record = Identifier(hex: text) {
+            guard let row = try index.current(record: record), !row.isPrivate else {
+                throw try state.missing(type ?? "record", text)
+            }
+            return row
+        }
+        let parts = text.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
+        let (kind, id) = parts.count == 2 ? (parts[0], parts[1]) : (type ?? "", text)
+        guard parts.count <= 2, type == nil || type == kind,
+            let row = try index.current(type: kind, fhirID: id)
+        else { throw try state.missing(type ?? "record", id) }
         return row
     }
 

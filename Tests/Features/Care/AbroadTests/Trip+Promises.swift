@@ -135,7 +135,7 @@ extension Trip {
         #expect(try await ada.find("DocumentReference?_security=PSY").count == 1)
         try await abroad.vote(BridgeCommand.remove("home"))
         try await abroad.stop(abroad[0])
-        let records = try await home[0].node.records.erasureScope(.subject("ada")).map(\.record)
+        let records = try await home[0].node.records.erasure.scope(.subject("ada")).map(\.record)
         let act = ErasureContractCommand.request(
             records: records, ground: "unlawful", reason: "checked")
         let id = try await officer.stamp("erasure", act.bytes)

@@ -60,7 +60,8 @@ struct ArrivalTests {
         let trail = access.trail()
         let reader = try access.reader(
             AccessRequest(try doctor.caller, purpose: .treat, workstation: "test"), trail, records)
-        #expect(try await reader.notices(sinceMs: nil).contains { $0.kind == .arrived })
+        #expect(
+            try await NoticeReader(reader).notices(sinceMs: nil).contains { $0.kind == .arrived })
         try await trail.settle(reader.request)
         let found = try #require(try records.index.found(record: report))
         let subject = try #require(found.data.subject)

@@ -30,7 +30,7 @@ extension SharingParty {
     }
 
     fileprivate func linked(to record: Identifier) throws -> Set<Identifier> {
-        Set(try reader.links.linked(to: record).map(\.record))
+        Set(try reader.access.links.linked(to: record).map(\.record))
     }
 
     fileprivate func decide(_ action: LinkAction, _ id: String, _ other: String) async throws {
@@ -74,7 +74,7 @@ struct LinkTests {
         let share = try await clinic.send(copy, to: hospital)
         #expect(try hospital.linked(to: local) == [copy] && hospital.linked(to: copy) == [local])
         #expect(try await hospital.queue() == [PatientPair(local, twin)])
-        #expect(try hospital.reader.links.index.linkable().isSuperset(of: [local, copy]))
+        #expect(try hospital.reader.access.links.index.linkable().isSuperset(of: [local, copy]))
         try await hospital.decide(.unlink, "h", "twin")
         #expect(try await hospital.queue().isEmpty)
 
@@ -114,13 +114,13 @@ struct LinkTests {
         let here = try await hospital.register("h", "Raphael", number: nil)
         let there = try await clinic.register("c", "Rafael")
         func missing() async throws -> [Identifier?] {
-            try await clinic.reader.missingMembers(asking: there).map(\.patient)
+            try await clinic.reader.missing.members(asking: there).map(\.patient)
         }
         try await hospital.send(here, to: clinic)
         let queued = try clinic.node.reviewQueue.copies(like: there, for: clinic.reader)
         #expect(queued.map(\.other.record) == [here] && queued.first?.comparison.given == .close)
         #expect(try await missing() == [here])
-        #expect(try await clinic.reader.show(patient: "c").details == "born 12 April 1961")
+        #expect(try await clinic.reader.patients.show(patient: "c").details == "born 12 April 1961")
         try await clinic.decide(.unlink, "c", "\(here)")
         #expect(try await missing().isEmpty)
         try await nodes.stop()
@@ -143,10 +143,11 @@ struct LinkTests {
         #expect(merged.contains(#""active":false"#) && merged.contains("replaced-by"))
         #expect(try desk.linked(to: kept) == [duplicate])
         #expect(try await desk.served("Patient", "kept")?.contains(#""replaces""#) == true)
-        let erased = try await desk.records.erasureScope(.subject("dup"))
+        let erased = try await desk.records.erasure.scope(.subject("dup"))
         #expect(erased.map(\.type).sorted() == ["Linkage", "Patient"])
         #expect(try await desk.queue().isEmpty)
-        let found = try await desk.reader.likelyDuplicates(of: JSONDocument(parsing: merged).root)
+        let found = try await desk.reader.patients.likelyDuplicates(
+            of: JSONDocument(parsing: merged).root)
         #expect(found.map(\.row.fhirID) == ["kept"])
         await #expect(throws: NodeError.self) { try await desk.decide(.merge, "kept", "dup") }
 
@@ -158,7 +159,7 @@ struct LinkTests {
         #expect(try await desk.queue().isEmpty)
 
         try await desk.decide(.link, "dup", "kept")
-        let scope = try await desk.records.erasureScope(.subject("dup"))
+        let scope = try await desk.records.erasure.scope(.subject("dup"))
         #expect(scope.map(\.type).sorted() == ["Linkage", "Patient"])
         try await desk.erase(duplicate)
         #expect(try desk.linked(to: kept).isEmpty)
@@ -172,13 +173,16 @@ struct LinkTests {
         let maren = try await Speaking(.patient, at: desk)
         try await desk.register("open")
         try await desk.register("hidden", identifier: maren.personIdentifier)
-        let resource = try await desk.reader.show(patient: "open").resource
+        let resource = try await desk.reader.patients.show(patient: "open").resource
         #expect(try await desk.queue().count == 1)
         var objection = ConsentDraft()
         objection.forbids = true
         try await maren.say(objection, of: "hidden")
         #expect(try await desk.queue().isEmpty)
-        #expect(try await desk.reader.likelyDuplicates(of: resource).map(\.row.fhirID) == ["open"])
+        #expect(
+            try await desk.reader.patients.likelyDuplicates(of: resource).map(\.row.fhirID) == [
+                "open"
+            ])
         try await test.stop()
     }
 
@@ -198,8 +202,8 @@ struct LinkTests {
         try await TwoNodes.eventually("it is linked") { try hospital.linked(to: local) == [copy] }
         #expect(try hospital.linked(to: copy) == [local])
         // Staff have no basis for that copy.
-        let patient = try await hospital.reader.show(patient: "h").patient
-        #expect(try await hospital.reader.relations(of: patient).isEmpty)
+        let patient = try await hospital.reader.patients.show(patient: "h").patient
+        #expect(try await hospital.reader.patients.relations(of: patient).isEmpty)
         #expect(try hospital.node.reviewQueue.copies(like: local, for: hospital.reader).isEmpty)
         // Her person id on somebody else's Patient links nothing.
         try await hospital.register("h", "Ingrid", number: nil, identifier: here.personIdentifier)
@@ -215,9 +219,9 @@ struct LinkTests {
         let (hospital, clinic) = try await nodes.parties()
         let maren = try await Speaking(.patient, at: hospital)
         let record = try await hospital.register("h", identifier: maren.personIdentifier)
-        let patient = try await hospital.reader.show(patient: "h").patient
+        let patient = try await hospital.reader.patients.show(patient: "h").patient
         func answer() async throws -> String? {
-            try await MatchResponder(links: hospital.reader.links)
+            try await MatchResponder(links: hospital.reader.access.links)
                 .match(patient.registration.demographics.forOtherMembers, for: clinic.caller)?
                 .record
         }

@@ -36,7 +36,7 @@ import Threads
             let output = try await BlockingPool.run { try Self.client(arguments) }
             #expect(output.hasSuffix("checked\n"), "\(output)")
 
-            let files = try await member.node.records.erasureScope(.subject("ada"))
+            let files = try await member.node.records.erasure.scope(.subject("ada"))
                 .filter { $0.type == "Binary" }
             #expect(files.count > 5)
             try await member.erase(patient: "ada")

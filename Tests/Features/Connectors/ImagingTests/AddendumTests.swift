@@ -28,7 +28,7 @@ import Testing
             let node = scanner.member.node
             records = node.records
             #expect(try await scanner.stow(Array(ct.files.prefix(listed))).status == 200)
-            study = try node.records.studies(uid: uid, in: .whole)[0].row
+            study = try node.records.studies.find(uid: uid, in: .whole)[0].row
             hold = await node.services[IntakeService.self].turn(on: ["refile \(study.record)"])
             // Each comes twice at once, and is stored once.
             for file in ct.files.dropFirst(listed) {
@@ -78,7 +78,7 @@ import Testing
             let erased = try await Stage("2.25.6", doctor)
             defer { erased.hold.end() }
             let files = try erased.files
-            let scope = try await erased.records.erasureScope(.record(erased.study.reference))
+            let scope = try await erased.records.erasure.scope(.record(erased.study.reference))
             let notes = try erased.addenda.map(\.row.fhirID)
             #expect(files.count == 6 && Set(files + notes).isSubset(of: scope.map(\.fhirID)))
             try await network[0].erase(patient: "ada")

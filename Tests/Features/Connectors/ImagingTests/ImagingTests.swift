@@ -44,7 +44,7 @@ import Testing
             try await share(from: member, with: network[1])
             try await listOnlyWhatIsServed(network[1].administrator)
 
-            let files = try await member.node.records.erasureScope(.subject("ada"))
+            let files = try await member.node.records.erasure.scope(.subject("ada"))
                 .filter { $0.type == "Binary" }
             #expect(files.count > ct.slices)
             try await member.erase(patient: "ada")
@@ -70,7 +70,7 @@ import Testing
         let reader = try intake.reader(for: try scanner.caller, workstation: "test")
         let store = InstanceStore(
             importer: services[DICOMImporter.self], intake: intake, reader: reader)
-        let study = try #require(try await reader.ownStudy(uid: series.study))
+        let study = try #require(try await reader.studies.ownStudy(uid: series.study))
         #expect(try await scanner.send("DELETE", "/fhir/\(study.row.reference)").status < 300)
         let late = try IncomingInstance(series.file(2))
         func fileCount() throws -> Int {

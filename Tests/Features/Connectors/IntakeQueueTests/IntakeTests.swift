@@ -294,7 +294,7 @@ private struct Confidential: Importer {
         let id = try await nurse.queue(row).id
         let item = try await nurse.post("/api/v1/intake/\(id)/discard", json: #"{"reason":"Test"}"#)
         #expect(try await Self.stored([row], at: member) == [row])
-        let scope = try await member.node.records.erasureScope(
+        let scope = try await member.node.records.erasure.scope(
             .record(try item.json.at("record") ?? ""))
         let act = ErasureContractCommand.request(
             records: scope.map(\.record), ground: "unlawful", reason: "checked")

@@ -89,7 +89,7 @@ import Testing
         try await stage.move(report)
         #expect(try await stage.status(of: message.file) == [404, 404, 404])
         try await stage.wait(until: clinic, has: false, [message.file])
-        let scope = try await stage.member.node.records.erasureScope(.subject("ben"))
+        let scope = try await stage.member.node.records.erasure.scope(.subject("ben"))
         #expect(scope.map(\.reference).contains(message.file))
         try await stage.move(report, to: "ada")
         #expect(try await stage.status(of: message.file) == [200, 200, 404])

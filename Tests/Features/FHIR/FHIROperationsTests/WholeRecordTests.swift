@@ -45,7 +45,7 @@ struct WholeRecordTests {
             let outer = try await doctor.get("/fhir/Provenance/outer")
             #expect(outer.header("cairn-sensitivity")?.contains("hiv") == true)
 
-            let scope = try await member.node.records.erasureScope(.record("Observation/o"))
+            let scope = try await member.node.records.erasure.scope(.record("Observation/o"))
             #expect(scope.map(\.fhirID).sorted() == ["o", "outer", "p"])
 
             // As an earlier release left it: an erasure covers it, and the next start files it.
@@ -184,7 +184,7 @@ struct WholeRecordTests {
             // It is filed under the other patient.
             #expect(try await clerk.exported("$export?_type=Appointment") == [])
             #expect(
-                try await member.node.records.erasureScope(.record("Observation/oa")).count == 1)
+                try await member.node.records.erasure.scope(.record("Observation/oa")).count == 1)
             try await changes(since: finished, nurse)
 
             try member.object(to: nurse, patient: "b")
@@ -252,7 +252,7 @@ extension TestMember {
     }
 
     fileprivate func erasable(_ patient: String) async throws -> [String] {
-        try await node.records.erasureScope(.subject(patient)).map(\.fhirID).sorted()
+        try await node.records.erasure.scope(.subject(patient)).map(\.fhirID).sorted()
     }
 
     fileprivate func object(to person: TestPerson, patient: String) throws {

@@ -252,7 +252,7 @@ struct ClaimFlowTests {
             }
             #expect(try left() == 4)
             try await stage.network.stop(insurer)
-            let records = try await hospital.node.records.erasureScope(.subject("41"))
+            let records = try await hospital.node.records.erasure.scope(.subject("41"))
             let act = ErasureContractCommand.request(
                 records: records.map(\.record), ground: "unlawful", reason: "checked")
             try await hospital.enrol(.privacyOfficer).stamp("erasure", act.bytes)

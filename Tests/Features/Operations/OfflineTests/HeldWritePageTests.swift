@@ -17,7 +17,7 @@ struct HeldWritePageTests {
     @Test func anErasureIsNotReportedBeforeTheDecision() async throws {
         try await OfflineSite.with { site in
             let erasure = ErasureContractCommand.request(
-                records: try await site.clinic.node.records.erasureScope(.subject("ada")).map(
+                records: try await site.clinic.node.records.erasure.scope(.subject("ada")).map(
                     \.record),
                 ground: "unlawful", reason: "checked")
             try await site.cut()
@@ -102,7 +102,7 @@ struct HeldWritePageTests {
             #expect(reply.status == 409 && reply.shows("other records: 1"), "\(reply.text)")
 
             func erase(_ patient: String) async throws -> Digest {
-                let scope = try await node.records.erasureScope(.subject(patient)).map(\.record)
+                let scope = try await node.records.erasure.scope(.subject(patient)).map(\.record)
                 let command = ErasureContractCommand.request(
                     records: scope, ground: "unlawful", reason: "checked")
                 return try await officer.stamp("erasure", command.bytes)

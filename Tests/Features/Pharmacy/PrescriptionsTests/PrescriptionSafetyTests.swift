@@ -206,7 +206,7 @@ extension PrescriptionStage {
         try await net.eventually("the pharmacy's copy of the override is withdrawn") {
             try await !pharmacists[1].get("/fhir/DetectedIssue").text.contains("Lipitor")
         }
-        let erased = try await net[0].node.records.erasureScope(
+        let erased = try await net[0].node.records.erasure.scope(
             .record("AllergyIntolerance/Lipitor"))
         #expect(erased.map(\.type).sorted() == ["AllergyIntolerance", "DetectedIssue"])
         expect(

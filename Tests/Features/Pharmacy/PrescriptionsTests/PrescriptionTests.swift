@@ -226,7 +226,7 @@ struct PrescriptionTests {
             for _ in 0..<3 {
                 let name = try #require(
                     try await pharmacist.dispense(token, "1").json.at("dispense"))
-                rows += try await records.erasureScope(.record(name))
+                rows += try await records.erasure.scope(.record(name))
             }
             try await net.eventually("the dispenses arrive") {
                 try await stage.doctor.find("MedicationDispense?patient=41").count == 3

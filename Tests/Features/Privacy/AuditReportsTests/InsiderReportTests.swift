@@ -291,7 +291,7 @@ import Testing
                 + #""request":{"method":"PUT","url":"Observation/\#(place)"}}"#
         }.joined(separator: ",")
         let bundle = #"{"resourceType":"Bundle","type":"transaction","entry":[\#(entries)]}"#
-        _ = try await test.node.records.bundle(Array(bundle.utf8), test.request())
+        _ = try await BundleProcessor(test.node.records, test.request()).process(Array(bundle.utf8))
         let nurse = try await Speaking(.nurse, at: hospital)
         var note = AccessNote(.opening, of: try test.node.subject(ofPatient: "41"), nil)
         note.step = .ownCare

@@ -114,8 +114,8 @@ struct LaterConsentTests {
         let (hospital, clinic) = try await nodes.parties()
         let ada = try await Speaking(.patient, at: hospital)
         let patient = try await hospital.put("Patient", "41", ada.identifier)
-        let upload = try await hospital.records.beginFile(
-            mediaType: "text/plain", WriteRequest(caller: hospital.caller))
+        let upload = try FileUpload(
+            hospital.records, mediaType: "text/plain", WriteRequest(caller: hospital.caller))
         try await upload.append([1, 2, 3])
         let file = try required(try await upload.finish().row).record
         try await hospital.put("Practitioner", "author")

@@ -189,7 +189,7 @@ struct ErasureCertificateTests {
     @Test func withoutADecisionThereIsNone() async throws {
         try await ErasureStage.with { stage in
             let (_, observations) = try await stage.patient()
-            let scope = try await stage.records.erasureScope(
+            let scope = try await stage.records.erasure.scope(
                 .record("Observation/\(observations[0])"))
             let asked = try await stage.give(
                 .request(records: scope.map(\.record), ground: "patient-request", reason: nil))

@@ -19,8 +19,8 @@ extension ErasureTests {
     @Test func aLegalHoldStopsItUntilItIsLifted() async throws {
         try await ErasureStage.with { stage in
             let (patient, observations) = try await stage.patient()
-            let target = Records.ErasureTarget.record("Observation/\(observations[0])")
-            let records = try await stage.records.erasureScope(.record("Patient/\(patient)"))
+            let target = ErasureTarget.record("Observation/\(observations[0])")
+            let records = try await stage.records.erasure.scope(.record("Patient/\(patient)"))
             let hold = try await stage.give(
                 .hold(records: records.map(\.record), patients: true, reason: "lawsuit"))
             #expect(hold.refusal == nil)
@@ -52,7 +52,7 @@ extension ErasureTests {
             rule.trigger = "change"
             rule.years = 10
             #expect(try await stage.give(.retention([rule])).refusal == nil)
-            let target = Records.ErasureTarget.record("Observation/\(observations[0])")
+            let target = ErasureTarget.record("Observation/\(observations[0])")
             await #expect {
                 try await stage.erase(target, ground: "retention-ended")
             } throws: {

@@ -36,7 +36,7 @@ struct ErasureTests {
             #expect(await stage.problem("Observation", observations[1]) == nil)
             #expect(await stage.problem("Patient", patient) == nil)
             await #expect(throws: NodeError.self) {
-                try await stage.records.erasureScope(.record("Observation/\(observations[0])"))
+                try await stage.records.erasure.scope(.record("Observation/\(observations[0])"))
             }
             // Nothing follows it, under its id either.
             let again =
@@ -79,7 +79,7 @@ struct ErasureTests {
             let body = #"{"resourceType":"Patient","id":"\#(own)"}"#
             _ = try await stage.records.update(
                 type: "Patient", id: own, body: Array(body.utf8), stage.node.request())
-            #expect(try await stage.records.erasureScope(.subject(own)).map(\.fhirID) == [own])
+            #expect(try await stage.records.erasure.scope(.subject(own)).map(\.fhirID) == [own])
         }
     }
 
@@ -98,8 +98,8 @@ struct ErasureTests {
             ].joined(separator: ",")
             let bundle = #"{"resourceType":"Bundle","type":"transaction","entry":[\#(entries)]}"#
             func send() async throws -> [VersionRow?] {
-                let outcome = try await stage.records.bundle(
-                    Array(bundle.utf8), stage.node.request(key: "k"))
+                let outcome = try await BundleProcessor(stage.records, stage.node.request(key: "k"))
+                    .process(Array(bundle.utf8))
                 return outcome.entries.map { entry in
                     if case .written(let write) = entry { write.row } else { nil as VersionRow? }
                 }
@@ -120,8 +120,8 @@ struct ErasureTests {
             let about =
                 #","status":"current","content":[{"attachment":{"url":"Binary/\#(file)"}}]"#
             let document = try await stage.create("DocumentReference", about)
-            let target = Records.ErasureTarget.record("DocumentReference/\(document)")
-            let scope = try await stage.records.erasureScope(target)
+            let target = ErasureTarget.record("DocumentReference/\(document)")
+            let scope = try await stage.records.erasure.scope(target)
             #expect(Set(scope.map(\.fhirID)) == [file, document])
 
             // Who asks for the record alone, as patients do, does not leave the file behind.
@@ -133,7 +133,7 @@ struct ErasureTests {
             #expect(try await stage.give(decision).refusal?.contains("Binary/\(file)") == true)
 
             _ = try await stage.create("DocumentReference", about)
-            #expect(try await stage.records.erasureScope(target).map(\.fhirID) == [document])
+            #expect(try await stage.records.erasure.scope(target).map(\.fhirID) == [document])
             #expect(try await stage.give(decision).refusal == nil)
             _ = try await stage.node.node.certificates.certificate(asked.id)
             #expect(await stage.problem("Binary", file) == nil)
@@ -164,7 +164,7 @@ struct ErasureTests {
                 let document = try required(made.row).reference
                 let isRead = try await nurse.refusal("Binary/\(file)") == nil
                 #expect(isRead == isOwn, "\(server)")
-                let scope = try await stage.records.erasureScope(.record(document))
+                let scope = try await stage.records.erasure.scope(.record(document))
                 #expect(scope.map(\.fhirID).contains(file) == isOwn, "\(server)")
             }
         }

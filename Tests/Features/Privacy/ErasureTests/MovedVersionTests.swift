@@ -29,7 +29,7 @@ struct MovedVersionTests {
                     + #"{"actor":{"reference":"Patient/cy"},"status":"accepted"}]"#)
             let joint = try hospital.node.records.row(named: "Appointment/joint", type: nil)
             func outcome(ofErasing patient: String) async throws -> String {
-                let rows = try await hospital.node.records.erasureScope(.subject(patient))
+                let rows = try await hospital.node.records.erasure.scope(.subject(patient))
                 let act = ErasureContractCommand.request(
                     records: rows.map(\.record), ground: "unlawful", reason: "checked")
                 let id = try await officer.stamp("erasure", act.bytes)

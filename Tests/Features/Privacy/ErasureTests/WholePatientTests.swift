@@ -31,7 +31,7 @@ struct WholePatientTests {
                 "Patient", "old",
                 #","link":[{"type":"replaced-by","other":{"reference":"Patient/ada"}}]"#)
             try await stage.officer.stamp("erasure", Self.hold(duplicate))
-            let scope = { try await hospital.node.records.erasureScope(.subject("ada")) }
+            let scope = { try await hospital.node.records.erasure.scope(.subject("ada")) }
             let patient = try #require(try await scope().first { $0.type == "Patient" }).record
             try stage.subscribe(stage.ada)
             try stage.subscribe(hospital.administrator, to: "ada")

@@ -19,7 +19,7 @@ extension Story {
 
     /// Notes her files and the ids of copies, once the features have given her their data.
     func takeStock() async throws {
-        for row in try await hospital.node.records.erasureScope(.subject(ada)) {
+        for row in try await hospital.node.records.erasure.scope(.subject(ada)) {
             paths.append("/api/v1/proofs/\(row.record)?opening=true")
             // A claim's id is the same at the insurer.
             if row.type == "Binary" || promises.contains(where: { $0.record == row.reference }),

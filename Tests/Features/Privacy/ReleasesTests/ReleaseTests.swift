@@ -83,7 +83,7 @@ struct ReleaseTests {
         let (access, trail) = (party.node.access, party.node.access.trail())
         let request = AccessRequest(try other.caller, purpose: .hoperat, workstation: "test")
         let reader = try access.reader(request, trail, party.records)
-        #expect(try await reader.releases().count == 1)
+        #expect(try await reader.access.releases.all(shownTo: reader).count == 1)
         try await trail.settle(request)
         let stored = try await party.records.read(type: "Observation", id: "\(record)")
         let subject = try required(stored.sidecar.patient)
@@ -96,7 +96,7 @@ struct ReleaseTests {
         let reader = try access.reader(
             AccessRequest(try person.caller, purpose: .patrqt, workstation: "test"), trail,
             person.party.records)
-        #expect(try await reader.releases().count == 1)
+        #expect(try await reader.access.releases.all(shownTo: reader).count == 1)
         try await trail.settle(reader.request)
     }
 

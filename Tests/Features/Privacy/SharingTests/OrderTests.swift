@@ -137,8 +137,8 @@ struct OrderTests {
             "Organization", "lab",
             #","identifier":[{"system":"urn:cairn:member","value":"\#(laboratory.member)"}]"#)
         for patient in ["41", "42"] { try await hospital.put("Patient", patient) }
-        let upload = try await hospital.records.beginFile(
-            mediaType: "text/plain", WriteRequest(caller: hospital.caller))
+        let upload = try FileUpload(
+            hospital.records, mediaType: "text/plain", WriteRequest(caller: hospital.caller))
         try await upload.append([1, 2, 3])
         let file = try required(try await upload.finish().row).record
         func about(_ patient: String) -> String {

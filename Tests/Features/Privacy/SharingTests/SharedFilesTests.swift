@@ -22,8 +22,9 @@ struct SharedFilesTests {
     static func write(
         _ content: [UInt8], as id: Identifier? = nil, at party: SharingParty
     ) async throws -> Identifier {
-        let upload = try await party.records.beginFile(
-            id: id.map { "\($0)" }, mediaType: "text/plain", WriteRequest(caller: party.caller))
+        let upload = try FileUpload(
+            party.records, id: id.map { "\($0)" }, mediaType: "text/plain",
+            WriteRequest(caller: party.caller))
         try await upload.append(content)
         return try required(try await upload.finish().row).record
     }
@@ -327,8 +328,8 @@ struct SharedFilesTests {
         let bundle =
             #"{"resourceType":"Bundle","type":"transaction","entry":["#
             + entries.joined(separator: ",") + "]}"
-        _ = try await hospital.records.bundle(
-            Array(bundle.utf8), WriteRequest(caller: hospital.caller))
+        _ = try await BundleProcessor(hospital.records, WriteRequest(caller: hospital.caller))
+            .process(Array(bundle.utf8))
         _ = try await hospital.create(
             "Observation", #","status":"final","code":{"text":"x"},"# + about)
         // Nothing comes but by hand.

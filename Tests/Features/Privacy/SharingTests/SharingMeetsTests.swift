@@ -190,8 +190,8 @@ struct SharingMeetsTests {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")
-        let upload = try await hospital.records.beginFile(
-            mediaType: "text/plain", WriteRequest(caller: hospital.caller))
+        let upload = try FileUpload(
+            hospital.records, mediaType: "text/plain", WriteRequest(caller: hospital.caller))
         try await upload.append([1, 2, 3])
         let file = try #require(try await upload.finish().row).record
         var shares: [Digest] = []
@@ -207,7 +207,7 @@ struct SharingMeetsTests {
             }
         }
         let own = try await clinic.create("DocumentReference", Self.document(nil, file))
-        let scope = try await clinic.records.erasureScope(.record("\(own)"))
+        let scope = try await clinic.records.erasure.scope(.record("\(own)"))
         #expect(scope.map(\.record) == [own])
 
         let state = clinic.node.engine.state

@@ -203,8 +203,8 @@ struct SharingTests {
         // The second spans packs.
         for size in [1_000, 9 << 20] {
             let content = [UInt8](repeating: UInt8(truncatingIfNeeded: size >> 3), count: size)
-            let upload = try await hospital.records.beginFile(
-                mediaType: "text/plain", WriteRequest(caller: hospital.caller))
+            let upload = try FileUpload(
+                hospital.records, mediaType: "text/plain", WriteRequest(caller: hospital.caller))
             try await upload.append(content)
             files.append((try #require(try await upload.finish().row).record, content))
         }
@@ -258,8 +258,8 @@ struct SharingTests {
         let nurse = Viewer(clinic.node, [.nurse])
         var files: [Identifier] = []
         for _ in 0..<2 {
-            let upload = try await hospital.records.beginFile(
-                mediaType: "text/plain", WriteRequest(caller: hospital.caller))
+            let upload = try FileUpload(
+                hospital.records, mediaType: "text/plain", WriteRequest(caller: hospital.caller))
             try await upload.append([1, 2, 3])
             let file = try #require(try await upload.finish().row).record
             try await hospital.put(

@@ -129,7 +129,7 @@ extension JSONView {
         #expect(try await stranger.get("/api/v1/patients/exome/variants").status == 404)
         #expect(try await doctor.find("DocumentReference?patient=exome&_security=GDIS").count == 1)
         // The Patient, the DocumentReference, the file and three blocks.
-        let rows = try await member.node.records.erasureScope(.subject("exome"))
+        let rows = try await member.node.records.erasure.scope(.subject("exome"))
         #expect(rows.count == 6)
         try await member.erase(patient: "exome")
         for row in rows {

@@ -155,7 +155,7 @@ extension ReportingStory {
     /// The backup has one report as a file of release 0.5.0, and one as a copy.
     func erasureOutlastsARestore() async throws {
         for id in ["old", "moved"] {
-            let scope = try await hospital.node.records.erasureScope(.record("Condition/\(id)"))
+            let scope = try await hospital.node.records.erasure.scope(.record("Condition/\(id)"))
             let report = try required(scope.first(where: \.isPrivate)).record
             let act = ErasureContractCommand.request(
                 records: scope.map(\.record), ground: "unlawful", reason: "checked")

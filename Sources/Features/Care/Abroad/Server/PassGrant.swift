@@ -28,7 +28,7 @@ struct PassGrant {
         guard access.clock() < scope.untilMs, try access.state.erasure(of: record) == nil,
             let patient = try access.records.index.found(record: record),
             !patient.row.deleted, let subject = patient.data.subject,
-            let signer = try await access.records.speaker(person, for: subject),
+            let signer = try await access.records.authority.speaker(person, for: subject),
             signer.capacity != .witnessed
         else { return nil }
         (self.scope, self.patient, self.clinician) = (scope, patient, clinician)

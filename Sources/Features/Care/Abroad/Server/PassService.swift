@@ -163,7 +163,8 @@ extension PassService: MemberCallHandler {
 extension PassService: ForeignConsentSource {
     /// The patient and privacy officers know of all passes, and a guardian of those they signed.
     func passes(of subject: Identifier, for caller: Caller) async throws -> [TravelPass] {
-        let capacity = try await access.records.speaker(caller.person, for: subject)?.capacity
+        let capacity = try await access.records.authority.speaker(caller.person, for: subject)?
+            .capacity
         return try await passes.all(ofSubject: subject).map(\.value).filter {
             capacity == .patient || $0.signer == caller.person || caller.holds(.privacyOfficer)
         }

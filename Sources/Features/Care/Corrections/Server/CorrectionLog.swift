@@ -372,7 +372,8 @@ extension CorrectionLog: BackgroundWorker {
 extension CorrectionLog: RecordNoticeSource {
     func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
         try await events(readBy: reader.request.caller.person).map { event in
-            let about = try reader.readable(event.record)?.row.reference ?? event.entry.record
+            let about =
+                try reader.corrections.readable(event.record)?.row.reference ?? event.entry.record
             return Notice(kind: .corrected, atMs: event.noticedMs, about: about)
         }
     }

@@ -121,12 +121,3 @@ extension CorrectionRequests: MemberCallHandler {
         return true
     }
 }
-
-extension RecordReader {
-    /// Reports to their home members that the caller is shown some requests.
-    func noteRead(of requests: [CorrectionRequest]) throws {
-        for origin in requests.compactMap(\.content.origin).compactMap({ Identifier(hex: $0) }) {
-            try noteRead(ofSharedValue: origin)
-        }
-    }
-}

@@ -86,8 +86,9 @@ final class CorrectionRequests: Sendable {
         for reader: RecordReader, where isMeant: (CorrectionRequest) -> Bool = { _ in true }
     ) async throws -> [(request: CorrectionRequest, row: VersionRow)] {
         try await unanswered { $0.isLocal && isMeant($0) }.compactMap { request in
-            guard let row = try index.current(record: request.record), try reader.mayCorrect(row),
-                try reader.readable(request.patient) != nil
+            guard let row = try index.current(record: request.record),
+                try reader.corrections.mayCorrect(row),
+                try reader.corrections.readable(request.patient) != nil
             else { return nil }
             return (request, row)
         }

@@ -53,7 +53,7 @@ struct Corrector {
                 .unprocessable, "this \(type) cannot be corrected in this way",
                 hint: "write its next version through the FHIR API")
         }
-        guard try reader.mayCorrect(stored.row) else {
+        guard try reader.corrections.mayCorrect(stored.row) else {
             throw NodeError(
                 .forbidden, "you may read this \(type), but not correct it",
                 hint: "ask a clinician who treats the patient")
@@ -133,7 +133,7 @@ struct Corrector {
             try requests.answer(
                 $0, outcome: outcome, reason: correction == .move ? nil : reason, by: author)
         }
-        let written = try await reader.write(entries)
+        let written = try await reader.corrections.write(entries)
         await requests.close(settled)
         // Fixes the moment after which a read is one of the new version.
         await node.access.corrections.refresh()
@@ -179,10 +179,11 @@ struct Corrector {
                     .unprocessable, "this patient is registered only at another member",
                     hint: "register them here first")
             }
-            var all = try await withResults() + reader.entries(importedFrom: stored)
+            var all = try await withResults() + reader.corrections.entries(importedFrom: stored)
             // Earlier reasons are about the right patient's data, too.
-            let reasons = try await reader.withoutRoleLimits().provenances(of: all.map(\.row))
-            guard try reasons.allSatisfy({ try reader.knows($0.row.reference) }) else {
+            let reasons = try await reader.withoutRoleLimits().corrections.provenances(
+                of: all.map(\.row))
+            guard try reasons.allSatisfy({ try reader.lookup.knows($0.row.reference) }) else {
                 throw NodeError(
                     .forbidden, "this record has earlier corrections that your role cannot move",
                     hint: "ask a doctor or a nurse to move it")
@@ -242,11 +243,7 @@ struct Corrector {
 
     /// The record, with the results that a report, panel or questionnaire consists of.
     private func withResults() async throws -> [StoredVersion] {
-        var all = [stored]
-        try await reader.scan(extracted()) {
-            all.append($0)
-            return true
-        }
+        var all = try await [stored] + reader.opened(all: extracted())
         var next = 0
         while next < all.count {
             let whole = try all[next].parsed()
@@ -305,46 +302,6 @@ extension JSONView {
         let code = "entered-in-error"
         return self["status"]?.string == code || self["lifecycleStatus"]?.string == code
             || self["verificationStatus"]?.hasCode([code]) == true
-    }
-}
-
-extension RecordReader {
-    /// Whether the caller's roles and the access decision let them correct a record.
-    func mayCorrect(_ row: VersionRow) throws -> Bool {
-        guard Correction.isAllowed(request.caller, type: row.type),
-            let found = try records.index.found(record: row.record), found.data.share == nil
-        else { return false }
-        return try judge(found, .write).decision.isPermitted
-    }
-
-    /// The Provenances of some records' corrections that the caller may read, the oldest first.
-    func provenances(of rows: [VersionRow]) async throws -> [StoredVersion] {
-        let targets = rows.map { ReferenceMatch(type: $0.type, id: $0.fhirID) }
-        let query = IndexQuery(
-            type: "Provenance",
-            clauses: [.reference(parameter: "target", anyOf: targets), .isCorrection],
-            limit: Corrector.provenancesMax)
-        var all: [StoredVersion] = []
-        try await scan(try records.index.rows(query, in: scope)) { stored in
-            // Every Provenance names its Patient, without a version.
-            let prefixes = rows.map { "\($0.reference)/_history/" }
-            let isMeant = try stored.parsed().references("target").contains { target in
-                prefixes.contains { target.literal?.hasPrefix($0) ?? false }
-            }
-            if isMeant { all.append(stored) }
-            return true
-        }
-        return all
-    }
-
-    /// Writes the entries of a transaction as the caller.
-    @discardableResult
-    func write(_ entries: [JSONObject]) async throws -> [VersionRow] {
-        let bundle = JSONObject.transaction(entries)
-        let request = WriteRequest(caller: request.caller, reader: self)
-        return try await records.bundle(bundle.bytes, request).entries.compactMap {
-            if case .written(let outcome) = $0 { outcome.row } else { nil }
-        }
     }
 }
 

@@ -38,10 +38,10 @@ struct MovedRecords: MoveRule {
     }
 
     func complete(moveOf record: Identifier, by caller: () throws -> Caller) async throws {
-        guard let formers = try index.found(record: record).map(records.formerPatients(of:))
+        guard let formers = try index.found(record: record).map(records.moves.formerPatients(of:))
         else { return }
         for (former, before) in formers.sorted(by: { $0.value.version < $1.value.version }) {
-            guard let found = try index.found(record: record), Records.isMovable(before.type),
+            guard let found = try index.found(record: record), RecordMoves.isMovable(before.type),
                 let height = try index.places(of: record)
                     .last(where: { $0.row.version > before.version })?.place.height
             else { return }
@@ -53,8 +53,7 @@ struct MovedRecords: MoveRule {
                 entries.append(removal(of: [before], from: patient, by: Self.agent(try caller())))
             }
             guard !entries.isEmpty else { continue }
-            let bundle = JSONObject.transaction(entries)
-            _ = try await records.bundle(bundle.bytes, WriteRequest(caller: try caller()))
+            try await BundleProcessor(records, WriteRequest(caller: try caller())).write(entries)
         }
     }
 
@@ -68,7 +67,7 @@ struct MovedRecords: MoveRule {
         let entities = rows.map {
             JSONObject(["role": "removal", "what": JSONObject.reference($0.reference)])
         }
-        let tag = JSONObject.coding(Records.removalTag.system, Records.removalTag.code)
+        let tag = JSONObject.coding(RecordMoves.removalTag.system, RecordMoves.removalTag.code)
         return .putting(
             "Provenance", id: "\(Self.removalPrefix)\(rows[0].record)-\(rows[0].version)",
             JSONObject([
@@ -118,7 +117,9 @@ struct MovedRecords: MoveRule {
         guard let subject = found.data.subject,
             let first = try index.history(record: row.record)
                 .last(where: { $0.version > before.version && !$0.deleted }),
-            try !records.uncleanVersions(of: row).contains(where: { $0.lowerBound == first.version }
+            try !records.moves.uncleanVersions(of: row).contains(where: {
+                $0.lowerBound == first.version
+            }
             ),
             let move = try await reassignment(after: before, from: former, to: subject),
             let patient = move.patient,
@@ -138,7 +139,8 @@ struct MovedRecords: MoveRule {
             "agent": [JSONObject(["who": Self.agent(try caller())])],
         ])
         return entries + [
-            .putting("Provenance", id: Records.cleanupID(of: row, showing: versions), provenance)
+            .putting(
+                "Provenance", id: RecordMoves.cleanupID(of: row, showing: versions), provenance)
         ]
     }
 
@@ -147,14 +149,14 @@ struct MovedRecords: MoveRule {
     private func needsRemoval(_ row: VersionRow, from former: Identifier, since height: UInt64)
         throws -> Bool
     {
-        let removals = try records.provenances("entity", row).filter {
+        let removals = try records.index.provenances("entity", row).filter {
             try $0.data.subject == former
                 && index.places(of: $0.row.record).contains { $0.place.height >= height }
         }
         guard !removals.contains(where: { $0.row.fhirID.hasPrefix(Self.removalPrefix) }) else {
             return false
         }
-        if try records.provenances("target", row).contains(where: \.row.isImportNote) {
+        if try records.index.provenances("target", row).contains(where: \.row.isImportNote) {
             return true
         }
         let now = access.clock()
@@ -176,7 +178,8 @@ extension MovedRecords: RecordMover {
         guard let wrong = try index.subject(of: former.record), !versions.isEmpty else { return }
         // The reasons for earlier corrections are about the right patient's data, too.
         let all =
-            try await versions + reader.withoutRoleLimits().provenances(of: versions.map(\.row))
+            try await versions
+            + reader.withoutRoleLimits().corrections.provenances(of: versions.map(\.row))
         let (rows, caller) = (all.map(\.row), reader.request.caller)
         let words = Reassignment.words(
             of: try await records.open(former).parsed(),
@@ -193,7 +196,7 @@ extension MovedRecords: RecordMover {
             Corrector.provenance(
                 .move, rows, patient, "The sending system moved the visit.", Self.agent(caller),
                 atMs: access.clock()))
-        try await reader.write(entries)
+        try await reader.corrections.write(entries)
         await access.corrections.refresh()
         try await endResultShares(of: Set(rows.map(\.record)))
         for follower in access.services.all((any ImportFollower).self) {

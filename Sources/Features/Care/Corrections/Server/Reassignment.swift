@@ -206,38 +206,3 @@ extension JSONView {
         }
     }
 }
-
-extension RecordReader {
-    /// The records that move with a document: those that were read or computed from it, and that no
-    /// other import repeats.
-    func entries(importedFrom document: StoredVersion) async throws -> [StoredVersion] {
-        guard document.row.type == "DocumentReference" else { return [] }
-        func isDocument(_ reference: (type: String, id: String)) -> Bool {
-            reference == (document.row.type, document.row.fhirID)
-        }
-        let own = Set(
-            try records.provenances("target", document.row).map(\.row).filter(\.isImportNote)
-                + records.provenances("entity", document.row).map(\.row))
-        let targets = try own.flatMap { try records.references("target", of: $0.record) }
-            .filter { !isDocument($0) }
-            .compactMap { try referenced(type: $0.type, id: $0.id) }
-            .filter { $0.data.subject == document.sidecar.patient && $0.data.share == nil }
-        var entries: [StoredVersion] = []
-        for row in Set(targets.map(\.row)).sorted(by: { $0.record < $1.record }) where !row.deleted
-        {
-            let isEntry =
-                try row.fhirID.hasPrefix(Records.entryPrefix)
-                || records.references("derived-from", of: row.record).contains(where: isDocument)
-            let isRepeated = try records.provenances("target", row).map(\.row).contains { other in
-                try !own.contains(other)
-                    && records.references("entity", of: other.record).contains {
-                        ["Binary", "DocumentReference"].contains($0.type)
-                    }
-            }
-            guard isEntry, !isRepeated else { continue }
-            let entry = try await read(type: row.type, id: row.fhirID)
-            if Reassignment.isMovable(try entry.parsed()) { entries.append(entry) }
-        }
-        return entries
-    }
-}

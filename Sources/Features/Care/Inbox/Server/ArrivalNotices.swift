@@ -102,31 +102,37 @@ extension AccessControl {
     }
 }
 
-extension RecordReader {
-    /// What concerns the caller, the newest first. Who is told the name of another member's record
-    /// leaves a receipt of that.
+/// A caller's notices. A notice that names another member's record is audited as a listing.
+package struct NoticeReader: Sendable {
+    let reader: RecordReader
+
+    package init(_ reader: RecordReader) { self.reader = reader }
+
+    /// What concerns the caller, the newest first.
     package func notices(sinceMs: UInt64?) async throws -> [Notice] {
-        let sourced = try await access.sourcedNotices(for: self, upTo: access.clock())
-        let notices = try await access.notices(for: request, sinceMs: sinceMs, with: sourced)
+        let sourced = try await reader.access.sourcedNotices(
+            for: reader, upTo: reader.access.clock())
+        let notices = try await reader.access.notices(
+            for: reader.request, sinceMs: sinceMs, with: sourced)
         try note(told: notices)
         return notices
     }
 
-    /// The same for notices on their way into a live stream: returns once the receipts are durable.
+    /// The same for notices on their way into a live stream: returns once the audit is durable.
     ///
     /// - Parameter request: by which somebody began the stream.
     package func keep(told notices: [Notice], to request: AccessRequest) async throws {
         try note(told: notices)
-        try await trail.settle(request)
+        try await reader.trail.settle(request)
     }
 
     private func note(told notices: [Notice]) throws {
         for notice in notices where notice.kind == .arrived {
             let name = notice.about.split(separator: "/").map(String.init)
             guard name.count == 2,
-                let found = try records.index.found(type: name[0], fhirID: name[1])
+                let found = try reader.records.index.found(type: name[0], fhirID: name[1])
             else { continue }
-            _ = try heard.note(.listing, found)
+            _ = try reader.heard.note(.listing, found)
         }
     }
 }

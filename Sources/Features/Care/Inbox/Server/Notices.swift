@@ -180,7 +180,8 @@ extension AccessControl {
             before = goesOn ? page.nextBefore : nil
         } while before != nil
         let written = try records.index.found(ofSubject: subject)
-            .filter { try $0.data.share == nil && !records.mayHave(classes, $0) }.map { found in
+            .filter { try $0.data.share == nil && !records.index.mayHave(classes, $0) }.map {
+                found in
                 Notice(
                     kind: .written, atMs: UInt64(clamping: found.row.lastUpdatedMs),
                     about: "\(found.row.record)")

@@ -71,7 +71,7 @@ extension Subscriptions {
         if !people.isEmpty || now >= progress.nextMs || isWrong {
             for (person, untilMs) in progress.waiting.sorted(by: { $0.key < $1.key }) {
                 do {
-                    if let address = try await access.records.mailAddress(of: person) {
+                    if let address = try await mailAddress(of: person) {
                         try writeOnce(to: person, at: address, untilMs: untilMs)
                     }
                     progress.waiting[person] = nil
@@ -132,21 +132,24 @@ extension Subscriptions {
     }
 
     private func write(toPatient record: Identifier) async throws {
-        guard let found = try await access.records.person(ofPatient: record) else { return }
+        guard let found = try await person(ofPatient: record) else { return }
         try writeOnce(
             to: found.person, at: found.address,
             untilMs: access.clock() + Subscriptions.givenUpMs)
     }
 }
 
-extension Records {
+extension Subscriptions {
+    private var records: Records { access.records }
+
     /// The mail address in the own record of somebody who belongs to this member.
-    fileprivate func mailAddress(of person: Identifier) async throws -> String? {
-        guard let entry = try state.person(person), Identifier(entry.member) == committer.member
+    private func mailAddress(of person: Identifier) async throws -> String? {
+        guard let entry = try records.state.person(person),
+            Identifier(entry.member) == records.committer.member
         else { return nil }
         for type in ["Patient", "Practitioner", "RelatedPerson"] {
-            guard let stored = try await introduction(type, of: person) else { continue }
-            if let address = Records.mailAddress(in: try stored.parsed()) { return address }
+            guard let stored = try await records.introduction(type, of: person) else { continue }
+            if let address = Self.mailAddress(in: try stored.parsed()) { return address }
         }
         return nil
     }
@@ -160,15 +163,17 @@ extension Records {
 
     /// Whose own Patient record it is, and their mail address, while its keys are still there: the
     /// ledger may have erased it already, so that nobody else opens it.
-    fileprivate func person(
+    private func person(
         ofPatient record: Identifier
     ) async throws -> (person: Identifier, address: String)? {
-        guard let row = try index.current(record: record), row.type == "Patient" else { return nil }
-        let opened = try await vault.open(row.locator)
+        guard let row = try records.index.current(record: record), row.type == "Patient" else {
+            return nil
+        }
+        let opened = try await records.vault.open(row.locator)
         let sidecar = try Sidecar(bytes: opened.sidecar)
         let patient = try JSONDocument(parsing: try sidecar.served(opened.content)).root
         let own = patient.identifiers.first { $0.system == Records.personSystem }
-        guard let person = own?.person, let address = Records.mailAddress(in: patient) else {
+        guard let person = own?.person, let address = Self.mailAddress(in: patient) else {
             return nil
         }
         return (person, address)

@@ -106,7 +106,7 @@ final class CriticalResults: ResultSource {
         }
         return try await unacknowledged(among: found, and: revised, reader) { order in
             guard order.custodian == nil else { return false }
-            let requester = try await access.records.requester(of: order)
+            let requester = try await order.requester(in: access.records)
                 .flatMap(PeopleDirectory(state: access.state).person)
             return requester?.knownRoles.isDisjoint(with: OrdersFeature.acknowledging) != false
         }

@@ -66,6 +66,19 @@ struct Order {
         let results = acknowledgements.flatMap { $0.extensions("result") }
         return Set(results.compactMap { $0["valueString"]?.string })
     }
+
+    /// Who gets the results of an order of this member: its requester or, where that is nobody on
+    /// the ledger, its first author. Sharing returns results to the same person.
+    func requester(in records: Records) async throws -> Identifier? {
+        guard custodian == nil else { return nil }
+        if let reference = resource.reference("requester")?.literal,
+            let person = try records.index.people(behind: reference).first
+        {
+            return person
+        }
+        let first = try records.index.version(record: stored.row.record, 1) ?? stored.row
+        return try await records.open(first).sidecar.author
+    }
 }
 
 /// FHIR's request priorities, the most pressing first.

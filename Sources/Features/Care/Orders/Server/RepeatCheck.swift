@@ -122,7 +122,7 @@ struct RepeatCheck {
             for (stored, atMs) in try await find(type, statuses, sinceMs: sinceMs)
             where !named.contains(stored.row.fhirID) {
                 let part = try await reader.access.part(stored)
-                let values = try await reader.values(part.valueIDs, of: part).filter {
+                let values = try await reader.orders.values(part.valueIDs, of: part).filter {
                     !$0.isWithdrawn
                 }
                 results.append(Earlier(part: part, values: values, atMs: atMs))
@@ -137,7 +137,7 @@ struct RepeatCheck {
         for order in try found.map({ try Order($0.stored, catalogue) })
         where order.isActionable && order.id != draft && !answered.contains(order.id) {
             // Other software may leave an order active long after its result.
-            guard try await !reader.result(of: order).isFinal else { continue }
+            guard try await !reader.orders.result(of: order).isFinal else { continue }
             orders.append(order)
         }
     }

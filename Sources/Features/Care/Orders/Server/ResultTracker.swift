@@ -230,27 +230,12 @@ final class ResultTracker: Sendable {
                 let order = try Order(
                     await records.open(found.row, isDecided: true), access.testCatalogue)
                 return try OrderFacts(
-                    requester: await records.requester(of: order), acknowledged: order.acknowledged,
+                    requester: await order.requester(in: records), acknowledged: order.acknowledged,
                     isTest: !order.departments.isEmpty,
                     isClosedElsewhere: order.status == "entered-in-error"
                         || order.status == "completed" && order.acknowledgements.isEmpty)
             }
         }
         return next.orders[key]
-    }
-}
-
-extension Records {
-    /// Who gets the results of an order of this member: its requester or, where that is nobody on
-    /// the ledger, its first author. Sharing returns results to the same person.
-    func requester(of order: Order) async throws -> Identifier? {
-        guard order.custodian == nil else { return nil }
-        if let reference = order.resource.reference("requester")?.literal,
-            let person = try index.people(behind: reference).first
-        {
-            return person
-        }
-        let first = try index.version(record: order.stored.row.record, 1) ?? order.stored.row
-        return try await open(first).sidecar.author
     }
 }

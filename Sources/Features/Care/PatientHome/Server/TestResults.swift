@@ -113,8 +113,8 @@ struct TestResults {
     private mutating func read(_ types: [String], _ filter: CodeFilter, _ sinceMs: Int64)
         async throws -> [StoredVersion]
     {
-        let found = try reader.latest(
-            ofPatient: account.row.record, types: types, where: [filter], atMost: Self.recordsMax)
+        let found = try reader.compartment(account.row.record).latest(
+            types: types, where: [filter], atMost: Self.recordsMax)
         let (versions, unread) = try await reader.readable(
             found.rows.filter { $0.lastUpdatedMs >= sinceMs })
         (hasOlder, hasUnread) = (found.hasOlder, unread > 0)

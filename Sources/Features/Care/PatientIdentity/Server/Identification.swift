@@ -1,5 +1,6 @@
 package import AccessPolicy
 package import FHIR
+package import LedgerCore
 import NodeSupport
 package import RecordStore
 import SearchIndex
@@ -14,14 +15,22 @@ package enum Identification: Sendable {
     case unclear(reason: String)
 }
 
-extension RecordReader {
+/// Finds which of this member's Patients a description means. It looks at all of them, as a write
+/// does, and writes no audit event: ask the reader's `knows` before showing a result.
+package struct PatientResolver: Sendable {
+    private let records: Records
+    private let links: PatientLinks
+
+    package init(_ reader: RecordReader) {
+        (records, links) = (reader.records, reader.access.links)
+    }
+
     /// More than a registration system sends.
     private static let identifiersMax = 20
     /// An identifier that more Patients have is a placeholder.
     private static let holdersMax = 32
 
-    /// Finds a patient by identifier, else by a certain match. It looks at all of this member's
-    /// Patients, as a write does, and leaves no audit event: ask `knows` before showing the result.
+    /// Finds a patient by identifier, else by a certain match.
     ///
     /// - Parameters:
     ///   - patient: a Patient resource, which need not be stored or complete.
@@ -108,6 +117,19 @@ extension RecordReader {
         return .unclear(
             reason: "A registered patient is probably the same person, but no identifier confirms "
                 + "it.")
+    }
+
+    /// The subjects of a Patient and of this member's Patients that were merged into it.
+    package func subjects(mergedInto patient: VersionRow) throws -> [Identifier] {
+        // Most Patients replace nobody, which is much quicker to find out than their links.
+        let link = ReferenceMatch(type: "Patient", id: patient.fhirID)
+        let query = IndexQuery(
+            type: "Patient", clauses: [.reference(parameter: "link", anyOf: [link])], limit: 1)
+        let person =
+            try records.index.rows(query, in: .whole).isEmpty
+            ? [] : links.person(of: patient.record)
+        let merged = person.filter { !$0.isCopy && $0.isReplaced }.map(\.record)
+        return try ([patient.record] + merged).compactMap { try records.index.subject(of: $0) }
     }
 }
 

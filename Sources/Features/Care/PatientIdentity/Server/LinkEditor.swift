@@ -2,9 +2,9 @@ import AccessAudit
 package import AccessPolicy
 import Contracts
 import FHIR
-package import LedgerCore
+import LedgerCore
 import NodeSupport
-package import RecordStore
+import RecordStore
 import SearchIndex
 
 /// What staff can decide about two Patients.
@@ -18,7 +18,7 @@ enum LinkAction: String, CaseIterable, Codable, Sendable {
 }
 
 /// Writes a decision as the caller. Every step can be repeated after a failure.
-struct LinkEditor {
+package struct LinkEditor {
     let reader: RecordReader
 
     private var records: Records { reader.records }
@@ -26,21 +26,33 @@ struct LinkEditor {
         WriteRequest(caller: reader.request.caller, reader: reader)
     }
 
+    package init(reader: RecordReader) { self.reader = reader }
+
+    /// Records the caller's decision that two Patients, by their FHIR ids, are one person.
+    package func link(_ id: String, _ other: String) async throws {
+        try await perform(.link, id, other)
+    }
+
+    /// Records the caller's decision that one Patient replaces another. It can be repeated.
+    package func merge(patient duplicate: String, into survivor: String) async throws {
+        try await perform(.merge, duplicate, survivor)
+    }
+
     /// - Throws: `NodeError.conflict` where another decision says the opposite.
     func perform(_ action: LinkAction, _ id: String, _ otherID: String) async throws {
         // Each decision is checked against all before it.
         let turn = await records.turns.take(["patient links"])
         defer {
-            reader.links.filter.forget()
+            reader.access.links.filter.forget()
             turn.end()
         }
-        let one = try await reader.show(patient: id)
-        let other = try await reader.show(patient: otherID)
+        let one = try await reader.patients.show(patient: id)
+        let other = try await reader.patients.show(patient: otherID)
         guard one.patient.record != other.patient.record else {
             throw NodeError(.unprocessable, "a decision needs two different Patients")
         }
         let pair = PatientPair(one.patient.record, other.patient.record)
-        var around = try reader.links.neighbourhood(of: [pair.first, pair.second])
+        var around = try reader.access.links.neighbourhood(of: [pair.first, pair.second])
         let earlier = around.decisions.removeValue(forKey: pair)
         let decision: LinkDecision
         if action == .unlink {
@@ -94,7 +106,8 @@ struct LinkEditor {
         }
         // The Linkage must not tell its readers of records that its author cannot see.
         let rest = try person.subtracting(group).subtracting([staying]).sorted().filter {
-            try person.contains(leaving) && around.patients[$0].map(reader.mayRead) == true
+            try person.contains(leaving)
+                && around.patients[$0].map { try reader.mayRead($0.found) } == true
         }
         return LinkDecision(isSame: false, records: [leaving, staying] + rest)
     }
@@ -165,32 +178,5 @@ struct LinkEditor {
         _ = try await records.update(
             type: "Patient", id: patient.id, body: resource.bytes, ifMatch: patient.stored.row.etag,
             request)
-    }
-}
-
-extension RecordReader {
-    /// Records the caller's decision that two Patients, by their FHIR ids, are one person.
-    package func linkPatients(_ id: String, _ other: String) async throws {
-        try await LinkEditor(reader: self).perform(.link, id, other)
-    }
-}
-
-extension RecordReader {
-    /// Records the caller's decision that one Patient replaces another. It can be repeated.
-    package func merge(patient duplicate: String, into survivor: String) async throws {
-        try await LinkEditor(reader: self).perform(.merge, duplicate, survivor)
-    }
-
-    /// The subjects of a Patient and of this member's Patients that were merged into it.
-    package func subjects(mergedInto patient: VersionRow) throws -> [Identifier] {
-        // Most Patients replace nobody, which is much quicker to find out than their links.
-        let link = ReferenceMatch(type: "Patient", id: patient.fhirID)
-        let query = IndexQuery(
-            type: "Patient", clauses: [.reference(parameter: "link", anyOf: [link])], limit: 1)
-        let person =
-            try records.index.rows(query, in: .whole).isEmpty
-            ? [] : links.person(of: patient.record)
-        let merged = person.filter { !$0.isCopy && $0.isReplaced }.map(\.record)
-        return try ([patient.record] + merged).compactMap { try records.index.subject(of: $0) }
     }
 }

@@ -101,9 +101,11 @@ final class PatientLocator: Sendable {
     ) async throws -> Whereabouts {
         var members = try otherMembers()
         guard !members.isEmpty else { return Whereabouts() }
-        let around = try reader.links.neighbourhood(of: [record])
+        let around = try reader.access.links.neighbourhood(of: [record])
         let person = around.graph.person(of: record)
-        let readable = try person.sorted().compactMap { around.patients[$0] }.filter(reader.mayRead)
+        let readable = try person.sorted().compactMap { around.patients[$0] }.filter {
+            try reader.mayRead($0.found)
+        }
         members.removeAll(where: readable.map(\.member).contains)
         guard let local = readable.first(where: { !$0.isCopy && !$0.isReplaced }),
             try refusal(of: local, for: reader) == nil

@@ -96,7 +96,7 @@ final class ReviewQueue: Sendable {
     /// nothing.
     func copies(like record: Identifier, for reader: RecordReader) throws -> [QueuedPair] {
         guard links.access.shares.mayHaveCopies,
-            let local = try links.person(of: record).filter(reader.mayRead)
+            let local = try links.person(of: record).filter({ try reader.mayRead($0.found) })
                 .first(where: { !$0.isCopy && !$0.isReplaced })
         else { return [] }
         return try links.index.candidates(for: local.registration.demographics, in: reader.scope)

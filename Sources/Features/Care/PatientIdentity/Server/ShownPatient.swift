@@ -41,34 +41,10 @@ struct ShownPatient: Sendable {
     }
 }
 
-extension RecordReader {
-    /// Audits and opens a Patient; `nil` where the caller may not see it.
-    func show(_ patient: IndexedPatient, as kind: AccessNote.Kind) async throws -> ShownPatient? {
-        guard try note(kind, patient.found) else { return nil }
-        let stored = try await opened(patient.found.row)
-        return ShownPatient(
-            patient: patient, stored: stored, resource: try stored.parsed(),
-            member: try access.memberName(patient.member))
-    }
-
-    /// The same by FHIR id.
-    ///
-    /// - Throws: as a read does.
-    func show(patient id: String) async throws -> ShownPatient {
-        let stored = try await read(type: "Patient", id: id)
-        guard let patient = try links.index.patient(stored.row.record) else {
-            throw NodeError(
-                .unavailable, "this Patient is not indexed for matching yet",
-                hint: "try again when the node has finished reindexing")
-        }
-        return ShownPatient(
-            patient: patient, stored: stored, resource: try stored.parsed(),
-            member: try access.memberName(patient.member))
-    }
-}
-
 extension AccessControl {
     func memberName(_ member: Identifier) throws -> String {
         try state.member(member)?.description_p.name ?? "\(member)"
     }
+
+    var links: PatientLinks { services[PatientLinks.self] }
 }

@@ -65,7 +65,8 @@ struct Questionnaire {
 
     private func options(_ item: JSONView, _ reader: RecordReader) async throws -> [JSONView] {
         guard let name = item["answerValueSet"]?.string else { return item.items("answerOption") }
-        guard let codings = try await reader.codings(ofValueSet: name, in: json) else {
+        guard let codings = try await DefinitionResolver(reader).codings(ofValueSet: name, in: json)
+        else {
             throw item.unsupported("the value set \(name) is not stored with all its codes")
         }
         guard codings.count <= Self.optionsMax else {

@@ -48,7 +48,8 @@ struct ExtractOperation: RouteHandler {
             return given
         }
         guard let name = response["questionnaire"]?.string,
-            let found = try await reader.definition("Questionnaire", name, in: response)
+            let found = try await DefinitionResolver(reader).definition(
+                "Questionnaire", name, in: response)
         else {
             throw NodeError(
                 .unprocessable, "the response names no Questionnaire that is stored here",

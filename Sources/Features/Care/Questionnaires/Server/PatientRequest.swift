@@ -74,7 +74,7 @@ extension QuestionnaireHandler {
         let accounts = [("patient", id), ("identifier", Records.personSystem + "|")]
         guard
             try json.identifiers.contains(where: { $0.system == Records.personSystem })
-                || !reader.own("RelatedPerson", accounts, atMost: 1).isEmpty
+                || !QuestionnaireHandler.own("RelatedPerson", accounts, atMost: 1, reader).isEmpty
         else {
             throw NodeError(
                 .conflict, "neither this patient nor a guardian has an account",
@@ -214,8 +214,7 @@ extension QuestionnaireHandler {
     }
 
     private func write(_ entries: [JSONObject], as writer: RecordReader) async throws {
-        _ = try await records.bundle(
-            JSONObject.transaction(entries).bytes,
-            WriteRequest(caller: writer.request.caller, reader: writer))
+        let request = WriteRequest(caller: writer.request.caller, reader: writer)
+        try await BundleProcessor(records, request).write(entries)
     }
 }

@@ -32,12 +32,7 @@ struct QuestionnaireHandler: RouteHandler {
     func search(_ type: String, _ criteria: SearchQuery.Pairs, atMost limit: Int = listMax)
         async throws -> [StoredVersion]
     {
-        var all = [StoredVersion]()
-        try await reader.scan(reader.own(type, criteria, atMost: limit)) {
-            all.append($0)
-            return true
-        }
-        return all
+        try await reader.opened(all: Self.own(type, criteria, atMost: limit, reader))
     }
 
     /// A Patient for whom this member may record something.
@@ -111,8 +106,8 @@ struct QuestionnaireHandler: RouteHandler {
             handler: self, questionnaire: questionnaire, patient: patient,
             author: try await author(), isStaff: true, action: path)
         if let id = try parameters.value("from") {
-            let row = try reader.row(
-                ofPatient: patient.row.record, type: "QuestionnaireResponse", id: id)
+            let row = try reader.compartment(patient.row.record).row(
+                type: "QuestionnaireResponse", id: id)
             filling.earlier = try await reader.opened(row).parsed()
             guard filling.earlier?["questionnaire"]?.string == questionnaire.canonical else {
                 throw NodeError(
@@ -164,7 +159,7 @@ struct QuestionnaireHandler: RouteHandler {
                 ("Mark as entered in error", "/corrections/\(name)/error"),
                 ("Move to another patient", "/corrections/\(name)/move"),
             ]
-        } else if let form = try await reader.definition(
+        } else if let form = try await DefinitionResolver(reader).definition(
             "Questionnaire", json["questionnaire"]?.string ?? "", in: json)?["id"]?.string
         {
             links.append(
@@ -223,19 +218,16 @@ struct QuestionnaireHandler: RouteHandler {
                 + answers(item, in: text ?? group)
         }
     }
-}
 
-extension RecordReader {
     /// This member's visible matches of a search, unopened and so without an audit event.
-    func own(_ type: String, _ criteria: SearchQuery.Pairs, atMost limit: Int) throws
-        -> [FoundRecord]
-    {
+    static func own(
+        _ type: String, _ criteria: SearchQuery.Pairs, atMost limit: Int, _ reader: RecordReader
+    ) throws -> [FoundRecord] {
         let search = try SearchQuery(type: type, parameters: criteria).indexQuery
         var clauses = search.clauses + [CopyMark.absent]
-        if Permissions.authors.isDisjoint(with: request.caller.roles) {
-            clauses.append(.subject(anyOf: request.own.sorted()))
+        if Permissions.authors.isDisjoint(with: reader.request.caller.roles) {
+            clauses.append(.subject(anyOf: reader.request.own.sorted()))
         }
-        return try records.index.rows(
-            IndexQuery(type: type, clauses: clauses, sort: search.sort, limit: limit), in: scope)
+        return try reader.find(type, clauses, sort: search.sort, limit: limit)
     }
 }

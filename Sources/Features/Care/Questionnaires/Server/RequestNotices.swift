@@ -41,7 +41,8 @@ struct RequestNotices: UrgentNoticeSource {
             where isMeant: (FoundRecord) -> Bool = { _ in true }
         ) throws {
             let all = [PatientRequest.criterion, ("_sort", "-_lastUpdated")] + criteria
-            for found in try reader.own("Task", all, atMost: QuestionnaireHandler.listMax)
+            for found in try QuestionnaireHandler.own(
+                "Task", all, atMost: QuestionnaireHandler.listMax, reader)
             where isMeant(found) {
                 let row = found.row
                 notices[row.record] = Notice(

@@ -100,8 +100,8 @@ private struct DocumentPage: RouteHandler {
     func response() async throws -> Response {
         let reader = try reader
         let patient = try await reader.read(type: "Patient", id: call.resourceID(0))
-        let row = try reader.row(
-            ofPatient: patient.row.record, type: "DocumentReference", id: call.resourceID(1))
+        let row = try reader.compartment(patient.row.record).row(
+            type: "DocumentReference", id: call.resourceID(1))
         let stored = try await reader.opened(row)
         let reference = try stored.parsed()
         let document = try Self.document(try await Self.original(reference.attachment, reader))

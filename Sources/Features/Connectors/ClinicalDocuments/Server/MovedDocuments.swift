@@ -30,14 +30,16 @@ struct MovedDocuments: MoveRule {
             found.row.type == "DocumentReference",
             let intake = access.services.all(IntakeService.self).first
         else { return }
-        let former = try records.formerPatients(of: found)
+        let former = try records.moves.formerPatients(of: found)
         let isRetracted = try await records.open(found.row).parsed().isRetracted
         var restoring: [Identifier: [String]] = [:]
         for (subject, row) in former {
-            restoring[subject] = try await records.superseded(byMisfiled: row, of: subject)
+            restoring[subject] = try await ReplacementChain(records).superseded(
+                byMisfiled: row, of: subject)
         }
         if isRetracted, let subject = found.data.subject {
-            restoring[subject] = try await records.superseded(byMisfiled: found.row, of: subject)
+            restoring[subject] = try await ReplacementChain(records).superseded(
+                byMisfiled: found.row, of: subject)
         }
         let document = try await StoredDocument(found.row, records)
         guard document != nil || !restoring.values.allSatisfy(\.isEmpty) else { return }

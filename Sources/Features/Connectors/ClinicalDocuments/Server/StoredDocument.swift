@@ -25,7 +25,7 @@ struct StoredDocument {
     init?(_ row: VersionRow, _ records: Records) async throws {
         let isImported = row.fhirID.hasPrefix(Records.entryPrefix)
         // A submitted document has its entries and its lineage in a Provenance.
-        let notes = isImported ? [] : try records.provenances("entity", row)
+        let notes = isImported ? [] : try records.index.provenances("entity", row)
         guard isImported || !notes.isEmpty else { return nil }
         let json = try await records.open(row).parsed()
         var stored = Lineage(in: json)
@@ -42,7 +42,7 @@ struct StoredDocument {
         if isReread { stored = try await Self.reread(json, records) }
         (self.row, self.entries, status) = (row, Set(entries), json["status"]?.string)
         isRestricted = json["securityLabel"]?.hasCode(["R", "V"]) == true
-        wasMoved = try records.index.found(record: row.record).map(records.wasMoved) == true
+        wasMoved = try records.index.found(record: row.record).map(records.moves.wasMoved) == true
         let isAddendum = json.items("relatesTo").contains { $0["code"]?.string == "appends" }
         lineage = (isAddendum ? stored?.asAddendum : stored) ?? Lineage()
         arrivalMs = (try records.index.version(record: row.record, 1) ?? row).lastUpdatedMs

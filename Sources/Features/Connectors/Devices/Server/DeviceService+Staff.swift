@@ -71,7 +71,8 @@ extension DeviceService {
                 .reference(
                     parameter: "patient", anyOf: [ReferenceMatch(type: "Patient", id: patient)]))
         }
-        let found = try reader.newest("Device", clauses)
+        let found = try reader.find(
+            "Device", clauses, sort: .lastUpdatedDescending, limit: Self.listedMax)
         var devices: [EnrolledDevice] = []
         for device in try await reader.opening(found, EnrolledDevice.init) {
             devices.append(try await revocations.applied(to: device))
@@ -87,7 +88,9 @@ extension DeviceService {
             .reference(parameter: "device", anyOf: [ReferenceMatch(type: "Device", id: id)]),
             .lastUpdated(anyOf: [DateMatch(.greater, lowMs: afterMs, highMs: afterMs)]),
         ]
-        return try await reader.opening(try reader.newest("Observation", clauses)) { $0 }
+        let found = try reader.find(
+            "Observation", clauses, sort: .lastUpdatedDescending, limit: Self.listedMax)
+        return try await reader.opened(all: found)
     }
 
     /// A device's open alerts that the caller may read. Not audited.
@@ -108,26 +111,5 @@ extension DeviceService {
         guard alert.isOpen else { return alert }
         _ = try await reader.commit([alert.acknowledgement(by: clinician)])
         return try DeviceAlert(try await reader.read(type: "Task", id: id))
-    }
-}
-
-extension RecordReader {
-    fileprivate func newest(_ type: String, _ clauses: [IndexClause]) throws -> [FoundRecord] {
-        let query = IndexQuery(
-            type: type, clauses: clauses, sort: .lastUpdatedDescending,
-            limit: DeviceService.listedMax)
-        return try records.index.rows(query, in: scope)
-    }
-
-    /// Audits and opens records.
-    func opening<Value>(_ found: [FoundRecord], _ make: (StoredVersion) throws -> Value?)
-        async throws -> [Value]
-    {
-        var values: [Value] = []
-        try await scan(found) { stored in
-            if let value = try make(stored) { values.append(value) }
-            return true
-        }
-        return values
     }
 }

@@ -104,7 +104,7 @@ extension Submission {
         let needsLink =
             try (!repeated.isEmpty || document.lineage.endsOthers)
             && mayWrite(.create, "Provenance")
-            && reader.records.provenances("entity", stored.row).isEmpty
+            && reader.records.index.provenances("entity", stored.row).isEmpty
         guard !writes.isEmpty || needsLink else { return }
         var link = provenance(of: targets, from: [stored.row.reference], labels: labels)
         link["resource"]?["extension"] = [document.lineage(of: patient).asExtension]
@@ -113,7 +113,7 @@ extension Submission {
     }
 
     private func fits(_ header: JSONView, _ patient: String) throws -> Bool {
-        if case .known(let found) = try reader.identify(header) {
+        if case .known(let found) = try PatientResolver(reader).identify(header) {
             return try found.row.reference == patient
                 || registry.areOnePerson([found.row.reference, patient])
         }

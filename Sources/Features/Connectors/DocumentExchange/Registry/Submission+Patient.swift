@@ -90,7 +90,9 @@ extension Submission {
         // A family history may name other Patients, so only a sole one counts.
         let patients = (content?.items("entry") ?? []).compactMap { $0["resource"] }
             .filter { $0["resourceType"]?.string == "Patient" }
-        if patients.count == 1, case .known(let found) = try reader.identify(patients[0]) {
+        if patients.count == 1,
+            case .known(let found) = try PatientResolver(reader).identify(patients[0])
+        {
             try requirePatient(found, "The FHIR document", at: place)
         }
     }
@@ -119,7 +121,7 @@ extension Submission {
             let described = entries[place].resource
         {
             // A Patient in the bundle is created only if nobody here is likely to be that person.
-            switch try reader.identify(described) {
+            switch try PatientResolver(reader).identify(described) {
             case .unknown: return link
             case .unclear(let reason): throw unknownPatient(reason)
             case .known(let known): (found, entries[place].existing) = (known, known.row)
@@ -155,7 +157,8 @@ extension Submission {
         let described = JSONObject([
             "resourceType": "Patient", "identifier": forms ?? [JSONObject(copying: identifier)],
         ])
-        guard case .known(let found) = try reader.identify(try described.parsed()) else {
+        guard case .known(let found) = try PatientResolver(reader).identify(try described.parsed())
+        else {
             return nil
         }
         return found

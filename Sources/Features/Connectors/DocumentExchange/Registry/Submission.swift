@@ -131,11 +131,11 @@ struct Submission {
         let bundle = JSONObject.transaction(
             try changes + (mayWrite(.create, "Provenance") ? [provenance] : []))
         let request = WriteRequest(caller: reader.request.caller, base: base, reader: reader)
-        let results = try await reader.records.bundle(bundle.bytes, request).entries
+        let result = try await BundleProcessor(reader.records, request).process(bundle.bytes)
         var outcomes = storedOutcomes
         let written = entries.indices.filter { entries[$0].isWritten }
-        for case (let place, .written(let result)) in zip(written, results) {
-            outcomes[place] = Outcome(row: result.row, isCreated: result.effect == .created)
+        for case (let place, .written(let one)) in zip(written, result.entries) {
+            outcomes[place] = Outcome(row: one.row, isCreated: one.effect == .created)
         }
         return outcomes
     }

@@ -19,11 +19,13 @@ extension HL7Importer: FeedImporter {
     ) async throws -> String? {
         // Without the interface's charset, as the stored ones are read.
         guard let message = try? HL7Message(parsing: input.bytes),
-            let first = try await reader.message(of: first)
+            let first = try await MessageArchive(reader).message(of: first)
         else { return nil }
         let (content, nowMs) = (message.content, sentMs(message))
         guard sentMs(first) < nowMs else { return nil }
-        let between = try await reader.messages(about: patient, atMost: Self.recentMax).filter {
+        let between = try await MessageArchive(reader).messages(
+            about: patient, atMost: Self.recentMax
+        ).filter {
             $0.sender == message.sender && $0.header[10].text == message.header[10].text
                 && (sentMs(first)...nowMs).contains(sentMs($0))
         }
@@ -38,7 +40,8 @@ extension HL7Importer: FeedImporter {
         _ input: ImportInput, of first: FoundRecord, _ patient: VersionRow, _ reader: RecordReader
     ) async throws {
         guard let message = try? HL7Message(parsing: input.bytes),
-            let stored = try await reader.message(of: first.row), sentMs(stored) < sentMs(message)
+            let stored = try await MessageArchive(reader).message(of: first.row),
+            sentMs(stored) < sentMs(message)
         else { return }
         let id = "\(Self.resend).\(first.row.record).\(sentMs(message))"
         guard try reader.records.index.current(type: "Provenance", fhirID: id) == nil else {
@@ -72,9 +75,10 @@ extension HL7Importer: FeedImporter {
             guard let resentMs = Int64(parts[2]), sentMs(message) < resentMs,
                 let record = Identifier(hex: String(parts[1])),
                 let row = try reader.records.index.current(record: record),
-                let first = try await reader.message(of: row), sentMs(first) < sentMs(message),
+                let first = try await MessageArchive(reader).message(of: row),
+                sentMs(first) < sentMs(message),
                 first.sender == message.sender, first.header[10].text == message.header[10].text,
-                try reader.records.references("target", of: record).contains(where: {
+                try reader.records.index.references("target", of: record).contains(where: {
                     references.contains("\($0.type)/\($0.id)")
                 })
             else { continue }

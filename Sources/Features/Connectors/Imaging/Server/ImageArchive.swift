@@ -155,7 +155,8 @@ package struct ImageArchive: Sendable {
                 Instance(
                     sopClass: sopClass, uid: instance.uid,
                     syntax: isInflated ? .explicitLittleEndian : instance.file.syntax,
-                    file: try await reader.stored(instance.file), reader: reader, survivor: survivor
+                    file: try await reader.studies.stored(instance.file), reader: reader,
+                    survivor: survivor
                 ))
         }
         return instances

@@ -45,25 +45,32 @@ struct RecordingDocument: Sendable {
     }
 }
 
-extension RecordReader {
-    /// Opens a DocumentReference's file, or a Binary, as a recording: decided and audited.
+/// Opens stored files as recordings, decided and audited.
+struct RecordingReader {
+    let reader: RecordReader
+
+    init(_ reader: RecordReader) { self.reader = reader }
+
+    /// Opens a DocumentReference's file, or a Binary, as a recording.
     func recording(type: String, id: String) async throws -> (Recording, RecordingDocument?) {
-        if type == "Binary" { return (try await recording(in: try await file(id: id)), nil) }
+        if type == "Binary" { return (try await recording(in: try await reader.file(id: id)), nil) }
         guard type == RecordingDocument.type else {
             throw NodeError(.notFound, "a recording is a DocumentReference or a Binary")
         }
-        guard let document = try RecordingDocument(try await read(type: type, id: id)) else {
+        guard let document = try RecordingDocument(try await reader.read(type: type, id: id)) else {
             throw NodeError(.unprocessable, "this DocumentReference names no file of this node")
         }
-        let file = try await file(id: document.file.id, version: document.file.version)
+        let file = try await reader.file(id: document.file.id, version: document.file.version)
         return (try await recording(in: file), document)
     }
 
     private func recording(in file: StoredFile) async throws -> Recording {
         guard file.sidecar.form.isFile else {
             // A Binary that was sent as JSON has no ranges, and is small.
-            return try await Recording(content(of: file))
+            return try await Recording(reader.content(of: file))
         }
-        return try await Recording(sizeBytes: file.sizeBytes) { try await bytes(of: file, in: $0) }
+        return try await Recording(sizeBytes: file.sizeBytes) {
+            try await reader.bytes(of: file, in: $0)
+        }
     }
 }

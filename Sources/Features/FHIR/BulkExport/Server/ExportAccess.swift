@@ -39,10 +39,11 @@ extension AccessControl {
     }
 }
 
-extension RecordReader {
-    func mayRead(_ found: FoundRecord) throws -> Bool {
-        try judge(found, .read).decision.isPermitted
-    }
+/// Guards the download of an export's file: consent may have changed since the export ran.
+struct DownloadCheck {
+    let reader: RecordReader
+
+    init(_ reader: RecordReader) { self.reader = reader }
 
     /// Decides again on every record of a file, and audits their export.
     ///
@@ -52,31 +53,33 @@ extension RecordReader {
         var rows: [VersionRow] = []
         for exported in try job.versions(in: file) {
             guard try await note(exported, isDeletion: file.section == .deleted),
-                let row = try records.index.version(record: exported.record, exported.version)
+                let row = try reader.records.index.version(
+                    record: exported.record, exported.version)
             else {
                 // Nothing leaves, so the notes made so far are dropped.
-                let refusal = access.trail()
+                let refusal = reader.access.trail()
                 refusal.add(AccessNote(.refusal, of: nil, nil))
-                try await refusal.settle(request)
+                try await refusal.settle(reader.request)
                 throw NodeError(
                     .forbidden, "you may no longer export every resource in this file",
                     hint: "start a new export")
             }
             rows.append(row)
         }
-        try await trail.settle(request)
+        try await reader.trail.settle(reader.request)
         return rows
     }
 
     private func note(_ exported: ExportedVersion, isDeletion: Bool) async throws -> Bool {
-        guard let found = try records.index.found(record: exported.record), try mayRead(found),
-            try mayExport(found), try note(.export, found, .export)
+        guard let found = try reader.records.index.found(record: exported.record),
+            try reader.mayRead(found),
+            try reader.mayExport(found), try reader.note(.export, found, .export)
         else { return false }
         guard found.row.version != exported.version, !isDeletion else { return true }
         // The exported version may be more sensitive than the newest, or about another patient.
         do {
             for operation in [AccessOperation.read, .export] {
-                _ = try await read(
+                _ = try await reader.read(
                     type: found.row.type, id: found.row.fhirID, version: String(exported.version),
                     to: operation)
             }

@@ -45,7 +45,7 @@ final class ExportRun {
         if let sinceMs = request.sinceMs { try await writeDeletions(sinceMs, selection) }
         if request.isAboutPatients {
             issues += try await audited {
-                $0.omissions(try await $0.missingMembers(of: selection.linked))
+                $0.omissions(try await $0.missing.members(of: selection.linked))
             }
         }
         if selection.unknown > 0 {

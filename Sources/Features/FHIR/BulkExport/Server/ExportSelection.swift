@@ -90,7 +90,7 @@ struct ExportSelection {
         guard !isWhole("Provenance") else { return [] }
         guard subjects != nil else {
             return try supporting("Provenance").filter { found in
-                try records.references("target", of: found.row.record)
+                try records.index.references("target", of: found.row.record)
                     .compactMap { try index.found(type: $0.type, fhirID: $0.id) }
                     .contains {
                         try $0.data.subject != nil && reader.mayRead($0) && reader.mayExport($0)
@@ -101,7 +101,7 @@ struct ExportSelection {
         for type in FHIRDefinitions.shared.resourceTypes where !isWhole(type) {
             try await forEachPage(of: type, sinceMs: nil) { page in
                 let targets = try page.filter { try reader.mayRead($0) && reader.mayExport($0) }
-                for found in try records.provenances(targeting: targets, in: .whole)
+                for found in try records.moves.provenances(targeting: targets, in: .whole)
                 where !covers(found) {
                     all[found.row.record] = found
                 }

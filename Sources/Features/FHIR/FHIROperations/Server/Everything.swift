@@ -114,7 +114,7 @@ struct Everything {
             base: fhirBase,
             total: cursor.isEmpty && !page.hasMore ? page.set.records.count : nil, own: links.own,
             next: page.hasMore ? links.next(page.last) : nil,
-            missing: try await reader.missingMembers(asking: patient.row.record), reader)
+            missing: try await reader.missing.members(asking: patient.row.record), reader)
     }
 
     private func isDue(_ row: VersionRow, _ part: Part) -> Bool {
@@ -126,7 +126,7 @@ struct Everything {
         guard !period.isUnbounded, types.contains("Provenance") else { return [] }
         var byTarget: [String: [Identifier]] = [:]
         for row in found.map(\.row) where row.type == "Provenance" {
-            for (type, id) in try reader.records.references("target", of: row.record) {
+            for (type, id) in try reader.records.index.references("target", of: row.record) {
                 byTarget["\(type)/\(id)", default: []].append(row.record)
             }
         }
@@ -183,7 +183,8 @@ struct Everything {
             return true
         }
         let own = Set(found.map(\.row.reference))
-        return try await reader.follow(references, except: own, base: base, where: \.isSupporting)
+        return try await Record.follow(
+            references, except: own, base: base, reader, where: \.isSupporting)
     }
 }
 

@@ -33,17 +33,15 @@ struct Record {
         }
         return literal + Attachments.ids(in: resource).map { "Binary/\($0)" }
     }
-}
 
-extension RecordReader {
     /// Follows references, and those of their targets in turn; gives each readable target once.
     ///
     /// - Parameters:
     ///   - references: each `Type/id`.
     ///   - known: what is not to be followed.
-    func follow(
+    static func follow(
         _ references: Set<String>, except known: Set<String>, base: ServerBase?,
-        where isWanted: (FoundRecord) throws -> Bool
+        _ reader: RecordReader, where isWanted: (FoundRecord) throws -> Bool
     ) async throws -> [FoundRecord] {
         var reached: [FoundRecord] = []
         var seen = known
@@ -54,11 +52,11 @@ extension RecordReader {
                 guard case .relative(let type, let id, _) = ReferenceTarget(reference) else {
                     return nil
                 }
-                return try referenced(type: type, id: id)
+                return try reader.referenced(type: type, id: id)
             }.filter(isWanted)
             reached += targets
             pending = []
-            try await scan(targets) { stored in
+            try await reader.scan(targets) { stored in
                 pending.formUnion(try Record(stored).references(base).filter { !seen.contains($0) })
                 return true
             }

@@ -305,16 +305,6 @@ struct ClaimIntake {
     }
 }
 
-extension RecordReader {
-    /// The record behind `Type/id`, if the caller may read it; that is audited.
-    func cited(_ reference: String?) throws -> FoundRecord? {
-        guard let reference, case .relative(let type, let id, _) = ReferenceTarget(reference),
-            let found = try referenced(type: type, id: id), try note(.opening, found)
-        else { return nil }
-        return found
-    }
-}
-
 extension InsurerView {
     static let system = "urn:cairn:member"
 

@@ -117,7 +117,8 @@ extension InsuranceService {
     /// Whether the caller is the patient, or a guardian who decides for them.
     func speaks(_ reader: RecordReader, for subject: Identifier?) async throws -> Bool {
         guard let subject, reader.request.own.contains(subject) else { return false }
-        let speaker = try await records.speaker(reader.request.caller.person, for: subject)
+        let speaker = try await records.authority.speaker(
+            reader.request.caller.person, for: subject)
         return speaker.map { $0.capacity != .witnessed } ?? false
     }
 

@@ -322,7 +322,7 @@ extension InsuranceService: IntentValidator {
         guard case .accept = command.command, let id = Identifier(command.id),
             let record = try state.overlay.insurance(id).flatMap({ Identifier($0.record) }),
             let subject = try records.index.subject(of: record),
-            let speaker = try await records.speaker(intent.author, for: subject),
+            let speaker = try await records.authority.speaker(intent.author, for: subject),
             speaker.capacity != .witnessed
         else {
             throw NodeError(

@@ -28,7 +28,8 @@ extension InsuranceService {
             SensitivityLabel(of: $0, by: records.sensitivity).codes
         }
         var classes = Choice<Sensitivity>(names: Set(codes))
-        let billed = try await records.sensitiveRecords(billedIn: claim) { source, isCited in
+        let billed = try await BilledRecords(records).sensitive(billedIn: claim) {
+            source, isCited in
             isCited && isBilled(source.type, source.reference)
         }
         for found in billed { classes.bits |= found.data.sensitivity.bits }

@@ -82,7 +82,7 @@ extension MedicationProfile {
                 gaps.append("\(subject): this application may not read all of them.")
             }
         }
-        gaps += try await reader.missingMembers(asking: patient.row.record).map(\.sentence)
+        gaps += try await reader.missing.members(asking: patient.row.record).map(\.sentence)
         if reader.withheldCopies != nil {
             gaps.append("Other members' records are unavailable.")
         } else if reader.access.copiesMayBeStale {

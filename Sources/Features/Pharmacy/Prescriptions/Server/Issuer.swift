@@ -356,6 +356,20 @@ final class Issuer: Sendable {
         else { return nil }
         return try await records.open(row).parsed()["code"].map { Array($0.rawBytes) }
     }
+
+    /// The name in a person's Practitioner, if they have one. One that does not open holds up no
+    /// dispense.
+    static func practitionerName(_ person: Identifier, _ records: Records) async throws -> String? {
+        guard let row = try records.resources("Practitioner", ofPerson: person).first else {
+            return nil
+        }
+        do {
+            return try await records.open(row).parsed()["name"]?.humanName
+        } catch let error as NodeError {
+            FailureLog.note("reading a practitioner's name", error)
+            return nil
+        }
+    }
 }
 
 extension Issuer: MemberCallHandler {
@@ -370,17 +384,5 @@ extension Issuer: MemberCallHandler {
             person: id, member: call.member, roles: person.knownRoles, tier: .bearer, key: nil,
             evidence: .zero)
         return try await present(question, to: pharmacist)
-    }
-}
-
-extension Records {
-    /// The name in a person's Practitioner, if they have one. One that does not open holds up no
-    /// dispense.
-    func practitionerName(_ person: Identifier) async throws -> String? {
-        guard let row = try resources("Practitioner", ofPerson: person).first else { return nil }
-        do { return try await open(row).parsed()["name"]?.humanName } catch let error as NodeError {
-            FailureLog.note("reading a practitioner's name", error)
-            return nil
-        }
     }
 }

@@ -65,7 +65,8 @@ extension Pharmacy {
     /// Whether neither a legal hold nor a request to this member's own officer is in the way.
     private func isErasable(_ row: VersionRow) async throws -> Bool {
         do {
-            try await records.requireErasable([row], ground: ErasureGround.sharedCopy.rawValue)
+            try await ErasureRules(records).requireErasable(
+                [row], ground: ErasureGround.sharedCopy.rawValue)
         } catch let error as NodeError where error.code == .conflict {
             return false
         }

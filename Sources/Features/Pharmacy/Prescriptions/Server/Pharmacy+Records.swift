@@ -174,7 +174,7 @@ extension Pharmacy {
         let performers = [
             actor(
                 Records.personSystem, pharmacist.person,
-                try await records.practitionerName(pharmacist.person)),
+                try await Issuer.practitionerName(pharmacist.person, records)),
             actor("urn:cairn:member", member, try ledger.name(of: member)),
         ]
         let dispense = JSONObject([

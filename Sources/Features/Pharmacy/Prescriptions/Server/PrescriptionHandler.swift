@@ -170,11 +170,6 @@ struct PrescriptionHandler: RouteHandler {
     }
 
     func open(_ found: [FoundRecord]) async throws -> [(stored: StoredVersion, json: JSONView)] {
-        var opened = [(stored: StoredVersion, json: JSONView)]()
-        try await reader.scan(found) { stored in
-            opened.append((stored, try stored.parsed()))
-            return true
-        }
-        return opened
+        try await reader.opening(found) { ($0, try $0.parsed()) }
     }
 }

@@ -59,12 +59,13 @@ extension AccessControl {
             }
             last = newest.number
         }
+        let evidence = InsiderEvidence(records: records)
         var staff: [Identifier: InsiderReport.Party] = [:]
         var patients: [Identifier: InsiderReport.Party] = [:]
         for (person, subject) in report.unexplained {
-            if staff[person] == nil { staff[person] = try await records.party(ofPerson: person) }
+            if staff[person] == nil { staff[person] = try await evidence.party(ofPerson: person) }
             if patients[subject] == nil {
-                patients[subject] = try await records.party(ofSubject: subject)
+                patients[subject] = try await evidence.party(ofSubject: subject)
             }
         }
         // Old visits are read for those alone who would be named: most reads are a mere glance.
@@ -101,6 +102,7 @@ extension AccessControl {
 /// Who had to do with whom: whoever treats a patient by name, or writes about them.
 private struct Care {
     private let records: Records
+    private var evidence: InsiderEvidence { InsiderEvidence(records: records) }
     private let sinceMs: UInt64
     /// On which days who wrote about whom: by subject, then by person.
     private var authors: [Identifier: [Identifier: Set<UInt64>]] = [:]
@@ -125,7 +127,7 @@ private struct Care {
                 afterMs: Duration.days(Care.days).signedMs, isNamed: true)
             if treatment != nil { return true }
         }
-        let known = try authors[subject] ?? records.authors(about: subject, sinceMs: sinceMs)
+        let known = try authors[subject] ?? evidence.authors(about: subject, sinceMs: sinceMs)
         authors[subject] = known
         return known[person]?.contains { max($0, day) - min($0, day) <= Care.days } ?? false
     }
@@ -134,7 +136,7 @@ private struct Care {
     /// with, and others take over.
     mutating func was(of subject: Identifier, by person: Identifier) async throws -> Bool {
         if former[subject] == nil {
-            former[subject] = try await records.former(treating: subject, sinceMs: sinceMs)
+            former[subject] = try await evidence.former(treating: subject, sinceMs: sinceMs)
         }
         return try former[subject, default: [:]].contains { who, atMs in
             try records.index.isMeant(person, by: who, atMs: atMs)
@@ -142,10 +144,14 @@ private struct Care {
     }
 }
 
-extension Records {
+/// Reads what the records say about the people in a report.
+private struct InsiderEvidence {
+    let records: Records
+    private var index: RecordIndex { records.index }
+
     /// Who wrote versions about a patient since a time, and on which days since 1970. Nobody here
     /// wrote copies, whose blocks a node that began with a snapshot may lack.
-    fileprivate func authors(
+    func authors(
         about subject: Identifier, sinceMs: UInt64
     ) throws -> [Identifier: Set<UInt64>] {
         var authors: [Identifier: Set<UInt64>] = [:]
@@ -157,7 +163,7 @@ extension Records {
                 let atMs = UInt64(clamping: row.lastUpdatedMs)
                 guard atMs >= sinceMs,
                     let author = try known[place.transaction]
-                        ?? reader.written(place.transaction)?.intent.author
+                        ?? records.reader.written(place.transaction)?.intent.author
                 else { continue }
                 known[place.transaction] = author
                 authors[author, default: []].insert(UInt64(CivilDate.dayNumber(ms: atMs)))
@@ -171,7 +177,7 @@ extension Records {
 
     /// Whom visits, appointments, teams and orders named in versions that others followed since a
     /// time, with when it was said. Whose part had ended before that time is left out.
-    fileprivate func former(
+    func former(
         treating subject: Identifier, sinceMs: UInt64
     ) async throws -> [CareParticipant: Int64] {
         var former: [CareParticipant: Int64] = [:]
@@ -181,10 +187,10 @@ extension Records {
             let replaced = zip(versions, versions.dropFirst())
                 .filter { next, _ in UInt64(clamping: next.lastUpdatedMs) >= sinceMs }
                 .map { _, row in row }.filter { !$0.deleted }
-            for row in replaced.prefix(Records.formerMax) {
+            for row in replaced.prefix(Self.formerMax) {
                 // What does not open excuses nobody, and keeps no report back.
                 let resource: JSONView? = await FailureLog.attempt("reading an earlier visit") {
-                    let stored = try await open(row, isDecided: true)
+                    let stored = try await records.open(row, isDecided: true)
                     return try stored.sidecar.patient == subject ? stored.parsed() : nil
                 }
                 guard let resource else { continue }
@@ -200,12 +206,14 @@ extension Records {
     }
 
     /// Somebody who reads: what they are as staff, and as a patient.
-    fileprivate func party(ofPerson person: Identifier) async throws -> InsiderReport.Party {
-        let rows = try ["Practitioner", "Patient"].flatMap { try resources($0, ofPerson: person) }
+    func party(ofPerson person: Identifier) async throws -> InsiderReport.Party {
+        let rows = try ["Practitioner", "Patient"].flatMap {
+            try records.resources($0, ofPerson: person)
+        }
         return try await party(of: rows, person)
     }
 
-    fileprivate func party(ofSubject subject: Identifier) async throws -> InsiderReport.Party {
+    func party(ofSubject subject: Identifier) async throws -> InsiderReport.Party {
         let rows = try index.records(ofSubject: subject, type: "Patient")
         return try await party(of: rows.filter { !$0.deleted }, nil)
     }
@@ -216,7 +224,7 @@ extension Records {
         var party = InsiderReport.Party(person: person)
         for row in rows {
             do {
-                let stored = try await open(row, isDecided: true)
+                let stored = try await records.open(row, isDecided: true)
                 party.add(try stored.parsed())
             } catch let error as NodeError
                 where [.gone, .damaged, .unavailable].contains(error.code)
@@ -226,11 +234,11 @@ extension Records {
                 continue
             }
         }
-        if let person = party.person, let entry = try state.person(person) {
+        if let person = party.person, let entry = try records.state.person(person) {
             // Colleagues are in the offices, too.
             party.isStaff =
-                try Identifier(entry.member) == committer.member
-                && !state.roles(of: entry).isSubset(of: [.patient, .guardian])
+                try Identifier(entry.member) == records.committer.member
+                && !records.state.roles(of: entry).isSubset(of: [.patient, .guardian])
         }
         return party
     }

@@ -20,7 +20,7 @@ extension Consents {
         case "Practitioner", "PractitionerRole":
             return try records.index.people(behind: reference).first.map { (.person, "\($0)") }
         case "CareTeam":
-            guard try reader.mayName(team: found) else { return nil }
+            guard try reader.lookup.mayName(team: found) else { return nil }
             return (.team, "\(found.row.record)")
         case "Organization":
             return try records.index.member(behind: found.row).map { (.member, "\($0)") }

@@ -29,7 +29,8 @@ extension Consents {
     ) throws -> [WireTermsProvision] {
         var exceptions: [WireTermsProvision] = []
         if !draft.exceptedRecords.isEmpty {
-            let rows = try records.sharedScope(of: subject, records: draft.exceptedRecords).rows
+            let rows = try SharedScope(of: subject, records: draft.exceptedRecords, in: records)
+                .rows
             var exception = WireTermsProvision()
             exception.records = Set(rows.map(\.record)).sorted().map { $0.bytes.field }
             // Whoever names a record means it, however sensitive it is.

@@ -80,7 +80,7 @@ package final class Consents: Sendable {
         _ draft: ConsentDraft, of subject: String, by person: Identifier, _ speaker: ConsentGrantor,
         statute: String? = nil
     ) throws -> Prepared {
-        let scope = try records.sharedScope(of: subject, records: draft.records)
+        let scope = try SharedScope(of: subject, records: draft.records, in: records)
         let grantee = draft.grantee ?? member
         guard try records.state.member(grantee)?.isStruck == false else {
             throw NodeError(.unprocessable, "the network has no member \(grantee)")
@@ -152,7 +152,7 @@ package final class Consents: Sendable {
                 Capacity.patient.kinds.map(\.rawValue).contains(basis.opened.kind),
                 let terms = try keystore.shareTerms(basis.opened.terms),
                 try Identifier(basis.opener) == person
-                    || !records.touches(speaker.except, basis.opened, terms)
+                    || !records.index.touches(speaker.except, basis.opened, terms)
                         && reader.map({ try isOfficer || knows($0, terms) }) ?? true
             else { return nil }
             let draft = try ConsentDraft(basis, terms) { record in
@@ -181,7 +181,7 @@ package final class Consents: Sendable {
         let row = try records.row(named: subject, type: "Patient")
         let missing = try records.state.missing("Patient", subject)
         guard let name = try records.index.subject(of: row.record) else { throw missing }
-        if let speaker = try await records.speaker(person, for: name) { return (speaker, row) }
+        if let own = try await records.authority.speaker(person, for: name) { return (own, row) }
         if isOfficer { return (ConsentGrantor(capacity: .witnessed), row) }
         let wards = try records.index.wards(of: person, atMs: Int64(clamping: clock()))
         guard wards[name] != nil else { throw missing }

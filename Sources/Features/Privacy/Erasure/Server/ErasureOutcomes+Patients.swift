@@ -68,7 +68,9 @@ extension ErasureOutcomes {
         let kept = Set(try subjects.flatMap(eraser.vault.keystore.locators(ofPatient:)))
         return try eraser.index.ask { try $0.records(superseding: kept) }
             .compactMap(eraser.index.found(record:))
-            .filter { try !subjects.isDisjoint(with: access.records.formerPatients(of: $0).keys) }
+            .filter {
+                try !subjects.isDisjoint(with: access.records.moves.formerPatients(of: $0).keys)
+            }
     }
 
     /// The members that still have one of these Patients, and a share in force to this one.
@@ -90,7 +92,7 @@ extension ErasureOutcomes {
             patient.map { "the linked registration \($0.reference), \(count) in all" }
             ?? "\(count) about the patient"
         do {
-            try await access.records.requireErasable(rows, ground: ground)
+            try await ErasureRules(access.records).requireErasable(rows, ground: ground)
         } catch let error as NodeError where error.code == .conflict {
             return Remainder(what, because: error.message)
         }

@@ -7,9 +7,15 @@ import LedgerRuntime
 import NodeSupport
 package import RecordStore
 
-/// What the custodian's node asks before records may go. The contract asks for offices and for
-/// holds on the records named; only the node knows how old a record is, and whose.
-extension Records {
+/// What the custodian's node checks before records are erased. The contract checks roles and holds
+/// on the records named; only the node knows how old a record is, and whose.
+package struct ErasureRules: Sendable {
+    let records: Records
+    private var index: RecordIndex { records.index }
+    private var state: LedgerState { records.state }
+
+    package init(_ records: Records) { self.records = records }
+
     /// Refuses records that must still be kept.
     ///
     /// - Parameter ground: one of `ErasureGround`, as the ledger writes it.
@@ -39,8 +45,8 @@ extension Records {
         let rows = rows.filter { !$0.isPrivate }
         if ground == .patientAuthored { try requireWrittenByPatient(rows) }
         guard ground.waitsForRetention else { return }
-        let schedule = try state.retention(of: committer.member)
-        let place = try state.member(committer.member)?.description_p.jurisdiction ?? ""
+        let schedule = try state.retention(of: records.committer.member)
+        let place = try state.member(records.committer.member)?.description_p.jurisdiction ?? ""
         for row in rows {
             guard
                 let rule = Retention.rule(for: row.type.lowercased(), in: place, of: schedule),
@@ -55,7 +61,7 @@ extension Records {
         let subjects = Set(try rows.compactMap { try index.subject(of: $0.record) })
         for row in rows {
             for (_, place) in try index.places(of: row.record) {
-                let author = try reader.written(place.transaction)?.intent.author
+                let author = try records.reader.written(place.transaction)?.intent.author
                 guard let author, try isPatient(author, of: subjects) else {
                     throw NodeError(
                         .conflict, "author: \(row.reference) was not written by its patient alone",
@@ -70,7 +76,9 @@ extension Records {
     private func isPatient(_ person: Identifier, of subjects: Set<Identifier>) throws -> Bool {
         let roles = try state.person(person)?.roles ?? []
         guard !subjects.isEmpty, roles.contains(Role.patient.rawValue) else { return false }
-        let own = try patients(ofPerson: person).compactMap { try index.subject(of: $0.record) }
+        let own = try records.patients(ofPerson: person).compactMap {
+            try index.subject(of: $0.record)
+        }
         return subjects.isSubset(of: own)
     }
 
@@ -79,7 +87,7 @@ extension Records {
     ) async throws {
         let since = try await since(trigger, row)
         let until = since.flatMap { RetentionDate.after($0, years: rule.years) }
-        if let until, until <= Int64(clamping: clock()) { return }
+        if let until, until <= Int64(clamping: records.clock()) { return }
         let when = until.map { "until \(FHIRTime.day($0))" } ?? "for now"
         throw NodeError(
             .conflict,
@@ -107,7 +115,7 @@ extension Records {
                 !$0.deleted
             })
         else { return nil }
-        let stored = try await open(patient)
+        let stored = try await records.open(patient)
         guard stored.sidecar.form == .fhirJSON else { return nil }
         let day = try stored.parsed()[name]?.string
         // What is known as a year only counts from its end.
@@ -119,7 +127,7 @@ extension Records {
         var held = Set<Identifier>()
         for (_, hold) in try state.holds()
         where hold.patients && hold.liftedBy.isEmpty
-            && Identifier(hold.member) == committer.member
+            && Identifier(hold.member) == records.committer.member
         {
             for record in hold.records.compactMap({ Identifier($0) }) {
                 try index.subject(of: record).map { _ = held.insert($0) }
@@ -140,16 +148,16 @@ extension Records {
             // What stands in the way tells of the records: those hear of it who may decide.
             guard try !request.reason.isEmpty && mayDecide(intent.author) else { return }
             try await requireErasable(rows, ground: request.ground)
-            try await reader?.noteErasure(of: rows)
+            try await reader?.lookup.noteErasure(of: rows)
         case .decide(let decide) where decide.approved:
             guard let id = Digest(decide.erasure), let erasure = try state.erasure(id),
                 try mayDecide(intent.author)
             else { return }
             let rows = try rows(erasure.records)
             // A waiting write could reach the ledger first, and so outlast its patient.
-            try await outbox?.requireSent()
+            try await records.outbox?.requireSent()
             try await requireApprovable(rows, id, ground: erasure.ground)
-            try await reader?.noteErasure(of: rows)
+            try await reader?.lookup.noteErasure(of: rows)
         case .hold(let hold): try requireOnLedger(rows(hold.records))
         default: return
         }
@@ -164,7 +172,7 @@ extension Records {
 
     /// Refuses to approve a request that something stands in the way of.
     func requireApprovable(_ rows: [VersionRow], _ id: Digest, ground: String) async throws {
-        try await requireAsAsked(rows, id)
+        try await records.erasure.requireAsAsked(rows, id)
         try await requireFiles(of: rows)
         try await requireErasable(rows, ground: ground)
     }
@@ -173,7 +181,7 @@ extension Records {
     /// alone, and afterwards nobody could tell whose these were.
     private func requireFiles(of rows: [VersionRow]) async throws {
         let going = Set(rows.map(\.record))
-        let left = try await files(of: rows).filter {
+        let left = try await records.erasure.files(of: rows).filter {
             try !going.contains($0.record) && state.recordGuard($0.record).asked.isEmpty
         }
         guard left.isEmpty else {
@@ -203,16 +211,18 @@ extension Records {
         guard try (state.person(author)?.roles ?? []).allSatisfy(own.contains) else { return }
         for row in rows where row.type != "Binary" {
             if let subject = try index.subject(of: row.record),
-                let speaker = try await speaker(author, for: subject),
-                try !mayHave(speaker.except, row.record)
+                let speaker = try await records.authority.speaker(author, for: subject),
+                try !index.mayHave(speaker.except, row.record)
             {
                 continue
             }
-            throw Records.notOwn
+            throw Self.notOwn
         }
         let named = rows.filter { $0.type == "Binary" }
         guard !named.isEmpty else { return }
-        guard Set(named).isSubset(of: try await files(of: rows)) else { throw Records.notOwn }
+        guard Set(named).isSubset(of: try await records.erasure.files(of: rows)) else {
+            throw Self.notOwn
+        }
     }
 
     static let notOwn = NodeError(

@@ -153,23 +153,22 @@ extension Account {
     /// The one in a request's path; anybody else's is not found.
     package init(_ context: RouteContext) throws {
         let id = try context.call.resourceID(0)
-        let row = try context.reader.named(id, type: "Patient")
+        let row = try context.reader.lookup.named(id, type: "Patient")
         let all = try Accounts(node: context.node).all(of: context.caller)
         guard let account = all.first(where: { $0.row.record == row.record }) else {
             throw try context.records.state.missing("Patient", id)
         }
         self = account
     }
-}
-
-extension RecordReader {
 
     /// The name in a Patient, or its id if the caller may not read it.
-    package func nameOfPatient(_ row: VersionRow) async throws -> String {
-        guard try referenced(type: "Patient", id: row.fhirID) != nil else {
+    package static func name(ofPatient row: VersionRow, _ reader: RecordReader) async throws
+        -> String
+    {
+        guard try reader.referenced(type: "Patient", id: row.fhirID) != nil else {
             return row.reference
         }
-        let stored = try await read(type: "Patient", id: row.fhirID)
+        let stored = try await reader.read(type: "Patient", id: row.fhirID)
         return try stored.parsed()["name"]?.humanName ?? row.reference
     }
 }

@@ -135,7 +135,7 @@ final class RecordsRequests: Sendable {
             let isWard =
                 try access.records.index.wards(
                     of: caller.person, atMs: Int64(clamping: access.clock()))[subject] != nil
-            let guardian = try access.records.guardian(caller.person, for: subject)
+            let guardian = try access.records.authority.guardian(caller.person, for: subject)
             return !isWard || guardian?.except.isEmpty == true ? .patient : nil
         }
         guard kept.request.custodian == access.member,

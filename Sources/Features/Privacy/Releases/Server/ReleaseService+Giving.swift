@@ -149,7 +149,7 @@ extension ReleaseService {
         let stored = try await records.open(row, isDecided: true)
         var data = found.data
         data.sensitivity = data.sensitivity(of: stored.sidecar)
-        data.contexts = try records.contexts(of: stored)
+        data.contexts = try records.contexts.ids(of: stored)
         data.dataMs = try IndexedVersion.dataMs(of: stored)
         return FoundRecord(row: found.row, data: data)
     }

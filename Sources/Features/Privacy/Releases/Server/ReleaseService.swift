@@ -226,7 +226,7 @@ package final class ReleaseService: Sendable {
         if roles.contains(where: ReleaseService.patients.contains) {
             var capacity: Capacity?
             if let file, let patient = try patient(of: file.found),
-                let speaker = try await records.speaker(person, for: patient),
+                let speaker = try await records.authority.speaker(person, for: patient),
                 try await decides(speaker, about: file)
             {
                 capacity = speaker.capacity
@@ -243,7 +243,7 @@ package final class ReleaseService: Sendable {
 
     private func decides(_ speaker: ConsentGrantor, about file: AskedFile) async throws -> Bool {
         guard !speaker.except.isEmpty else { return true }
-        return try await !records.mayHave(speaker.except, asAsked(file))
+        return try await !records.index.mayHave(speaker.except, asAsked(file))
     }
 
     /// Refuses where those who agreed do not suffice any more, or never did for this patient.
@@ -340,24 +340,22 @@ package final class ReleaseService: Sendable {
             entry.asked.terms,
             isOpen && max(entry.asked.untilMs, entry.openUntilMs) >= access.clock())
     }
+
+    /// What the caller asked for, and what they are asked about, the newest first. A request that
+    /// names a file is audited.
+    package func all(shownTo reader: RecordReader) async throws -> [Asked] {
+        let all = try await self.all(for: reader.caller.person)
+        for told in all.compactMap(\.told) {
+            var note = AccessNote(.listing, of: told.patient, nil)
+            // Else patients would hear that somebody read their records whenever they look here.
+            if let patient = told.patient, reader.request.own.contains(patient) { note.step = .own }
+            reader.trail.add(note, record: told.record)
+        }
+        return all
+    }
 }
 
 extension AccessControl {
     /// Files that several people must agree to hand out.
     package var releases: ReleaseService { services[ReleaseService.self] }
-}
-
-extension RecordReader {
-    /// What the caller asked for, and what they are asked about, the newest first. Who is told of a
-    /// file leaves a receipt of that.
-    package func releases() async throws -> [ReleaseService.Asked] {
-        let all = try await access.releases.all(for: caller.person)
-        for told in all.compactMap(\.told) {
-            var note = AccessNote(.listing, of: told.patient, nil)
-            // Else patients would hear that somebody read their records whenever they look here.
-            if let patient = told.patient, request.own.contains(patient) { note.step = .own }
-            trail.add(note, record: told.record)
-        }
-        return all
-    }
 }

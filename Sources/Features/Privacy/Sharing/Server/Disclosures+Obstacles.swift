@@ -64,7 +64,7 @@ extension Disclosures {
             timeMs: access.clock())
         (question.sensitivity, question.dataMs) = (data.sensitivity, data.dataMs)
         if rules.contains(where: \.namesContexts) {
-            question.contexts = try records.contexts(of: data)
+            question.contexts = try records.contexts.ids(of: data)
         }
         var house = PolicyEnvironment(member: caller.member)
         house.restricted = .all

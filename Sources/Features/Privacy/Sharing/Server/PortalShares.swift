@@ -19,7 +19,7 @@ extension ShareSender {
         guard let person = Identifier(given.terms.speaker), let subject = try subject(of: given)
         else { return true }
         return try !records.patients(ofPerson: person).contains { $0.record == given.patient }
-            && records.guardian(person, for: subject) == nil
+            && records.authority.guardian(person, for: subject) == nil
     }
 }
 

@@ -36,7 +36,9 @@ extension ShareExchange {
             let person = Identifier(basis.opener)
         else { return false }
         // Whoever gets new keys may lack the role for a while, and what ends here ends for good.
-        guard let speaker = try sender.records.guardian(person, for: subject) else { return true }
+        guard let speaker = try sender.records.authority.guardian(person, for: subject) else {
+            return true
+        }
         guard speaker.untilMs >= basis.opened.untilMs else { return true }
         guard let terms = try access.consents.keystore.shareTerms(basis.opened.terms) else {
             return false
@@ -45,6 +47,6 @@ extension ShareExchange {
         // rest holds.
         let untouched = Choice<Sensitivity>(codes: terms.untouched) ?? Choice<Sensitivity>.none
         guard !speaker.except.isPermitted(by: untouched) else { return false }
-        return try sender.records.touches(speaker.except, basis.opened, terms)
+        return try sender.records.index.touches(speaker.except, basis.opened, terms)
     }
 }

@@ -42,7 +42,8 @@ extension ShareSender {
             try records.index.found(record: row.record)?.data.judgedIn ?? 0 < row.version
         else { return [] }
         let resource = try await records.open(row).parsed()
-        var all = try await records.sensitiveRecords(billedIn: resource) { source, isCited in
+        var all = try await BilledRecords(records).sensitive(billedIn: resource) {
+            source, isCited in
             isCited && source.type != "Encounter"
         }
         let answered = resource.reference("request") ?? resource.reference("claim")

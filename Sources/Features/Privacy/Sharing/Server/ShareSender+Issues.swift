@@ -7,14 +7,14 @@ import LedgerCore
 import LedgerRuntime
 package import RecordStore
 
-extension Records {
+extension VersionRow {
     /// The records that a DetectedIssue may quote; `nil` for one that is gone.
-    package func implicated(in row: VersionRow) async throws -> [FoundRecord?] {
-        guard row.type == "DetectedIssue", !row.deleted else { return [] }
+    package func implicated(in records: Records) async throws -> [FoundRecord?] {
+        guard type == "DetectedIssue", !deleted else { return [] }
         var all = [FoundRecord?]()
-        for reference in try await open(row).parsed().references("implicated") {
+        for reference in try await records.open(self).parsed().references("implicated") {
             guard case .relative(let type, let id, _) = reference.target else { continue }
-            let found = try index.found(type: type, fhirID: id)
+            let found = try records.index.found(type: type, fhirID: id)
             all.append(found?.row.deleted == false ? found : nil)
         }
         return all
@@ -28,7 +28,7 @@ extension ShareSender {
     {
         guard row.type == "DetectedIssue" else { return false }
         return try await isBeyond(
-            given, records.implicated(in: row) + records.quoted(by: row), of: patient)
+            given, row.implicated(in: records) + records.index.quoted(by: row), of: patient)
     }
 
     private func isBeyond(_ given: Given, _ quoted: [FoundRecord?], of patient: Identifier) throws
@@ -58,7 +58,7 @@ extension ShareSender {
     {
         var (barred, causes) = ([Data](), Set<Identifier>())
         for issue in given.records.isEmpty ? [] : try issues(in: given, of: patient) {
-            let quoted = try records.quoted(by: issue)
+            let quoted = try records.index.quoted(by: issue)
             guard try isBeyond(given, quoted, of: patient) else { continue }
             barred.append(issue.record.bytes.field)
             causes.formUnion(quoted.compactMap { $0?.row }.filter { $0.version > 1 }.map(\.record))
@@ -75,7 +75,7 @@ extension ShareSender {
         var opposed = given
         opposed.objections = objections
         return try issues(in: given, of: patient).filter { issue in
-            let quoted = try records.quoted(by: issue)
+            let quoted = try records.index.quoted(by: issue)
             return try isBeyond(opposed, quoted, of: patient)
                 && !isBeyond(given, quoted, of: patient)
                 && records.index.places(of: issue.record).contains { $0.place.height <= height }
@@ -89,7 +89,7 @@ extension ShareSender {
         guard given.records.isEmpty, !withdrawn.isEmpty else { return [] }
         var issues = [Data]()
         for issue in try records.index.found(ofSubject: patient) where issue.data.share == nil {
-            let quoted = try await records.implicated(in: issue.row).compactMap {
+            let quoted = try await issue.row.implicated(in: records).compactMap {
                 $0?.row.record.bytes.field
             }
             guard quoted.contains(where: withdrawn.contains),

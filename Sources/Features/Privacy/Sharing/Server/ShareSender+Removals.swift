@@ -13,7 +13,8 @@ extension ShareSender {
         var removed: [Data] = []
         // For a study or document that was moved by an update, this is the only sign.
         var files =
-            found.row.isImportNote ? try await records.files(of: [found.row], all: true) : []
+            found.row.isImportNote
+            ? try await records.erasure.files(of: [found.row], all: true) : []
         for entity in provenance.items("entity") {
             guard entity["role"]?.string == "removal",
                 case .relative(let type, let id, _) = entity.reference("what")?.target,
@@ -21,18 +22,18 @@ extension ShareSender {
                 try records.index.subject(of: row.record) != patient
             else { continue }
             // Under 0.5.0, an original also went with a share that began after the move.
-            files += try records.originals(of: [row])
+            files += try records.imports.originals(of: [row])
             // The removal comes after a move by an update.
             for version in try records.index.places(of: row.record)
             where version.place.height <= found.place.height {
                 guard try await isWithdrawn(version, given, of: patient) else { continue }
                 removed.append(row.record.bytes.field)
-                files += try await records.files(of: [row], all: true)
+                files += try await records.erasure.files(of: [row], all: true)
                 break
             }
         }
         return try removed
-            + Set(files).filter { try !records.mayAccompany($0, found.row.record) }
+            + Set(files).filter { try !records.imports.mayAccompany($0, found.row.record) }
             .map(\.record).sorted().map(\.bytes.field)
     }
 }

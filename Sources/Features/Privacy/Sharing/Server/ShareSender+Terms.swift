@@ -28,7 +28,7 @@ extension ShareSender {
     /// - Throws: `NodeError`: `notFound`; `forbidden` for what another member keeps;
     ///   `unprocessable` for another patient's record.
     package func prepare(subject: String, records names: [String]) throws -> Prepared {
-        let scope = try records.sharedScope(of: subject, records: names)
+        let scope = try SharedScope(of: subject, records: names, in: records)
         try table.sweep(vault.keystore)
         let terms = scope.terms
         do {

@@ -155,7 +155,7 @@ extension ShareSender {
         guard let record = Identifier(wanted.record), let namedBy = Identifier(wanted.namedBy),
             try isOwn(record), try isOwn(namedBy), try covers(given, namedBy),
             let row = try records.index.current(record: record), try await names(namedBy, row),
-            try records.mayAccompany(row, namedBy),
+            try records.imports.mayAccompany(row, namedBy),
             let place = try records.index.places(of: record).first(where: { $0.row == row })
         else { return batch }
         guard place.place.height <= height else { return nil }
@@ -207,7 +207,7 @@ extension ShareSender {
         // What was filed wrongly goes to nobody once that is mended.
         guard let newest = try records.index.found(record: row.record),
             newest.data.subject == stored.sidecar.patient, try reaches(given, newest),
-            try records.formerPatient(shownIn: stored) == nil,
+            try records.moves.formerPatient(shownIn: stored) == nil,
             try !isOpposed(stored, of: newest.data, given)
         else { return false }
         return try mayReach(given, row, stored, as: newest.data.sensitivity(of: stored.sidecar))
@@ -220,7 +220,7 @@ extension ShareSender {
         let data = newest.data
         // Who the patient is has no time, and neither has a deletion.
         let hasTime = data.type != "Patient" && !newest.row.deleted
-        let contexts = given.rule.namesContexts ? try records.contexts(of: data) : []
+        let contexts = given.rule.namesContexts ? try records.contexts.ids(of: data) : []
         return given.mayReach(
             data.record, in: contexts, data.sensitivity, dataMs: hasTime ? data.dataMs : nil)
     }
@@ -236,7 +236,7 @@ extension ShareSender {
     ) throws -> Bool {
         let hasTime = given.hasPeriod && !row.deleted && row.type != "Patient"
         var contexts: [Identifier] = []
-        if given.rule.namesContexts { contexts = try records.contexts(of: stored) }
+        if given.rule.namesContexts { contexts = try records.contexts.ids(of: stored) }
         if wasThere { contexts.removeAll { RecordContext.allAbsent.contains($0) } }
         return given.mayReach(
             row.record, in: contexts, label,
@@ -247,7 +247,7 @@ extension ShareSender {
     private func covers(_ given: Given, _ record: Identifier) throws -> Bool {
         guard let data = try records.index.found(record: record)?.data,
             given.mayReach(
-                record, in: given.rule.namesContexts ? try records.contexts(of: data) : [],
+                record, in: given.rule.namesContexts ? try records.contexts.ids(of: data) : [],
                 data.sensitivity, dataMs: data.type == "Patient" ? nil : data.dataMs)
         else { return false }
         guard given.records.isEmpty else { return given.records.contains(record) }
@@ -323,7 +323,7 @@ extension ShareSender {
         wire.sensitivity = classes.codes
         wire.requester = (try requester(of: stored)?.bytes ?? []).field
         // By what is there alone, nobody there could tell.
-        wire.contexts = try records.contexts(of: stored).map(\.bytes.field)
+        wire.contexts = try records.contexts.ids(of: stored).map(\.bytes.field)
         return wire
     }
 

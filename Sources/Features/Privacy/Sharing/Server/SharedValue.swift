@@ -16,6 +16,16 @@ package struct SharedValue: Codable, Sendable {
     let record: String
     let version: UInt32
     let shares: [String]
+
+    /// Notes that the caller saw a value that another member shared. That member is told, and
+    /// enters it in its patient's access log.
+    package static func noteRead(of record: Identifier, _ reader: RecordReader) throws {
+        var note = AccessNote(.opening, of: nil, nil)
+        let records = reader.records
+        (note.step, note.source) = (.order, try records.index.found(record: record)?.data.share)
+        note.custodian = try records.state.record(record).flatMap { Identifier($0.custodian) }
+        reader.trail.add(note, record: record)
+    }
 }
 
 extension ShareExchange {
@@ -63,16 +73,5 @@ extension ShareExchange {
             try records.vault.contentSize(found.row.locator) <= Self.valueBytesMax
         else { throw NodeError(.forbidden, "record \(record) is not a request of that member") }
         return try await store.open([found]).first
-    }
-}
-
-extension RecordReader {
-    /// Notes that the caller saw a value that another member shared. That member is told, and
-    /// enters it in its patient's access log.
-    package func noteRead(ofSharedValue record: Identifier) throws {
-        var note = AccessNote(.opening, of: nil, nil)
-        (note.step, note.source) = (.order, try records.index.found(record: record)?.data.share)
-        note.custodian = try records.state.record(record).flatMap { Identifier($0.custodian) }
-        trail.add(note, record: record)
     }
 }

@@ -66,15 +66,16 @@ final class GenomeService: Sendable {
         let turn = await turns.take(["files"])
         defer { turn.end() }
         let genome = try await Genome.read(bytes, sample: sample, assembly: assembly)
-        let known = try await reader.genomes(of: patient, digest: genome.digest).first?.id
+        let known = try await GenomeReader(reader).genomes(of: patient, digest: genome.digest)
+            .first?.id
         var id = known
         if known == nil {
             let bundle = try await BlockingPool.run {
                 let entries = try GenomeRecord.entries(of: genome, patient: patient.reference)
                 return JSONObject.transaction(entries).bytes
             }
-            let written = try await reader.records.bundle(bundle, request).entries.last
-            if case .written(let outcome) = written { id = outcome.row?.fhirID }
+            let done = try await BundleProcessor(reader.records, request).process(bundle)
+            if case .written(let outcome) = done.entries.last { id = outcome.row?.fhirID }
         }
         let summary = GenomeSummary(
             id: id ?? "", sample: genome.sample, assembly: genome.assembly,
@@ -85,10 +86,15 @@ final class GenomeService: Sendable {
     }
 }
 
-extension RecordReader {
+/// Reads a patient's genomes and variants as the caller sees them.
+package struct GenomeReader: Sendable {
+    let reader: RecordReader
+
+    package init(_ reader: RecordReader) { self.reader = reader }
+
     /// A Patient to whose record a genome may be added.
     func genomeSubject(_ id: String) async throws -> StoredVersion {
-        let patient = try await read(type: "Patient", id: id)
+        let patient = try await reader.read(type: "Patient", id: id)
         // A copy is destroyed when its share ends, and would leave the genome without a patient.
         guard patient.sidecar.origin == nil else {
             throw NodeError(
@@ -110,10 +116,10 @@ extension RecordReader {
                 ("patient", patient.fhirID), ("status", "current"), ("_sort", "_lastUpdated"),
                 ("category", "\(GenomeRecord.system)|\(GenomeRecord.category)"), ("_count", "100"),
             ] + (digest.map { [("identifier", "\(GenomeRecord.system)|\($0)")] } ?? [])
-        let query = try records.index.parsing {
+        let query = try reader.records.index.parsing {
             try SearchQuery(type: "DocumentReference", parameters: pairs, known: $0)
         }
-        return try await search(query).versions.map(GenomeRecord.init)
+        return try await reader.search(query).versions.map(GenomeRecord.init)
     }
 
     /// The variants that overlap a region; all of them without one.
@@ -124,7 +130,7 @@ extension RecordReader {
         var (page, skipped) = (VariantPage(genomes: genomes.map(\.summary)), 0)
         for genome in genomes {
             for block in genome.blocks(in: region) {
-                let binary = try await read(type: "Binary", id: block.binary)
+                let binary = try await reader.read(type: "Binary", id: block.binary)
                 let found = try GenomeRecord.variants(in: binary, region)
                 let wanted = found.dropFirst(offset - skipped)
                 skipped += found.count - wanted.count

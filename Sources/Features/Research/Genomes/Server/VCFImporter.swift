@@ -57,7 +57,9 @@ extension GenomeService: Importer {
         var item = ImportItem(patient: patient.bytes, title: "Genetic variants") { context in
             let reader = context.reader
             if let patient = context.existing,
-                let known = try await reader.genomes(of: patient, digest: genome.digest).first
+                let known = try await GenomeReader(reader).genomes(
+                    of: patient, digest: genome.digest
+                ).first
             {
                 // Written back unchanged, so that the import's Provenance takes its genetic class.
                 let stored = try await reader.read(type: "DocumentReference", id: known.id)

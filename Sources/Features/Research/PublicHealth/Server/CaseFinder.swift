@@ -30,7 +30,8 @@ struct CaseFinder: Sendable {
     func candidates() throws -> [Identifier] {
         guard let conditions else { return [] }
         return try Self.types.flatMap { type in
-            try records.ownRecords(type, conditions.clause("code"), writtenSinceMs: sinceMs)
+            try CaseRecords(records).ownRecords(
+                type, conditions.clause("code"), writtenSinceMs: sinceMs)
         }.map(\.row.record)
     }
 
@@ -56,10 +57,11 @@ struct CaseFinder: Sendable {
         else { return nil }
         guard !found.row.deleted else { return retracting("deleted") }
         guard try known != nil || isListed(found) else { return nil }
-        guard let subject = found.data.subject, let row = try records.ownPatient(subject),
+        guard let subject = found.data.subject,
+            let row = try CaseRecords(records).ownPatient(subject),
             try records.state.erasure(of: row.record) == nil,
-            let patient = try await records.resource(row),
-            let resource = try await records.resource(found.row)
+            let patient = try await CaseRecords(records).resource(row),
+            let resource = try await CaseRecords(records).resource(found.row)
         else { return retracting("erased") }
         // No version of a report may be about another patient than the one it is filed under.
         if let former = known?.patient, former != "\(row.record)" { return retracting("moved") }
@@ -95,7 +97,12 @@ struct CaseFinder: Sendable {
     }
 }
 
-extension Records {
+/// Reads this member's own records for statutory reports, which need no access decision.
+struct CaseRecords {
+    let records: Records
+
+    init(_ records: Records) { self.records = records }
+
     /// This member's records that meet a clause, without copies.
     func ownRecords(_ type: String, _ clause: IndexClause, writtenSinceMs ms: Int64) throws
         -> [FoundRecord]
@@ -104,20 +111,20 @@ extension Records {
             DateMatch(.greaterOrEqual, lowMs: ms, highMs: ms)
         ])
         let query = IndexQuery(type: type, clauses: [clause, written], limit: .max)
-        return try index.rows(query, in: .whole).filter { $0.data.share == nil }
+        return try records.index.rows(query, in: .whole).filter { $0.data.share == nil }
     }
 
     /// A subject's Patient, this member's own before a copy.
     func ownPatient(_ subject: Identifier) throws -> VersionRow? {
         let query = IndexQuery(type: "Patient", clauses: [.subject(anyOf: [subject])])
-        let all = try index.rows(query, in: .whole)
+        let all = try records.index.rows(query, in: .whole)
         return (all.first { $0.data.share == nil } ?? all.first)?.row
     }
 
     /// `nil` if it was erased.
     func resource(_ row: VersionRow) async throws -> JSONView? {
         do {
-            return try await open(row).parsed()
+            return try await records.open(row).parsed()
         } catch let error as NodeError where error.code == .gone {
             return nil
         }

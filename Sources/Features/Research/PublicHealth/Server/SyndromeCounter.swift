@@ -94,7 +94,7 @@ final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
             let stands = IndexClause.token(
                 parameter: source.status, anyOf: Self.void.map { .anySystem(code: $0) },
                 negated: true)
-            for found in try access.records.ownRecords(
+            for found in try CaseRecords(access.records).ownRecords(
                 source.type, .all([all.clause(source.codes), stands]), writtenSinceMs: fromMs)
             {
                 guard let subject = found.data.subject, period.contains(found.data.dataMs) else {
@@ -145,9 +145,11 @@ final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
 
     private func region(of subject: Identifier) async throws -> String {
         let unknown = "Unknown region"
-        guard let row = try access.records.ownPatient(subject) else { return unknown }
+        guard let row = try CaseRecords(access.records).ownPatient(subject) else { return unknown }
         if let known = regions.withLock({ $0[row.locator] }) { return known }
-        let region = try await access.records.resource(row).flatMap(CaseReport.region) ?? unknown
+        let region =
+            try await CaseRecords(access.records).resource(row).flatMap(CaseReport.region)
+            ?? unknown
         regions.withLock { regions in
             if regions.count >= Self.rememberedMax { regions = [:] }
             regions[row.locator] = region

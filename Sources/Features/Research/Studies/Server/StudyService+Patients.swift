@@ -236,7 +236,9 @@ extension StudyService: IntentValidator {
 
     /// A study may use any class of data, so a guardian who is kept from one does not decide.
     package func decides(_ person: Identifier, for subject: Identifier) async throws -> Bool {
-        guard let speaker = try await records.speaker(person, for: subject) else { return false }
+        guard let speaker = try await records.authority.speaker(person, for: subject) else {
+            return false
+        }
         return speaker.capacity != .witnessed && speaker.except.isEmpty
     }
 }
@@ -257,7 +259,7 @@ extension StudyService {
     /// The Patient that a caller names. A hidden one, and another member's, is not found.
     package func patient(_ text: String, _ reader: RecordReader) async throws -> ResearchPatient {
         let caller = reader.request.caller
-        let row = try reader.named(text, type: "Patient")
+        let row = try reader.lookup.named(text, type: "Patient")
         guard row.type == "Patient", !row.deleted,
             let data = try records.index.found(record: row.record)?.data, data.share == nil,
             let subject = data.subject

@@ -73,7 +73,7 @@ struct PassHandler: RouteHandler {
 
     /// The members with records that an account lacks.
     func holders(of account: Account) async throws -> [MissingMember] {
-        try await reader.missingMembers(asking: account.row.record).filter { $0.patient != nil }
+        try await reader.missing.members(asking: account.row.record).filter { $0.patient != nil }
     }
 
     /// The newest first.
@@ -121,7 +121,8 @@ struct PassHandler: RouteHandler {
         let caller = try caller
         guard var pass = try await own().first(where: { "\($0.id)" == id }),
             let subject = try records.index.subject(of: pass.patient),
-            let capacity = try await records.speaker(caller.person, for: subject)?.capacity
+            let capacity = try await records.authority.speaker(caller.person, for: subject)?
+                .capacity
         else { throw Self.unknown }
         guard pass.isInForce(atMs: clock()) else {
             throw NodeError(.conflict, "this travel pass has ended", hint: "make a new one")

@@ -48,7 +48,7 @@ extension PassHandler {
         let (all, own) = (try accounts.all(of: caller), try await own())
         var (sections, patients) = ([PageSection](), [Field.Option]())
         for account in all {
-            let name = try await reader.nameOfPatient(account.row)
+            let name = try await Account.name(ofPatient: account.row, reader)
             patients.append((account.row.fhirID, name))
             let covered =
                 try [accounts.memberName(node.identity.member)]

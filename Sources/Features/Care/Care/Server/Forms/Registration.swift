@@ -56,13 +56,13 @@ extension CareHandler {
         return try await answer(form: form) { values in
             let numberSystem = systems["MR"] ?? "urn:cairn:patient-number:\(caller.member)"
             let patient = try await patient(values, numberSystem: numberSystem)
-            let matches = try await reader.likelyDuplicates(of: patient.parsed())
+            let matches = try await reader.patients.likelyDuplicates(of: patient.parsed())
                 .filter { $0.row.fhirID != copy?.id }
             guard matches.isEmpty || values["distinct"] != nil else {
                 return try await warning(form, values, matches)
             }
             let id = try await save(patient, values)
-            if let copy { try await context.reader.linkPatients(id, copy.id) }
+            if let copy { try await LinkEditor(reader: context.reader).link(id, copy.id) }
             return .saved(next: "/patients/\(id)")
         }
     }

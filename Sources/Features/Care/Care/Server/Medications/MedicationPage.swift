@@ -30,7 +30,7 @@ extension CareHandler {
         let list = try await MedicationList(of: record, in: reader, withPast: true)
         let doses = try await searchPage(
             "Immunization", [("patient", patient.id), ("_sort", "-date")])
-        var gaps = try await reader.missingMembers(asking: record).map { translated($0.sentence) }
+        var gaps = try await reader.missing.members(asking: record).map { translated($0.sentence) }
         if !list.unread.isEmpty || !doses.unread.isEmpty || reader.withheldCopies != nil {
             gaps.append(localized("Some records cannot be read at the moment."))
         }

@@ -23,7 +23,7 @@ extension CorrectionHandler {
         let row = corrector.stored.row
         let heading = try await RecordHeading(corrector.stored, reader)
         let requests = try await node.access.correctionRequests.waiting(about: [row.record])
-        try reader.noteRead(of: requests)
+        try reader.corrections.noteRead(of: requests)
         let plausibility = try await corrector.plausibility()
         let amendment = Amendment(corrector.resource, type: row.type, plausibility)
         let words = parameters.value("q") ?? ""

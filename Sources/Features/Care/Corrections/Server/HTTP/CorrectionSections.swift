@@ -76,7 +76,7 @@ extension CorrectionHandler {
         -> PageSection?
     {
         let path = "/corrections/\(patient.row.reference)"
-        if try reader.mayCorrect(patient.row) {
+        if try reader.corrections.mayCorrect(patient.row) {
             return { $0.linkButton(localized("Amend details"), path + "/amend") }
         }
         guard try await mayRequestCorrection(of: patient, try caller) else {
@@ -92,14 +92,14 @@ extension CorrectionHandler {
     {
         let (reader, caller, row) = (try reader, try caller, stored.row)
         guard !Correction.all(for: row.type).isEmpty else { return nil }
-        let provenances = row.version > 1 ? try await reader.provenances(of: [row]) : []
+        let provenances = row.version > 1 ? try await reader.corrections.provenances(of: [row]) : []
         let history = try provenances.reversed().compactMap(CorrectionNote.init)
-        let mayCorrect = try reader.mayCorrect(row)
+        let mayCorrect = try reader.corrections.mayCorrect(row)
         guard await node.access.correctionRequests.isReady() else { return nil }
         let requests = try await node.access.correctionRequests.unanswered {
             $0.record == row.record && (mayCorrect || $0.person == caller.person)
         }
-        if mayCorrect { try reader.noteRead(of: requests) }
+        if mayCorrect { try reader.corrections.noteRead(of: requests) }
         let mayRequest = try await mayRequestCorrection(of: stored, caller) && requests.isEmpty
         let isRetracted = try stored.parsed().isEnteredInError
         let keeper = try stored.sidecar.origin.flatMap {

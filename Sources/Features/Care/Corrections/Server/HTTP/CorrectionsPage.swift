@@ -54,7 +54,7 @@ extension CorrectionHandler {
         for (request, row) in try await node.access.correctionRequests.waiting(for: reader)
             .prefix(Self.correctionsShown)
         {
-            let heading = try await RecordHeading(try reader.readable(row.record), reader)
+            let heading = try await RecordHeading(record: row.record, reader)
             items.append(
                 WorkItem(
                     heading?.title ?? Reading.words(row.type),
@@ -68,7 +68,7 @@ extension CorrectionHandler {
         let (open, answers) = try await node.access.correctionRequests.own(reader)
         var items: [WorkItem] = []
         for request in open.reversed() {
-            let heading = try await RecordHeading(try reader.readable(request.record), reader)
+            let heading = try await RecordHeading(record: request.record, reader)
             let keeper = try records.state.record(request.record).flatMap {
                 Identifier($0.custodian)
             }
@@ -118,12 +118,12 @@ extension CorrectionHandler {
     /// Says of a corrected record only what the reader may see now.
     private func item(_ event: CorrectionLog.Event, _ reader: RecordReader) async throws -> WorkItem
     {
-        let heading = try await RecordHeading(try reader.readable(event.record), reader)
-        let patient = try reader.readable(Identifier(hex: event.entry.patient))
+        let heading = try await RecordHeading(record: event.record, reader)
+        let patient = try reader.corrections.readable(Identifier(hex: event.entry.patient))
         let keeper = try node.access.name(ofMember: event.custodian)
         let readMs = event.readers[reader.request.caller.person] ?? 0
         let parts = [
-            try await reader.name(ofPatient: patient),
+            try await reader.corrections.name(ofPatient: patient),
             localized("Corrected on \(Local.day(Int64(clamping: event.entry.atMs))) at \(keeper)"),
             localized("You read it on \(Local.day(Int64(clamping: readMs)))"),
         ]

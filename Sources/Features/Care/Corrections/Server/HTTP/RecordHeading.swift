@@ -17,10 +17,10 @@ struct RecordHeading {
 
     init(_ stored: StoredVersion, _ reader: RecordReader) async throws {
         let reading = Reading(resource: try stored.parsed())
-        let owner = try reader.readable(
+        let owner = try reader.corrections.readable(
             try reader.records.index.patient(ofSubject: stored.sidecar.patient)?.record)
         title = stored.row.type == "Patient" ? localized("Personal details") : reading.title
-        patient = try await reader.name(ofPatient: owner)
+        patient = try await reader.corrections.name(ofPatient: owner)
         let when = reading.time.start.map { text in
             let ms = text.contains("T") ? FHIRTime.range(text)?.lowMs : nil
             return ms.map(Local.minute) ?? Local.date(text)
@@ -30,6 +30,10 @@ struct RecordHeading {
     }
 
     /// The same of a record that the reader may see; `nil` otherwise.
+    init?(record: Identifier?, _ reader: RecordReader) async throws {
+        try await self.init(try reader.corrections.readable(record), reader)
+    }
+
     init?(_ found: FoundRecord?, _ reader: RecordReader) async throws {
         guard let row = found?.row else { return nil }
         try await self.init(
@@ -50,20 +54,6 @@ struct RecordHeading {
             html.link(title, path)
             for part in [detail, patient ?? ""] where !part.isEmpty { html.text(" · " + part) }
         }
-    }
-}
-
-extension RecordReader {
-    /// A record by its ledger id; `nil` alike where it is unknown, deleted or hidden.
-    func readable(_ record: Identifier?) throws -> FoundRecord? {
-        try record.flatMap { try records.index.current(record: $0) }
-            .flatMap { try referenced(type: $0.type, id: $0.fhirID) }
-    }
-
-    /// Opens a Patient for their name.
-    func name(ofPatient found: FoundRecord?) async throws -> String? {
-        guard let found else { return nil }
-        return try await read(type: "Patient", id: found.row.fhirID).parsed()["name"]?.humanName
     }
 }
 

@@ -19,7 +19,7 @@ extension CorrectionHandler {
             let subject = stored.sidecar.patient
         else { return false }
         guard stored.sidecar.origin == nil else { return true }
-        let capacity = try await records.speaker(caller.person, for: subject)?.capacity
+        let capacity = try await records.authority.speaker(caller.person, for: subject)?.capacity
         return capacity == .patient || capacity == .guardian
     }
 
@@ -80,9 +80,10 @@ extension CorrectionHandler {
                 .notFound, "there is no open correction request with this id",
                 hint: "a colleague may have answered it")
         }
-        let heading = try await RecordHeading(try reader.readable(row.record), reader)
-        let name = try await reader.name(ofPatient: try reader.readable(request.patient))
-        try reader.noteRead(of: [request])
+        let heading = try await RecordHeading(record: row.record, reader)
+        let name = try await reader.corrections.name(
+            ofPatient: try reader.corrections.readable(request.patient))
+        try reader.corrections.noteRead(of: [request])
         let outcomes = [
             ("declined", "Decline the request"), ("corrected", "It has already been corrected"),
         ]
@@ -106,7 +107,7 @@ extension CorrectionHandler {
             let entry = try requests.answer(
                 request, outcome: values["outcome"] == "declined" ? nil : "Corrected",
                 reason: values["reason"], by: try await author())
-            try await reader.write([entry])
+            try await reader.corrections.write([entry])
             await requests.close([request])
             return .saved(next: "/corrections")
         }

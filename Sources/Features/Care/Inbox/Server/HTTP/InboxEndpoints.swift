@@ -153,7 +153,7 @@ struct InboxHandler: RouteHandler {
             return since
         }
         return NoticeList(
-            notices: try await reader.notices(sinceMs: since).map {
+            notices: try await NoticeReader(reader).notices(sinceMs: since).map {
                 NoticeList.Item(kind: $0.kind.rawValue, atMs: $0.atMs, about: $0.about)
             })
     }

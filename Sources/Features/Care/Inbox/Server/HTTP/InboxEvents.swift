@@ -92,7 +92,7 @@ private struct InboxFollower: Sendable {
             let found = try await node.access.streamedNews(
                 after: place, ahead: &ahead, hasWrites: revision != seen, for: listener)
             seen = found.place.height == place.height ? revision : nil
-            try await listener.keep(told: found.news.map(\.notice), to: request)
+            try await NoticeReader(listener).keep(told: found.news.map(\.notice), to: request)
             for one in found.news {
                 let json = JSONObject([
                     "kind": one.notice.kind.rawValue, "atMs": Int(clamping: one.notice.atMs),

@@ -20,7 +20,7 @@ extension InboxHandler {
     func ownInbox() async throws -> Response {
         try requireNoQuery()
         let reader = try reader
-        let notices = try await reader.notices(sinceMs: nil)
+        let notices = try await NoticeReader(reader).notices(sinceMs: nil)
         var lines = try InboxLine.all(notices, node.access.recordNoticeSources) {
             try address(ofRecord: $0)
         }

@@ -110,7 +110,8 @@ struct SubscriptionHandler: RouteHandler {
         _ = try await options.search?.matchers(reader)
         var subject: Identifier?
         if !draft.patient.isEmpty {
-            draft.filter.patient = try reader.named(draft.filter.patient, type: "Patient").fhirID
+            draft.filter.patient = try reader.lookup.named(draft.filter.patient, type: "Patient")
+                .fhirID
             subject = try node.subject(ofPatient: draft.filter.patient)
         }
         let known = try node.subscriptions.add(draft, options, about: subject, by: reader.request)

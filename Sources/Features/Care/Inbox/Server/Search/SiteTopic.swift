@@ -60,7 +60,7 @@ extension SubscriptionSearch {
     private static func definition(of url: String, _ reader: RecordReader) async throws -> JSONView
     {
         let search = try SearchQuery(type: "Basic", parameters: [("code", "SubscriptionTopic")])
-        let own = try await reader.matcher(search).matches([CopyMark.absent])
+        let own = try await SearchMatcher(search, reader).matches([CopyMark.absent])
         var active = [String: JSONView]()
         try await reader.scan(own.sorted { $0.row.lastUpdatedMs < $1.row.lastUpdatedMs }) {
             let topic = try $0.parsed()

@@ -53,7 +53,7 @@ struct SubscriptionSearch: Codable, Equatable, Sendable {
             guard !Self.unsearchable.contains(type) else {
                 throw NodeError(.badRequest, "there are no notifications about \(type)")
             }
-            return try await reader.matcher(search)
+            return try await SearchMatcher(search, reader)
         } catch let error as NodeError where error.code == .badRequest {
             throw NodeError(
                 .unprocessable, "the Subscription's criteria are invalid: \(error.message)",

@@ -114,7 +114,7 @@ extension OrderHandler {
         entries: (OrderResult) -> [JSONObject]
     ) async throws {
         try await notices.tracker.changing(order: order.id) {
-            let current = try await reader.result(ofOrder: order.id)
+            let current = try await reader.orders.result(ofOrder: order.id)
             guard current.fingerprint == seen else {
                 throw NodeError(
                     .conflict, "the order or its result changed after this page was loaded",

@@ -77,7 +77,7 @@ final class OrderHandler: RouteHandler {
         var name = order.resource.reference("requester")?.display
         if name == nil {
             var local: Identifier?
-            do { local = try await records.requester(of: order) } catch let error as NodeError {
+            do { local = try await order.requester(in: records) } catch let error as NodeError {
                 // The order's first version may be unreadable while this one is not.
                 FailureLog.note("reading an order's requester", error)
             }
@@ -90,9 +90,11 @@ final class OrderHandler: RouteHandler {
     }
 
     func performerLabel(of order: Order) throws -> String {
-        if try reader.isPerformedHere(order) { return name(ofMember: nil) }
+        if try reader.orders.isPerformedHere(order) { return name(ofMember: nil) }
         let performers = order.resource.references("performer")
-        if order.custodian == nil, let member = try performers.compactMap(reader.member).first {
+        if order.custodian == nil,
+            let member = try performers.compactMap(reader.orders.member).first
+        {
             return name(ofMember: member)
         }
         return performers.compactMap(\.display).first ?? "Not stated"
@@ -100,7 +102,7 @@ final class OrderHandler: RouteHandler {
 
     /// Why other members' results about a Patient may be missing, in sentences.
     func gaps(about patient: Identifier) async throws -> [String] {
-        let missing = try await reader.missingMembers(asking: patient).map(\.sentence)
+        let missing = try await reader.missing.members(asking: patient).map(\.sentence)
         guard missing.isEmpty, let problem = reader.withheldCopies else { return missing }
         return [ConsolePage.sentence(problem.message)]
     }
@@ -118,7 +120,7 @@ final class OrderHandler: RouteHandler {
 
     /// A test or an image that was ordered, with its results.
     func result(ofOrder id: String) async throws -> OrderResult {
-        let result = try await reader.result(ofOrder: id)
+        let result = try await reader.orders.result(ofOrder: id)
         guard !result.order.departments.isEmpty else {
             throw NodeError(
                 .notFound, "this ServiceRequest orders no test or image",
@@ -129,7 +131,7 @@ final class OrderHandler: RouteHandler {
 
     /// The department for which the caller may enter an order's result.
     func department(for order: Order) throws -> Department? {
-        try reader.isPerformedHere(order)
+        try reader.orders.isPerformedHere(order)
             ? order.departments.first(where: departments.contains) : nil
     }
 
@@ -137,6 +139,6 @@ final class OrderHandler: RouteHandler {
         guard order.custodian == nil else { return false }
         if caller.holds(.practitioner) { return true }
         guard caller.holds(.nurse) else { return false }
-        return try await reader.records.requester(of: order) == caller.person
+        return try await order.requester(in: reader.records) == caller.person
     }
 }

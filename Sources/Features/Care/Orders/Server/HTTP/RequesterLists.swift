@@ -18,7 +18,7 @@ extension OrderHandler {
     /// The caller's results to acknowledge, critical ones first.
     func awaiting() async throws -> [WorkItem] {
         try await lines(try await notices.awaiting(reader).map(\.order)) { order in
-            let result = try await reader.result(of: order)
+            let result = try await reader.orders.result(of: order)
             let parts = result.unacknowledged
             guard
                 let newest = parts.max(by: {

@@ -15,7 +15,7 @@ extension OrderHandler {
     /// GET /results/{type}/{id}
     func resultPage() async throws -> Response {
         let (part, order) = try await namedResult()
-        let values = try await reader.values(part.valueIDs, of: part)
+        let values = try await reader.orders.values(part.valueIDs, of: part)
         let entries = try await node.criticalResults.acknowledgements
             .all(withKey: "\(part.stored.row.record)").map(\.value)
         var all = [(name: String, atMs: Int64)]()

@@ -95,7 +95,7 @@ extension OrderHandler {
             IndexClause.marks(of: departments, catalogue) + [.missing(parameter: "category", true)])
         return try reader.find(
             "ServiceRequest", clauses + [theirs], sort: sort, limit: OrderHandler.candidatesMax
-        ).filter { try $0.data.share == nil || reader.isAddressedHere(copy: $0) }
+        ).filter { try $0.data.share == nil || reader.orders.isAddressedHere(copy: $0) }
     }
 
     private func waiting(_ department: Department) async throws -> [WorkItem] {
@@ -111,12 +111,13 @@ extension OrderHandler {
         let begun = Set(
             try candidates([department], open + [.hasResult(.isReported)]).map(\.row.fhirID))
         return try await lines(found) { order in
-            guard order.departments.contains(department), try reader.isPerformedHere(order) else {
+            guard order.departments.contains(department), try reader.orders.isPerformedHere(order)
+            else {
                 return nil
             }
             var states = order.priority == .routine ? [] : [order.priority.title]
             if begun.contains(order.id) {
-                let result = try await reader.result(of: order)
+                let result = try await reader.orders.result(of: order)
                 guard !result.isFinal else { return nil }
                 if !result.parts.allSatisfy(\.isWithdrawn) { states.append("Preliminary") }
             }
@@ -134,7 +135,7 @@ extension OrderHandler {
         }
         return try await lines(pending.map(\.order)) { order in
             guard try department(for: order) != nil,
-                let part = try await reader.result(of: order).unacknowledged.first(
+                let part = try await reader.orders.result(of: order).unacknowledged.first(
                     where: \.isCritical)
             else { return nil }
             return WorkItem(
@@ -156,7 +157,7 @@ extension OrderHandler {
         let found = try candidates(departments, [.fhirId(anyOf: ids)], sort: .lastUpdatedDescending)
         return try await lines(found, limit: OrderHandler.reportedMax) { order in
             guard try department(for: order) != nil else { return nil }
-            let isPending = try await !reader.result(of: order).unacknowledged.isEmpty
+            let isPending = try await !reader.orders.result(of: order).unacknowledged.isEmpty
             return WorkItem(
                 order.title, path: order.path, detail: try await detail(order, nil),
                 badge: isPending ? "Not yet acknowledged" : "Acknowledged")

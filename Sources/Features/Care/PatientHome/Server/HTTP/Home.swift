@@ -127,9 +127,9 @@ extension HomeHandler {
     private func appointments(_ account: Account, _ ward: String?) async throws -> (
         [WorkItem], unread: Int
     ) {
-        let rows = try reader.latest(
-            ofPatient: account.row.record, types: ["Appointment"],
-            where: [.codes("status", ["booked", "cancelled"])], atMost: Self.appointmentsMax
+        let rows = try reader.compartment(account.row.record).latest(
+            types: ["Appointment"], where: [.codes("status", ["booked", "cancelled"])],
+            atMost: Self.appointmentsMax
         ).rows
         let (versions, unread) = try await reader.readable(rows)
         let items = try versions.reversed().compactMap { stored -> WorkItem? in
@@ -162,8 +162,9 @@ extension HomeHandler {
 
     private func notices() async throws -> [WorkItem] {
         var seen = Set<String>()
-        return try await reader.notices(sinceMs: UInt64(clamping: nowMs - Self.recentMs)).compactMap
-        {
+        return try await NoticeReader(reader).notices(
+            sinceMs: UInt64(clamping: nowMs - Self.recentMs)
+        ).compactMap {
             notice in
             let path =
                 notice.kind == .messageAnswered

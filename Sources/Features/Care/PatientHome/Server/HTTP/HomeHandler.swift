@@ -33,7 +33,7 @@ struct HomeHandler: RouteHandler {
     /// Why a list of an account's records may be incomplete.
     func gaps(_ account: Account, hasUnread: Bool) async throws -> [String] {
         let reader = try reader
-        let members = try await reader.missingMembers(asking: account.row.record).map {
+        let members = try await reader.missing.members(asking: account.row.record).map {
             $0.reason == .unreachable
                 ? localized(
                     "\($0.name) did not answer in time. Its records may be missing or out of date.")

@@ -71,8 +71,8 @@ extension HomeHandler {
     /// GET and POST /patients/{id}/medicines/{prescription}/refill
     func refillPage() async throws -> Response {
         let account = try await patient().account
-        let row = try reader.row(
-            ofPatient: account.row.record, type: "MedicationRequest", id: call.resourceID(1))
+        let row = try reader.compartment(account.row.record).row(
+            type: "MedicationRequest", id: call.resourceID(1))
         let list = try await MedicationList(of: account.row.record, in: reader)
         guard let entry = list.current.first(where: { $0.stored.row.record == row.record }),
             entry.isRefillable

@@ -43,7 +43,7 @@ extension HomeHandler {
     /// Whether the caller is the patient, or a guardian who decides for them.
     func mayWrite(for subject: Identifier?) async throws -> Bool {
         guard let subject else { return false }
-        let capacity = try await records.speaker(caller.person, for: subject)?.capacity
+        let capacity = try await records.authority.speaker(caller.person, for: subject)?.capacity
         return capacity == .patient || capacity == .guardian
     }
 
@@ -268,7 +268,7 @@ extension HomeHandler {
             guard let row = try records.index.current(record: one.patient) else { continue }
             items.append(
                 WorkItem(
-                    try await reader.nameOfPatient(row), path: one.path,
+                    try await Account.name(ofPatient: row, reader), path: one.path,
                     detail: line(one.title, Local.minute(one.waitingSinceMs)), badge: badge(one),
                     isUrgent: one.isOverdue(atMs: nowMs)))
         }

@@ -39,8 +39,8 @@ extension HomeHandler {
     /// GET /patients/{id}/test-results/Observation/{result}
     func resultPage() async throws -> Response {
         let (account, patient) = try await patient()
-        let row = try reader.row(
-            ofPatient: account.row.record, type: "Observation", id: call.resourceID(1))
+        let row = try reader.compartment(account.row.record).row(
+            type: "Observation", id: call.resourceID(1))
         let stored = try await reader.opened(row)
         let json = try stored.parsed()
         let results = try await TestResults(like: stored, of: account, patient, self)

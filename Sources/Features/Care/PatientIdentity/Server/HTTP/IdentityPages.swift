@@ -87,7 +87,7 @@ extension IdentityHandler {
     private func workItems(_ pairs: ArraySlice<QueuedPair>, _ reader: RecordReader) async throws
         -> [WorkItem]
     {
-        try await reader.show(pairs).map { pair, one, other in
+        try await reader.patients.show(pairs).map { pair, one, other in
             let source =
                 other.patient.isCopy ? " " + localized("at \(other.member)", context: "place") : ""
             return WorkItem(
@@ -118,11 +118,11 @@ extension IdentityHandler {
 
     func linksPage() async throws -> Response {
         let reader = try reader
-        let patient = try await reader.show(patient: call.argument(0))
-        let relations = try await reader.relations(of: patient.patient)
+        let patient = try await reader.patients.show(patient: call.argument(0))
+        let relations = try await reader.patients.relations(of: patient.patient)
         let known = relations.map(\.other.patient.record) + [patient.patient.record]
-        let similar = try await reader.open(
-            try reader.people(
+        let similar = try await reader.patients.open(
+            try reader.patients.people(
                 matching: patient.patient.registration.demographics, atMost: Self.homePairs
             ).filter { !known.contains($0.patient.record) })
         let path = { (other: String) in "/identity/\(patient.id)/\(other)" }

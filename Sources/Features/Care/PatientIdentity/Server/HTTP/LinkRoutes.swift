@@ -11,41 +11,6 @@ struct Relation: Sendable {
     let basis: LinkBasis?
 }
 
-extension RecordReader {
-    /// The linked Patients that the caller may see, then those that staff unlinked. Audited.
-    func relations(of patient: IndexedPatient) async throws -> [Relation] {
-        let around = try links.neighbourhood(of: [patient.record])
-        let person = around.graph.person(of: patient.record)
-        let unlinked = around.decisions.values.filter { !$0.isSame }.map(\.pair)
-            .filter { person.contains($0.first) || person.contains($0.second) }
-            .flatMap { [$0.first, $0.second] }
-        var relations: [Relation] = []
-        for record in person.sorted() + Set(unlinked).subtracting(person).sorted()
-        where record != patient.record {
-            guard let other = try links.index.patient(record), try mayRead(other),
-                let shown = try await show(other, as: .listing)
-            else { continue }
-            let basis = around.basis(between: patient.record, and: record)
-            relations.append(Relation(other: shown, basis: basis))
-        }
-        return relations
-    }
-
-    /// Audits and opens both Patients of each pair.
-    func show(_ pairs: some Sequence<QueuedPair>) async throws
-        -> [(pair: QueuedPair, one: ShownPatient, other: ShownPatient)]
-    {
-        var shown: [(QueuedPair, ShownPatient, ShownPatient)] = []
-        for pair in pairs {
-            guard let one = try await show(pair.one, as: .listing),
-                let other = try await show(pair.other, as: .listing)
-            else { continue }
-            shown.append((pair, one, other))
-        }
-        return shown
-    }
-}
-
 extension Neighbourhood {
     /// The weakest basis that it takes to link two Patients; `nil` where they are not linked.
     func basis(between one: Identifier, and other: Identifier) -> LinkBasis? {
@@ -75,7 +40,7 @@ struct IdentityHandler: RouteHandler {
         let isComplete = await node.reviewQueue.refresh(waiting: Self.queueWait)
         let reader = try reader
         let all = try node.reviewQueue.pairs(for: reader, atMost: offset + count + 1)
-        let pairs = try await reader.show(all.dropFirst(offset).prefix(count)).map {
+        let pairs = try await reader.patients.show(all.dropFirst(offset).prefix(count)).map {
             LinkAPI.Pair(
                 patient: $0.one.listed, other: $0.other.listed, grade: $0.pair.grade,
                 score: $0.pair.comparison.score, mayBeTwins: $0.pair.comparison.mayBeTwins)
@@ -94,7 +59,8 @@ struct IdentityHandler: RouteHandler {
 
     func links(of id: String) async throws -> LinkAPI.Links {
         let reader = try reader
-        let relations = try await reader.relations(of: try await reader.show(patient: id).patient)
+        let relations = try await reader.patients.relations(
+            of: try await reader.patients.show(patient: id).patient)
         return LinkAPI.Links(
             links: relations.map {
                 LinkAPI.Link(patient: $0.other.listed, basis: $0.basis?.rawValue ?? "unlinked")

@@ -19,20 +19,20 @@ extension IdentityHandler {
             try input.integer("count", atLeast: 1) ?? Self.matchesUsual, Self.matchesMax)
         let onlyCertain = try input.flag("onlyCertainMatches") == true
         let reader = try reader
-        var people = try reader.people(matching: demographics, atMost: max(count, 2))
+        var people = try reader.patients.people(matching: demographics, atMost: max(count, 2))
         if onlyCertain {
             people.removeAll { $0.grade != .certain }
             // FHIR asks for no result where there is more than one.
             if people.count > 1 { people = [] }
         }
-        var entries = try await reader.open(Array(people.prefix(count))).map { match in
+        var entries = try await reader.patients.open(Array(people.prefix(count))).map { match in
             Self.entry(
                 "\(call.fhirBase)/\(match.row.reference)",
                 JSONValue.raw(try match.stored.served()[...]),
                 match.grade, match.score)
         }
         var warnings = reader.withheldCopies.map { [$0.message] } ?? []
-        if !reader.links.index.isComplete {
+        if !reader.access.links.index.isComplete {
             warnings.append("the node is reindexing, so matches may be missing")
         }
         if try input.flag("network") == true {

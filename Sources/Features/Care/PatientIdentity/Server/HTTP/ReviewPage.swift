@@ -1,3 +1,4 @@
+import AccessPolicy
 import ConsoleKit
 import FHIR
 import HTTPKit
@@ -134,11 +135,11 @@ private struct ReviewPage {
 extension IdentityHandler {
     func reviewPage() async throws -> Response {
         let reader = try reader
-        let one = try await reader.show(patient: call.argument(0))
-        let other = try await reader.show(patient: call.argument(1))
+        let one = try await reader.patients.show(patient: call.argument(0))
+        let other = try await reader.patients.show(patient: call.argument(1))
         let (first, second) = (one.patient.record, other.patient.record)
         guard first != second else { return Response.redirect("/identity/\(one.id)") }
-        let around = try reader.links.neighbourhood(of: [first, second])
+        let around = try reader.access.links.neighbourhood(of: [first, second])
         let graph = around.graph
         let review = ReviewPage(
             one: one, other: other, comparison: one.patient.compared(with: other.patient),

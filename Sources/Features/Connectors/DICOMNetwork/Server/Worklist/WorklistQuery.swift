@@ -38,7 +38,7 @@ struct WorklistQuery: Sendable {
     func matches(_ reader: RecordReader) async throws -> ImageArchive.Matches {
         var matches = ImageArchive.Matches()
         let nowMs = Int64(clamping: reader.records.clock())
-        let isWhole = try await reader.forEachImagingOrder { found, stored, name in
+        let isWhole = try await reader.orders.forEachImagingOrder { found, stored, name in
             let order = try ImagingOrder(stored)
             for (procedure, step) in WorklistItem(order: order, listedName: name).steps(
                 nowMs: nowMs)
@@ -47,7 +47,7 @@ struct WorklistQuery: Sendable {
                 let start = [step[.startDate], step[.startTime]].compactMap { $0 }.joined()
                 guard Self.test(step, ofStep), period?.matches([start]) ?? true,
                     Self.test(procedure, ofProcedure),
-                    let patient = try await reader.patient(of: order)
+                    let patient = try await ImagingOrderMatcher(reader).patient(of: order)
                 else { continue }
                 var item = patient.attributes
                 guard Self.test(item, ofProcedure), try reader.note(.opening, found),

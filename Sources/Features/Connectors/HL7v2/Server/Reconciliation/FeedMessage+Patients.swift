@@ -47,7 +47,7 @@ extension FeedMessage {
         record.assume(defaults, at: source.time)
         guard !merged.contains([]) else { throw Unmappable("MRG-1 has only a placeholder.") }
         for identifiers in merged {
-            let prior = try step.reader.patient(withAnyOf: identifiers)
+            let prior = try PatientResolver(step.reader).patient(withAnyOf: identifiers)
             let former = identifiers.filter {
                 !elements.identifiers.contains(where: $0.isSameNumber)
             }
@@ -114,9 +114,10 @@ extension FeedMessage {
     /// Merges the Patients that MRG segments name into the one of the message. It can be repeated.
     func merge(into survivor: String, as reader: RecordReader) async throws {
         for identifiers in merged {
-            guard let prior = try reader.patient(withAnyOf: identifiers), prior.fhirID != survivor
+            guard let prior = try PatientResolver(reader).patient(withAnyOf: identifiers),
+                prior.fhirID != survivor
             else { continue }
-            try await reader.merge(patient: prior.fhirID, into: survivor)
+            try await LinkEditor(reader: reader).merge(patient: prior.fhirID, into: survivor)
         }
         guard let row = try reader.records.index.current(type: "Patient", fhirID: survivor) else {
             return
@@ -145,7 +146,7 @@ extension JSONValue {
     }
 }
 
-extension RecordReader {
+extension PatientResolver {
     /// Whom MRG-1 names, after merges; `nil` for somebody who is not registered.
     func patient(withAnyOf identifiers: [JSONValue]) throws -> VersionRow? {
         switch try identify(try JSONObject(["identifier": identifiers]).parsed()) {

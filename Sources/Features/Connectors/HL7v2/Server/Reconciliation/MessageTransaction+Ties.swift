@@ -15,8 +15,10 @@ extension MessageTransaction {
         var doubtful: [String] = []
         for tie in step.ties(at: source.time) where !tie.isProgress {
             guard let row = tie.record.row else { continue }
-            let steps = try await step.reader.messages(stating: row, atMost: Self.tiedMax)
-                .filter { Source($0, zone).time.ties(with: source.time) }.map(counterStep)
+            let steps = try await MessageArchive(step.reader).messages(
+                stating: row, atMost: Self.tiedMax
+            )
+            .filter { Source($0, zone).time.ties(with: source.time) }.map(counterStep)
             if !steps.isEmpty, steps.allSatisfy({ $0 > 0 }) { continue }
             if steps.contains(where: { $0 < 0 }) || isDangerous(tie) {
                 doubtful.append(tie.record.reference)

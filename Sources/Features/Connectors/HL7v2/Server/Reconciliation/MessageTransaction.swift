@@ -22,7 +22,8 @@ struct MessageTransaction {
     static func entries(of message: FeedMessage, _ context: ImportContext) async throws
         -> [JSONObject]
     {
-        let subjects = try context.existing.map(context.reader.subjects(mergedInto:)) ?? []
+        let subjects =
+            try context.existing.map(PatientResolver(context.reader).subjects(mergedInto:)) ?? []
         let step = try Reconciliation(context, subjects: subjects)
         let types = Set(message.drafts.filter { message.event == nil || $0.mayCreate }.map(\.type))
         let finder = RecordFinder(

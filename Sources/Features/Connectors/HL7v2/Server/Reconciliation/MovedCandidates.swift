@@ -20,7 +20,7 @@ struct MovedCandidates {
     init(of types: Set<String>, _ step: Reconciliation) async throws {
         guard !step.subjects.isEmpty else { return }
         let records = step.reader.records
-        for (now, before) in try records.moves(ofSubjects: step.subjects)
+        for (now, before) in try records.moves.all(ofSubjects: step.subjects)
         where types.contains(now.row.type) {
             let version = try ReconciledRecord(try await records.open(before))
             if now.data.subject.map(step.subjects.contains) != true {

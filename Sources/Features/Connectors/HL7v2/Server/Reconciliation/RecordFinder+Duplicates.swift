@@ -59,7 +59,7 @@ extension RecordFinder {
             try step.reader.records.index.records(ofSubject: $0)
         }
         for record in try await step.records(
-            rows.filter { Records.isMovable($0.type) }.map(\.reference))
+            rows.filter { RecordMoves.isMovable($0.type) }.map(\.reference))
         {
             record.content = record.content.redirected(replaced)
         }

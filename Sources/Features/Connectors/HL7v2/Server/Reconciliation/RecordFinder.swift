@@ -142,8 +142,10 @@ struct RecordFinder {
     func dated(_ all: [ReconciledRecord]) async throws -> [ReconciledRecord] {
         for record in all where record.isUndated {
             guard let row = record.row else { continue }
-            let sources = try await step.reader.messages(stating: row, atMost: Self.originalsMax)
-                .map { Source($0, zone) }
+            let sources = try await MessageArchive(step.reader).messages(
+                stating: row, atMost: Self.originalsMax
+            )
+            .map { Source($0, zone) }
             guard let first = sources.first else { continue }
             let source = Source(
                 sender: sources.allSatisfy { $0.sender == first.sender } ? first.sender : "",
@@ -160,7 +162,8 @@ extension RecordFinder {
     init(_ patient: VersionRow, _ reader: RecordReader, _ zone: SenderZone) throws {
         self.init(
             step: try Reconciliation(
-                reader, patient: patient, subjects: try reader.subjects(mergedInto: patient)),
+                reader, patient: patient,
+                subjects: try PatientResolver(reader).subjects(mergedInto: patient)),
             zone: zone)
     }
 

@@ -4,6 +4,7 @@ import HL7v2Parser
 import Intake
 import LedgerCore
 import NodeSupport
+import PatientIdentity
 import RecordStore
 
 /// Moves visits to the message's patient (A45), renumbers them (A50) or merges them (A42). Each
@@ -41,7 +42,7 @@ struct VisitMove {
         var targets: [JSONObject] = []
         for visit in message.changes.visits {
             guard let number = visit.former.stated(),
-                let prior = try context.reader.patient(
+                let prior = try PatientResolver(context.reader).patient(
                     withAnyOf: visit.patient.compactMap { $0.stated() }),
                 prior.reference != context.patient
             else { continue }
@@ -50,7 +51,7 @@ struct VisitMove {
         }
         // No moved record withholds it yet. A queued file must stay readable for its replay.
         if message.event == "A45", targets.isEmpty, !context.original.hasPrefix("Binary/") {
-            return [context.reader.withholding([context.original], of: context.patient)]
+            return [Original.withholding([context.original], of: context.patient, context.reader)]
         }
         return targets
     }
@@ -67,7 +68,8 @@ struct VisitMove {
             guard let former = visit.former.stated(), let number = visit.number.stated() else {
                 continue
             }
-            let prior = try reader.patient(withAnyOf: visit.patient.compactMap { $0.stated() })
+            let prior = try PatientResolver(reader).patient(
+                withAnyOf: visit.patient.compactMap { $0.stated() })
             if prior?.record != patient.record, prior != nil || message.event == "A45" {
                 left += try await move(former, from: prior)
             }
@@ -97,11 +99,13 @@ struct VisitMove {
             of: Set(FHIRDefinitions.shared.resourceTypes), finder.step)
         let source = try prior.map { try self.finder($0).step.subjects } ?? []
         for visit in try await finder.visits(number) {
-            let notes = try visit.row.map { try records.provenances("entity", $0) } ?? []
+            let notes = try visit.row.map { try records.index.provenances("entity", $0) } ?? []
             let removals = notes.filter { $0.data.subject.map(source.contains) == true }
             guard !removals.isEmpty else { continue }
             guard visit[latest: done] == nil else { return left }
-            let moved = try removals.flatMap { try records.references("entity", of: $0.row.record) }
+            let moved = try removals.flatMap {
+                try records.index.references("entity", of: $0.row.record)
+            }
             let arrived = try await finder.step.records(
                 Set(moved.map { "\($0.type)/\($0.id)" }).sorted())
             // The numbers of the visit and its orders are this patient's now.
@@ -131,7 +135,7 @@ struct VisitMove {
         for row in try finder(prior).step.subjects.flatMap({
             try records.index.records(ofSubject: $0)
         })
-        where !row.deleted && Records.isMovable(row.type) && row.reference != visit.reference {
+        where !row.deleted && RecordMoves.isMovable(row.type) && row.reference != visit.reference {
             rest.append(try ReconciledRecord(try await records.open(row)))
         }
         var (moving, added) = ([ReconciledRecord](), [visit])
@@ -171,7 +175,7 @@ struct VisitMove {
             throw refusal
         }
         return try rest.count {
-            try $0.content.mayBelong(to: visit.content) && reader.knows($0.reference)
+            try $0.content.mayBelong(to: visit.content) && reader.lookup.knows($0.reference)
         }
     }
 

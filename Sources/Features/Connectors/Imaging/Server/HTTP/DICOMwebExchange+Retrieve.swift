@@ -50,7 +50,7 @@ extension DICOMwebExchange {
             guard let choice else {
                 throw Self.notAcceptable(#"multipart/related; type="\#(type)"; transfer-syntax=*"#)
             }
-            parts.append((choice, try await reader.stored(choice.file)))
+            parts.append((choice, try await reader.studies.stored(choice.file)))
         }
         if let (choice, stored) = parts.first, parts.count == 1,
             choice.isRewritten || !choice.isMultipart
@@ -116,7 +116,8 @@ extension DICOMwebExchange {
         if isPixelData, !instance.file.syntax.isNative, !instance.file.syntax.isVideo {
             return try await respond(frames: nil, of: instance)
         }
-        let file = try DICOMFile(checking: try await bytes(try await reader.stored(instance.file)))
+        let file = try DICOMFile(
+            checking: try await bytes(try await reader.studies.stored(instance.file)))
         if let stream = file.bitStream(at: path) {
             return try respond(stream: stream, of: instance.file)
         }
@@ -140,7 +141,7 @@ extension DICOMwebExchange {
             throw Self.notAcceptable(types.joined(separator: ", "))
         }
         rendering.isPNG = type == "image/png"
-        let file = try await reader.stored(try await instances().instances[0].file)
+        let file = try await reader.studies.stored(try await instances().instances[0].file)
         return Response.bytes(
             try await PixelTools.render(try await bytes(file), rendering), mediaType: type)
     }
@@ -173,8 +174,8 @@ extension DICOMwebExchange {
     private func isCurrent(_ file: InstanceFile, of instance: Study.Instance) async throws -> Bool {
         guard file.digest != instance.file.digest else { return true }
         return try await PixelTools.areEquivalent(
-            try await bytes(try await reader.stored(file)),
-            try await bytes(try await reader.stored(instance.file)))
+            try await bytes(try await reader.studies.stored(file)),
+            try await bytes(try await reader.studies.stored(instance.file)))
     }
 
     /// Sends a video or a compressed icon as it is stored. Neither is decoded, so a request for
@@ -258,7 +259,7 @@ extension DICOMwebExchange {
                 hint: "retrieve the whole video from the instance's /bulk/7FE00010")
         }
         let (choice, type) = try chooseFrames(instance.file, count: numbers?.count)
-        let (stored, syntax) = (try await reader.stored(choice.file), choice.file.syntax)
+        let (stored, syntax) = (try await reader.studies.stored(choice.file), choice.file.syntax)
         let isDecoded = choice.isConverted && (!syntax.isNative || syntax == .explicitBigEndian)
         let ranges = try await MetadataFile(choice.file.metadata, reader)
             .frames(of: choice.file, sizeBytes: stored.sizeBytes)

@@ -57,7 +57,7 @@ struct DICOMwebExchange: RouteHandler {
 
     /// The study in the path, and those of its instances that the path names; at least one.
     func instances() async throws -> (study: Study, instances: [Study.Instance]) {
-        let (study, uids) = (try await reader.study(uid: call.argument(0)), call.arguments)
+        let (study, uids) = (try await reader.studies.study(uid: call.argument(0)), call.arguments)
         let instances = study.series.filter { uids.count < 2 || $0.uid == uids[1] }
             .flatMap(\.instances).filter { uids.count < 3 || $0.uid == uids[2] }
         guard !instances.isEmpty else {

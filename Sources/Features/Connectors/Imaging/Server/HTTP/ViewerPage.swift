@@ -28,14 +28,16 @@ extension ImagingFeature: PageContributor {
         case .patient(let patient):
             let reader = try handlers.reader(call)
             var items: [WorkItem] = []
-            for row in try reader.newest(
-                ofPatient: patient.row.record, type: Study.type, atMost: listedMax)
+            for row in try reader.compartment(patient.row.record).newest(
+                type: Study.type, atMost: listedMax)
             {
                 guard let found = try reader.records.index.found(record: row.record) else {
                     continue
                 }
                 let study =
-                    if found.row == row { try await reader.records.study(found, by: reader) } else {
+                    if found.row == row {
+                        try await reader.records.studies.study(found, by: reader)
+                    } else {
                         try Study(try await reader.opened(row))
                     }
                 guard study.isServed else { continue }
@@ -79,8 +81,8 @@ struct ViewerPage: RouteHandler {
     func response() async throws -> Response {
         let reader = try reader
         let patient = try await reader.read(type: "Patient", id: call.argument(0))
-        let study = try await reader.study(uid: call.argument(1))
-        _ = try reader.row(ofPatient: patient.row.record, type: Study.type, id: study.row.fhirID)
+        let study = try await reader.studies.study(uid: call.argument(1))
+        _ = try reader.compartment(patient.row.record).row(type: Study.type, id: study.row.fhirID)
         let person = try patient.parsed()
         let reports = try await reports(of: study, reader)
         let patientPath = "/patients/\(patient.row.fhirID)"

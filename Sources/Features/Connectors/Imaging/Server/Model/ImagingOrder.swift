@@ -112,7 +112,14 @@ package struct OrderedPatient: Sendable {
     }
 }
 
-extension RecordReader {
+/// Matches incoming studies with the orders that the caller may see, and finds an order's patient.
+/// It writes no audit events.
+package struct ImagingOrderMatcher: Sendable {
+    let reader: RecordReader
+    private var records: Records { reader.records }
+
+    package init(_ reader: RecordReader) { self.reader = reader }
+
     /// Merges that are followed, which ends a cycle.
     private static let mergesMax = 8
     /// A patient's newest orders, among which an accession number is sought.
@@ -123,7 +130,7 @@ extension RecordReader {
         var (next, numbers) = (order.json.reference("subject"), Set<String>())
         for _ in 0..<Self.mergesMax {
             guard let id = next?.id(ofType: "Patient"),
-                let found = try referenced(type: "Patient", id: id)
+                let found = try reader.referenced(type: "Patient", id: id)
             else { break }
             let json = try await records.open(found.row, isDecided: true).parsed()
             numbers.formUnion(json.identifiers.compactMap(\.value) + [id])
@@ -202,7 +209,7 @@ extension RecordReader {
         let query = IndexQuery(
             type: ImagingOrder.type, clauses: clauses, sort: .lastUpdatedDescending,
             limit: Self.ordersMax)
-        return try records.index.rows(query, in: scope).filter { $0.data.share == nil }
+        return try records.index.rows(query, in: reader.scope).filter { $0.data.share == nil }
     }
 
     private func opened(_ orders: [FoundRecord]) async throws -> [ImagingOrder] {

@@ -110,7 +110,7 @@ struct MergedPatients {
         else { return [] }
         var patients: [JSONView] = []
         for found in try reader.combined(own.record).patients
-        where reader.custodian(of: found) == reader.custodian(of: study) {
+        where reader.access.custodian(of: found) == reader.access.custodian(of: study) {
             let patient = try await records.open(found.row, isDecided: true).parsed()
             patients.append(patient)
         }

@@ -94,8 +94,8 @@ struct StudyAddendum {
         guard let subject = found.data.subject, subject != study.data.subject,
             let first = try records.index.version(record: found.row.record, 1)
         else { return false }
-        return try records.formerPatients(of: study)[subject] != nil
-            && records.formerPatient(in: first, of: study) == nil
+        return try records.moves.formerPatients(of: study)[subject] != nil
+            && records.moves.formerPatient(in: first, of: study) == nil
     }
 }
 
@@ -120,32 +120,5 @@ extension [StudyAddendum] {
             return series.setting(["numberOfInstances": all.count, "instance": all]).jsonValue
         }
         return json.setting(["numberOfInstances": count, "series": series])
-    }
-}
-
-extension Records {
-    /// A study with its addenda. The caller has decided about the read.
-    ///
-    /// - Parameter reader: opens it within the response's memory budget.
-    func study(_ found: FoundRecord, by reader: RecordReader? = nil) async throws -> Study {
-        let record = found.row.record
-        let addenda = found.data.share == nil ? try await StudyAddendum.all(of: record, self) : []
-        // A merge since the study was found has taken addenda away.
-        let now = try index.found(record: record) ?? found
-        let isAlike =
-            now.data.subject == found.data.subject && now.data.sensitivity == found.data.sensitivity
-        let study = isAlike && !now.row.deleted ? now : found
-        let stored =
-            if let reader { try await reader.opened(study.row) } else {
-                try await open(study.row, isDecided: true)
-            }
-        let json = try stored.parsed()
-        return Study(study.row, try addenda.merged(into: json, study, self)?.parsed() ?? json)
-    }
-
-    /// The ids of the studies that have one of these instances in an unmerged addendum.
-    func studyIDs(awaiting instances: [String]) throws -> [String] {
-        try Set(StudyAddendum.find(instances, self).compactMap(\.row.addendumTo))
-            .compactMap { try index.current(record: $0)?.fhirID }
     }
 }

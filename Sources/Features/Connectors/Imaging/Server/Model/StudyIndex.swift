@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import FHIR
 import ImagingParser
 import LedgerCore
 import NodeSupport
@@ -60,7 +61,11 @@ enum StudyIndex {
     }
 }
 
-extension Records {
+/// Finds studies by their UIDs, and merges their addenda. It makes no access decision of its own.
+struct StudyCatalog {
+    let records: Records
+    private var index: RecordIndex { records.index }
+
     /// Matches the studies that have one of these instances, also in an addendum.
     func clause(instances: [String]) throws -> IndexClause {
         let listed = IndexClause.token(
@@ -70,7 +75,7 @@ extension Records {
     }
 
     /// Some of those studies.
-    func studies(withInstances uids: [String], _ clauses: [IndexClause] = [], in scope: IndexScope)
+    func find(withInstances uids: [String], _ clauses: [IndexClause] = [], in scope: IndexScope)
         throws -> [FoundRecord]
     {
         let all = try [clause(instances: uids)] + clauses
@@ -78,7 +83,7 @@ extension Records {
     }
 
     /// The ImagingStudies with a StudyInstanceUID: this member's own first, then copies.
-    func studies(uid: String, in scope: IndexScope) throws -> [FoundRecord] {
+    func find(uid: String, in scope: IndexScope) throws -> [FoundRecord] {
         let identifier = TokenMatch.exact(system: Study.uidSystem, code: "urn:oid:\(uid)")
         let query = IndexQuery(
             type: Study.type, clauses: [.token(parameter: "identifier", anyOf: [identifier])],
@@ -86,24 +91,54 @@ extension Records {
         let found = try index.rows(query, in: scope)
         return found.filter { $0.data.share == nil } + found.filter { $0.data.share != nil }
     }
+
+    /// A study with its addenda. The caller has decided about the read.
+    ///
+    /// - Parameter reader: opens it within the response's memory budget.
+    func study(_ found: FoundRecord, by reader: RecordReader? = nil) async throws -> Study {
+        let record = found.row.record
+        let addenda =
+            found.data.share == nil ? try await StudyAddendum.all(of: record, records) : []
+        // A merge since the study was found has taken addenda away.
+        let now = try index.found(record: record) ?? found
+        let isAlike =
+            now.data.subject == found.data.subject && now.data.sensitivity == found.data.sensitivity
+        let study = isAlike && !now.row.deleted ? now : found
+        let stored =
+            if let reader { try await reader.opened(study.row) } else {
+                try await records.open(study.row, isDecided: true)
+            }
+        let json = try stored.parsed()
+        return Study(study.row, try addenda.merged(into: json, study, records)?.parsed() ?? json)
+    }
+
+    /// The ids of the studies that have one of these instances in an unmerged addendum.
+    func studyIDs(awaiting instances: [String]) throws -> [String] {
+        try Set(StudyAddendum.find(instances, records).compactMap(\.row.addendumTo))
+            .compactMap { try index.current(record: $0)?.fhirID }
+    }
 }
 
-extension RecordReader {
+/// Reads studies as the caller sees them. A hidden study looks absent.
+struct StudyReader {
+    let reader: RecordReader
+    private var records: Records { reader.records }
     /// The study that DICOMweb serves under a UID. The read is audited.
     ///
     /// - Throws: `notFound`, also where it is hidden from the caller.
     func study(uid: String) async throws -> Study {
-        for found in try records.studies(uid: uid, in: scope) where try note(.opening, found) {
-            let study = try await records.study(found, by: self)
+        for found in try records.studies.find(uid: uid, in: reader.scope)
+        where try reader.note(.opening, found) {
+            let study = try await records.studies.study(found, by: reader)
             if study.isServed { return study }
         }
-        noteAbsence()
+        reader.noteAbsence()
         throw NodeError(.notFound, "there is no study with this UID")
     }
 
     /// Decides about an instance's file, and audits the read.
     func stored(_ file: InstanceFile) async throws -> StoredFile {
-        let stored = try await self.file(id: Attachments.file(at: file.content)?.id ?? "")
+        let stored = try await reader.file(id: Attachments.file(at: file.content)?.id ?? "")
         guard stored.sidecar.form.isFile, stored.sizeBytes <= DICOMLimits.instanceBytesMax else {
             throw NodeError(.notFound, "the ImagingStudy names a Binary that is no DICOM file")
         }
@@ -112,7 +147,7 @@ extension RecordReader {
 
     /// Whether `study(uid:)` gives this study, and not another one with the same UID.
     func serves(_ study: Study) async throws -> Bool {
-        for found in try records.studies(uid: study.uid, in: scope) {
+        for found in try records.studies.find(uid: study.uid, in: reader.scope) {
             if found.row.record == study.row.record { return true }
             if try Study(try await records.open(found.row, isDecided: true)).isServed { break }
         }
@@ -125,7 +160,7 @@ extension RecordReader {
             parameter: "identifier",
             anyOf: [.exact(system: Study.uidSystem, code: "urn:oid:\(study)")],
             negated: true)
-        for found in try records.studies(withInstances: instances, [other], in: scope)
+        for found in try records.studies.find(withInstances: instances, [other], in: reader.scope)
         where found.data.share == nil {
             let holder = try Study(try await records.open(found.row, isDecided: true))
             if holder.isServed { return holder.uid }
@@ -135,9 +170,18 @@ extension RecordReader {
 
     /// This member's study to which the caller adds instances.
     func ownStudy(uid: String) async throws -> Study? {
-        guard let found = try records.studies(uid: uid, in: scope).first, found.data.share == nil,
-            try note(.listing, found)
+        guard let found = try records.studies.find(uid: uid, in: reader.scope).first,
+            found.data.share == nil,
+            try reader.note(.listing, found)
         else { return nil }
-        return try await records.study(found)
+        return try await records.studies.study(found)
     }
+}
+
+extension RecordReader {
+    var studies: StudyReader { StudyReader(reader: self) }
+}
+
+extension Records {
+    var studies: StudyCatalog { StudyCatalog(records: self) }
 }

@@ -56,7 +56,7 @@ struct StudySearch {
         var clauses = StudyIndex.clauses(
             for: query.matches, isFuzzy: query.isFuzzy, merged: try merges.subjects(for: query))
         for match in query.matches where match.tag == .sopInstance && match.isExact {
-            clauses.insert(try reader.records.clause(instances: match.alternatives), at: 0)
+            clauses.insert(try reader.records.studies.clause(instances: match.alternatives), at: 0)
         }
         var index = IndexQuery(
             type: Study.type, clauses: clauses, sort: .lastUpdatedDescending, limit: Self.pageRows)
@@ -65,11 +65,11 @@ struct StudySearch {
         repeat {
             let rows = try reader.records.index.page([index], in: scope)
             for found in rows.found where !page.hasMore {
-                let study = try await reader.records.study(found)
+                let study = try await reader.records.studies.study(found)
                 guard study.isServed else { continue }
                 let identities = try await merges.identities(attributes(of: study), of: found)
                 guard let attributes = identities.first(where: { query.matches($0, at: .study) }),
-                    try await reader.serves(study), seen.insert(study.uid).inserted
+                    try await reader.studies.serves(study), seen.insert(study.uid).inserted
                 else { continue }
                 try await add(study, found, attributes, query, level, to: &page, take)
             }

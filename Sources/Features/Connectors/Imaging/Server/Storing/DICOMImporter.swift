@@ -77,7 +77,8 @@ struct DICOMImporter: Importer {
                     ? [StudyUpdate.withholding([context.original], of: study, reader)] : [])
         }
         if !isChosen, !isRejected,
-            let other = try await reader.otherStudy(with: [instance.uid], than: instance.study)
+            let other = try await reader.studies.otherStudy(
+                with: [instance.uid], than: instance.study)
         {
             throw Unmappable(
                 "Another study has an instance with this UID, and perhaps \(Unmappable.contested). "
@@ -85,7 +86,7 @@ struct DICOMImporter: Importer {
                 awaiting: ["rejection \(other)"])
         }
         if study == nil {
-            update.orders = try await reader.orders(
+            update.orders = try await ImagingOrderMatcher(reader).orders(
                 of: instance, patient: context.patientID, isChosen: isChosen)
         }
         return try update.entries(patient: context.patient, reader)
@@ -108,7 +109,7 @@ struct DICOMImporter: Importer {
             let some = (note.rejection?.instances[uid] ?? []).sorted().prefix(
                 MetadataFile.instancesMax)
             if study == nil, !isChosen,
-                try await context.reader.otherStudy(with: Array(some), than: uid) != nil
+                try await context.reader.studies.otherStudy(with: Array(some), than: uid) != nil
             {
                 throw Unmappable(
                     "The rejected instances are in another study than the note says, which perhaps "
@@ -128,9 +129,9 @@ struct DICOMImporter: Importer {
     ) async throws -> Study? {
         // After a merge, the study still names the Patient that was replaced.
         let person = try context.existing.map { try context.reader.combined($0.record) }
-        guard let study = try await context.reader.ownStudy(uid: uid) else {
+        guard let study = try await context.reader.studies.ownStudy(uid: uid) else {
             // A second study with this UID would hide nothing, or split the restricted one.
-            if let hidden = try records.studies(uid: uid, in: .whole).first,
+            if let hidden = try records.studies.find(uid: uid, in: .whole).first,
                 instance.rejection != nil || !instance.classes.isEmpty
                     || !hidden.data.sensitivity.codes.isEmpty,
                 hidden.data.share == nil, let subject = hidden.data.subject,
@@ -161,7 +162,7 @@ struct DICOMImporter: Importer {
         -> Bool
     {
         guard !study.hasPatient(of: instance),
-            try records.index.found(record: study.row.record).map(records.wasMoved) == true,
+            try records.index.found(record: study.row.record).map(records.moves.wasMoved) == true,
             let first = try records.index.version(record: study.row.record, 1)
         else { return false }
         return try Study(try await records.open(first)).hasPatient(of: instance)
@@ -170,7 +171,7 @@ struct DICOMImporter: Importer {
     /// The Patient with whom the study is filed, so that staff choose once for all its instances.
     /// It is used for matching only, and never shown.
     private func studyPatient(_ instance: IncomingInstance) async throws -> [UInt8]? {
-        guard let found = try records.studies(uid: instance.study, in: .whole).first,
+        guard let found = try records.studies.find(uid: instance.study, in: .whole).first,
             found.data.share == nil
         else { return nil }
         let study = try Study(try await records.open(found.row))

@@ -24,7 +24,7 @@ extension InstanceStore {
     func append(_ batch: [IncomingInstance]) async throws -> Bool {
         let (records, merger) = (reader.records, reader.access.services[StudyMerger.self])
         guard let first = batch.first,
-            let found = try records.studies(uid: first.study, in: reader.scope).first,
+            let found = try records.studies.find(uid: first.study, in: reader.scope).first,
             try takesAddenda(found)
         else { return false }
         // No version check orders an addendum against a correction or a rejection note.
@@ -42,7 +42,7 @@ extension InstanceStore {
         }
         guard Self.instancesWithAddenda.contains(growing.uids.count), study.hasPatient(of: first),
             Set(uids).count == uids.count, batch.allSatisfy(isPlain),
-            try records.studies(withInstances: uids, in: .whole).isEmpty,
+            try records.studies.find(withInstances: uids, in: .whole).isEmpty,
             try reader.note(.listing, now)
         else { return false }
         defer { merger.schedule(now.row.record) }

@@ -70,9 +70,9 @@ struct InstanceStore: Sendable {
         let turn = await importer.turns.take(DICOMImporter.locks(study: first.study))
         defer { turn.end() }
         for attempt in 1... {
-            guard !batch.isEmpty, let study = try await reader.ownStudy(uid: first.study),
+            guard !batch.isEmpty, let study = try await reader.studies.ownStudy(uid: first.study),
                 study.hasPatient(of: first),
-                try await reader.otherStudy(with: batch.map(\.uid), than: study.uid) == nil
+                try await reader.studies.otherStudy(with: batch.map(\.uid), than: study.uid) == nil
             else { return [try await file(first)] }
             do {
                 try await extend(study, with: batch)
@@ -88,13 +88,14 @@ struct InstanceStore: Sendable {
 
     private func file(_ instance: IncomingInstance) async throws -> Outcome {
         var input = ImportInput(instance.bytes, source: source)
-        if try reader.records.studies(uid: instance.study, in: .whole).isEmpty {
-            input.patient = try await reader.orderedPatient(of: instance)
+        if try reader.records.studies.find(uid: instance.study, in: .whole).isEmpty {
+            input.patient = try await ImagingOrderMatcher(reader).orderedPatient(of: instance)
         }
         var item = try await importer.item(instance)
         var outcome = try await intake.take(input, importer, item: item, as: reader)
         if outcome.status == .duplicate, outcome.provenance != nil,
-            try await reader.ownStudy(uid: instance.study)?.digests.contains(instance.digest)
+            try await reader.studies.ownStudy(uid: instance.study)?.digests.contains(
+                instance.digest)
                 != true
         {
             // It was imported before, but has been removed from its study since.
@@ -103,7 +104,7 @@ struct InstanceStore: Sendable {
         }
         if let queued = outcome.queued { return .queued(reason: queued.reason) }
         guard instance.rejection == nil else { return .stored }
-        let study = try await reader.ownStudy(uid: instance.study)
+        let study = try await reader.studies.ownStudy(uid: instance.study)
         return study?.rejected.contains(uid: instance.uid) == true ? .rejected : .stored
     }
 

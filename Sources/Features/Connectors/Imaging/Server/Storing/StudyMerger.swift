@@ -125,8 +125,8 @@ final class StudyMerger: PrimaryWorker, AddendumMerger {
             {
                 entries.append(.updating(study.row.reference, with: next, etag: study.row.etag))
             }
-            _ = try await records.transaction(
-                JSONObject.transaction(entries).bytes, files: [:], WriteRequest(caller: author))
+            _ = try await BundleProcessor(records, WriteRequest(caller: author)).transaction(
+                JSONObject.transaction(entries).bytes, files: [:])
         }
     }
 }

@@ -109,7 +109,8 @@ extension IntakeHandler {
     {
         var options: [Field.Option] = [(Self.matchAgain, "Match again")]
         if let described {
-            for match in try await reader.likelyDuplicates(of: described) where !match.isCopy {
+            for match in try await reader.patients.likelyDuplicates(of: described)
+            where !match.isCopy {
                 let patient = try match.stored.parsed()
                 options.append((match.row.fhirID, words(about: patient)))
             }

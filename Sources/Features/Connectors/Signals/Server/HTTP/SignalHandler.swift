@@ -112,7 +112,7 @@ struct SignalHandler: RouteHandler {
     ) async throws -> Answer {
         let query = try SignalQuery(try parameters)
         return try await Recording.refusingMalformed {
-            let (recording, document) = try await reader.recording(
+            let (recording, document) = try await RecordingReader(reader).recording(
                 type: call.argument(0), id: try call.resourceID())
             return try await body(query, recording, document)
         }

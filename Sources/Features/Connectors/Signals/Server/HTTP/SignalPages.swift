@@ -84,8 +84,8 @@ extension SignalHandler {
     func signalViewer() async throws -> Response {
         let reader = try reader
         let patient = try await reader.read(type: "Patient", id: call.argument(0))
-        let row = try reader.row(
-            ofPatient: patient.row.record, type: RecordingDocument.type, id: call.argument(1))
+        let row = try reader.compartment(patient.row.record).row(
+            type: RecordingDocument.type, id: call.argument(1))
         guard let document = try RecordingDocument(try await reader.opened(row)) else {
             throw NodeError(.notFound, "this document names no file of this node")
         }

@@ -49,7 +49,9 @@ struct ExportHandler: RouteHandler {
         guard case .complete(let files) = status,
             let file = files.first(where: { $0.name == call.argument(1) })
         else { throw NodeError(.notFound, "this export has no file with this name") }
-        let rows = try await exports.offThread { try await reader.auditDownload(of: file, in: job) }
+        let rows = try await exports.offThread {
+            try await DownloadCheck(reader).auditDownload(of: file, in: job)
+        }
         let lines = ExportLines(base: call.fhirBase)
         let body = ResponseBody(contentLength: lines.sizeBytes(of: file)) { writer in
             if let text = file.text { try await writer.write(ByteBuffer(string: text)) }

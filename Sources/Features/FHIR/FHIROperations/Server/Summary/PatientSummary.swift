@@ -26,7 +26,7 @@ extension OperationHandler {
     fileprivate func summaryDocument() async throws -> SummaryDocument {
         let reader = try reader
         let stored = try await reader.read(type: "Patient", id: try call.resourceID(0))
-        let missing = try await reader.missingMembers(asking: stored.row.record)
+        let missing = try await reader.missing.members(asking: stored.row.record)
         var gaps = missing.map(\.sentence)
         if reader.withheldCopies != nil {
             gaps.append("Some records shared by other members were unavailable.")
@@ -60,7 +60,8 @@ extension OperationHandler {
         // A document is read away from the server, so it carries what its entries refer to.
         let (base, url) = base
         let references = Set(set.records.flatMap { $0.references(base) })
-        let referenced = try await reader.follow(references, except: known, base: base) { found in
+        let referenced = try await Record.follow(references, except: known, base: base, reader) {
+            found in
             try found.row.type != "Binary" && only?(found) != false
                 && (found.data.subject.map(person.subjects.contains)
                     ?? Everything.sharedTypes.contains(found.row.type))

@@ -101,7 +101,7 @@ struct OutboxHandler: RouteHandler {
         for one in [id] + dependents {
             let versions = try await node.outbox.versions(of: one)
             // On this ground, only a legal hold stands in the way.
-            try await records.requireErasable(
+            try await ErasureRules(records).requireErasable(
                 versions.map(\.row), ground: ErasureGround.unlawful.rawValue)
             for version in versions {
                 var note = AccessNote(.erasure, of: version.sidecar.patient, nil)

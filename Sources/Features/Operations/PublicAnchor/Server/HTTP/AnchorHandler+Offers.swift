@@ -18,7 +18,7 @@ extension AnchorHandler {
         let (studies, reader) = (services[StudyService.self], try reader)
         let (study, wei) = (try studies.study(named: request.study), try Ether.wei(request.amount))
         let patient = try await studies.patient(request.patient, reader)
-        guard try await reader.hasGenome(of: patient.row),
+        guard try await GenomeReader(reader).hasGenome(of: patient.row),
             let first = try node.records.index.version(record: patient.row.record, 1)
         else { throw NodeError(.notFound, "the patient has no genome") }
         // Erasure destroys this secret, and with it the only way from a payment to her.

@@ -132,9 +132,9 @@ extension FormValues {
     }
 }
 
-extension Records {
-    /// The records that an alert tells of. Whatever quotes it is as sensitive as they are.
-    func sources(of alert: SafetyAlert) throws -> [FoundRecord] {
-        try alert.records.compactMap { try index.found(record: $0) }
+extension SafetyAlert {
+    /// The records that the alert is about. Whatever quotes it is as sensitive as they are.
+    func sources(in index: RecordIndex) throws -> [FoundRecord] {
+        try records.compactMap { try index.found(record: $0) }
     }
 }

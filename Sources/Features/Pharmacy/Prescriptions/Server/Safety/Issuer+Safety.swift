@@ -77,7 +77,7 @@ extension Issuer {
         var shared = [FoundRecord]()
         for found in overrides {
             guard let disclosure = try disclosure(of: found, with: source, to: member),
-                try await records.implicated(in: found.row).allSatisfy({
+                try await found.row.implicated(in: records).allSatisfy({
                     guard let quoted = $0, quoted.data.subject == found.data.subject,
                         quoted.data.share == nil,
                         quoted.data.sensitivity.isPermitted(by: found.data.sensitivity)
@@ -133,7 +133,7 @@ extension Issuer {
                 && (signed.version > 1 || $0.row.lastUpdatedMs >= signed.lastUpdatedMs)
         }
         for override in overrides where !allergies.isEmpty {
-            let seen = try await records.implicated(in: override.row).map { $0?.row.record }
+            let seen = try await override.row.implicated(in: records).map { $0?.row.record }
             allergies.removeAll { seen.contains($0.row.record) }
         }
         for found in allergies where try disclosure(of: found, with: source, to: member) != nil {
@@ -168,7 +168,7 @@ extension Issuer {
     /// holding a prescription makes nobody its prescriber.
     func prescriberName(of source: Source) async throws -> String {
         func name(_ person: Identifier) async throws -> String {
-            try await records.practitionerName(person) ?? "user \(person)"
+            try await Issuer.practitionerName(person, records) ?? "user \(person)"
         }
         let (author, requester) = (source.stored.sidecar.author, source.order.requester)
         let signer = try await name(author)

@@ -117,7 +117,7 @@ extension PrescriptionHandler {
             return ids.isEmpty
                 ? alert : SafetyAlert(kind: alert.kind, severity: .severe, text: text)
         }
-        supply.sensitivity = try check.open.alerts.flatMap(records.sources)
+        supply.sensitivity = try check.open.alerts.flatMap { try $0.sources(in: records.index) }
             .flatMap(\.data.sensitivity.codes)
         return supply
     }

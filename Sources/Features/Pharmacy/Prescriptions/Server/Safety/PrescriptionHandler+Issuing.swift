@@ -34,7 +34,7 @@ extension PrescriptionHandler {
         let known = try await overrides(of: source).map(\.alert)
         let (author, patient) = (try await author(), try await issuer.patient(of: source))
         let entries = try open.alerts.filter { !known.contains($0.text) }.map { alert in
-            let about = try [source.found] + records.sources(of: alert)
+            let about = try [source.found] + alert.sources(in: records.index)
             let issue = alert.overridden(
                 reason: reason, by: author, atMs: ledger.nowMs
             ).adding([
@@ -51,9 +51,8 @@ extension PrescriptionHandler {
     /// Writes a transaction as the caller.
     func write(_ entries: [JSONObject]) async throws {
         guard !entries.isEmpty else { return }
-        _ = try await records.bundle(
-            JSONObject.transaction(entries).bytes,
-            WriteRequest(caller: caller, base: call.serverBase, reader: reader))
+        let request = WriteRequest(caller: caller, base: call.serverBase, reader: reader)
+        try await BundleProcessor(records, request).write(entries)
     }
 
     func readable(_ found: [FoundRecord]) throws -> [FoundRecord] {

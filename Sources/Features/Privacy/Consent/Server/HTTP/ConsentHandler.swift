@@ -36,7 +36,8 @@ struct ConsentHandler: RouteHandler {
     func prepare(isDuty: Bool) async throws -> Response {
         try parameters.requireOnly(isDuty ? ["statute"] : [])
         let caller = try caller
-        let reader = try isDuty ? reader.demanded() : reader
+        let reader = try reader
+        let lookup = isDuty ? reader.lookup.demanded() : reader.lookup
         let consents = node.access.consents
         let (draft, subject) = try await call.body.collect(
             limitBytes: GatewayLimits.consentBodyBytesMax
@@ -49,8 +50,8 @@ struct ConsentHandler: RouteHandler {
         }
         if isDuty || !draft.forbids { try records.requireOnline() }
         try node.access.requireRoom(forQuestionOf: caller)
-        try reader.named(subject, type: "Patient")
-        for record in draft.patientsRecords { try reader.named(record) }
+        try lookup.named(subject, type: "Patient")
+        for record in draft.patientsRecords { try lookup.named(record) }
         let prepared =
             if isDuty {
                 try consents.prepareDuty(
@@ -70,7 +71,7 @@ struct ConsentHandler: RouteHandler {
         let reader = try reader
         let duties = try node.access.consents.duties().map { duty in
             let opened = duty.basis.opened
-            let isKnown = try reader.demanded(by: duty.id).knows(duty.reference)
+            let isKnown = try reader.lookup.demanded(by: duty.id).knows(duty.reference)
             return DutyList.Duty(
                 id: "\(duty.id)", statute: opened.statute, grantee: Hex.encode(opened.grantee),
                 patient: isKnown ? duty.reference : nil, sinceMs: duty.basis.sinceMs,
@@ -88,7 +89,7 @@ struct ConsentHandler: RouteHandler {
             )
         }
         let reader = try reader
-        let patient = try reader.named(subject, type: "Patient")
+        let patient = try reader.lookup.named(subject, type: "Patient")
         let all = try await node.access.consents.all(of: subject, for: caller.person, as: reader)
         var consents = all.map {
             ConsentDocument.resource($0.draft, subject: $0.reference, stamped: ($0.id, $0.basis))

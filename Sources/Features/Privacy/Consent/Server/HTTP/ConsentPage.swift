@@ -22,7 +22,7 @@ extension ConsentHandler {
         let patient = try call.resourceID(0)
         let person = try handlers.ledgerPerson(call)
         let reader = try reader
-        let row = try reader.named(patient, type: "Patient")
+        let row = try reader.lookup.named(patient, type: "Patient")
         let passes = try await node.access.foreignConsents(of: row, for: reader)
         let known = try await node.access.consents.all(of: patient, for: person.id, as: reader)
         let members = try node.peers.members()

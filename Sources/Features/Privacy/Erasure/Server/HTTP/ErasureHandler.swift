@@ -42,9 +42,9 @@ struct ErasureHandler: RouteHandler {
         let parameters = try parameters
         // The scope omits writes that the ledger lacks, so none may be on its way there.
         if parameters.value("ground") != nil { try await node.outbox.requireSent() }
-        let rows = try await reader.erasureScope(try handlers.erasureTarget(parameters))
+        let rows = try await reader.lookup.erasureScope(try handlers.erasureTarget(parameters))
         if let ground = parameters.value("ground") {
-            try await records.requireErasable(rows, ground: ground)
+            try await ErasureRules(records).requireErasable(rows, ground: ground)
         }
         return ErasureScope(
             records: rows.map { .init(record: "\($0.record)", reference: $0.reference) })

@@ -22,14 +22,14 @@ extension ErasureHandler {
         try parameters.requireOnly(["record"])
         let (reader, caller) = (try reader, try caller)
         let patient = try await reader.read(type: "Patient", id: try call.resourceID(0))
-        guard try await mayRequestErasure(of: patient, caller) else { throw Records.notOwn }
-        var target = Records.ErasureTarget.subject(patient.row.fhirID)
+        guard try await mayRequestErasure(of: patient, caller) else { throw ErasureRules.notOwn }
+        var target = ErasureTarget.subject(patient.row.fhirID)
         var what = localized("all records of \(try Self.title(patient))")
         if let text = parameters.value("record") {
-            let row = try reader.named(text)
+            let row = try reader.lookup.named(text)
             let stored = try await reader.forPeople().read(type: row.type, id: row.fhirID)
             guard stored.sidecar.origin == nil, stored.sidecar.patient == patient.sidecar.patient
-            else { throw Records.notOwn }
+            else { throw ErasureRules.notOwn }
             if row.type != "Patient" {
                 (target, what) = (.record(row.reference), "“\(try Self.title(stored))”")
             }
@@ -65,7 +65,7 @@ extension ErasureHandler {
             html.section(localized("Your requests"), id: "erasures", listing: own)
         }
         return try await answer(form: form) { _ in
-            var rows = try await reader.erasureScope(target)
+            var rows = try await reader.lookup.erasureScope(target)
             if case .record = target { rows += try corrections(of: rows, patient, reader) }
             return try await signaturePage(
                 SignatureRequest(
@@ -86,7 +86,7 @@ extension ErasureHandler {
         guard caller.holds(.patient) || caller.holds(.guardian), stored.sidecar.origin == nil,
             let subject = stored.sidecar.patient
         else { return false }
-        let capacity = try await records.speaker(caller.person, for: subject)?.capacity
+        let capacity = try await records.authority.speaker(caller.person, for: subject)?.capacity
         return capacity == .patient || capacity == .guardian
     }
 

@@ -23,7 +23,7 @@ extension ErasureHandler {
         guard Identifier(erasure.member) == node.identity.member else {
             return try await otherMembersErasure(id, erasure)
         }
-        let rows = try records.rows(erasure.records)
+        let rows = try ErasureRules(records).rows(erasure.records)
         let decides = Self.decides(caller, erasure)
         let shown = decides ? rows : []
         let duplicates = try await MergedDuplicates(
@@ -191,7 +191,7 @@ extension ErasureHandler {
     ) async throws -> Response {
         var obstacle: String?
         do {
-            try await records.requireApprovable(rows, id, ground: erasure.ground)
+            try await ErasureRules(records).requireApprovable(rows, id, ground: erasure.ground)
         } catch let error as NodeError where error.code == .conflict {
             obstacle = Self.words(error)
         }

@@ -32,7 +32,7 @@ struct MergedDuplicates {
         guard !linked.isEmpty else { return }
         var survivors: [VersionRow] = []
         for patient in asked where patient.type == "Patient" {
-            let whole = try await reader.erasureScope(.subject(patient.fhirID))
+            let whole = try await reader.lookup.erasureScope(.subject(patient.fhirID))
             if try !whole.contains(where: isUnclaimed) { survivors.append(patient) }
         }
         var found: Set<VersionRow> = []
@@ -42,16 +42,16 @@ struct MergedDuplicates {
                 guard resource.isReplaced(by: survivor.fhirID) else { continue }
                 linked.removeAll { $0 == patient }
                 survivors.append(patient)
-                found.formUnion(try await reader.erasureScope(.subject(patient.fhirID)))
+                found.formUnion(try await reader.lookup.erasureScope(.subject(patient.fhirID)))
             }
         }
         others = linked.map(\.fhirID)
         guard !found.isEmpty else { return }
         // A file that both registrations name belongs to neither's scope.
-        found.formUnion(try await records.files(of: asked + found))
+        found.formUnion(try await records.erasure.files(of: asked + found))
         rows = try found.filter(isUnclaimed).sorted { $0.record < $1.record }
         do {
-            try await records.requireErasable(rows, ground: ground)
+            try await ErasureRules(records).requireErasable(rows, ground: ground)
         } catch let error as NodeError where error.code == .conflict {
             obstacle = error
         }

@@ -105,7 +105,8 @@ extension PortalHandler {
 
     /// A page's title, which tells a guardian whose page it is.
     func title(_ title: String, of account: Account) async throws -> String {
-        account.isWard ? "\(title): \(try await reader.nameOfPatient(account.row))" : title
+        account.isWard
+            ? "\(title): \(try await Account.name(ofPatient: account.row, reader))" : title
     }
 
 }

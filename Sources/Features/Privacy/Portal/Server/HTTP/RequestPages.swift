@@ -55,16 +55,16 @@ extension PortalHandler {
                 .forbidden, "only clinicians request access",
                 hint: "connect that member to your account under Sharing")
         }
-        let row = try reader.named(try call.resourceID(0), type: "Patient")
+        let row = try reader.lookup.named(try call.resourceID(0), type: "Patient")
         let member = try otherMember()
-        let missing = try await reader.missingMembers(asking: row.record)
+        let missing = try await reader.missing.members(asking: row.record)
         guard let gap = missing.first(where: { $0.member == member }), let patient = gap.patient
         else {
             throw NodeError(
                 .notFound, "this member is not known to hold records of the patient that you lack",
                 hint: "the patient's page names the members whose records are missing")
         }
-        let name = try await reader.nameOfPatient(row)
+        let name = try await Account.name(ofPatient: row, reader)
         let form = Form(
             "Request access", action: "/patients/\(row.fhirID)/access-request?member=\(member)",
             fields: [], button: "Send request", cancel: "/patients/\(row.fhirID)"
@@ -163,13 +163,14 @@ extension PortalHandler {
             throw NodeError(.gone, "the patient of this request was erased")
         }
         if party == .staff, let origin = kept.origin.flatMap({ Identifier(hex: $0) }) {
-            try reader.noteRead(ofSharedValue: origin)
+            try SharedValue.noteRead(of: origin, reader)
         }
         let person = kept.request.requester
         let requester =
             try await name(of: person, isOwn: false) ?? node.access.listings.name(of: person)
         return NamedRequest(
-            kept: kept, party: party, row: row, patient: try await reader.nameOfPatient(row),
+            kept: kept, party: party, row: row,
+            patient: try await Account.name(ofPatient: row, reader),
             requester: requester ?? localized("A clinician"),
             grantee: try accounts.memberName(kept.request.grantee),
             custodian: try accounts.memberName(kept.request.custodian))

@@ -73,7 +73,7 @@ struct ReleaseHandler: RouteHandler {
     private func requests() async throws -> [FileRequest] {
         let (person, members) = (try caller.person, try node.peers.members())
         var requests: [FileRequest] = []
-        for asked in try await reader.releases() {
+        for asked in try await reader.access.releases.all(shownTo: reader) {
             var request = FileRequest(asked: asked, isOwn: Identifier(asked.entry.person) == person)
             let people = [asked.entry.person] + asked.entry.stamps.map(\.person)
             for id in people.compactMap({ Identifier($0) }) {

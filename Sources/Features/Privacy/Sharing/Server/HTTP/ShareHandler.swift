@@ -35,7 +35,7 @@ struct ShareHandler: RouteHandler {
             ? id : records.vault.keystore.shareTerms(share.terms)?.disclosureDuty
         // The grantee sees for itself whom a share is about.
         if let subject = try node.sharing.sender.reference(of: share),
-            try (duty.map { reader.demanded(by: $0) } ?? reader).knows(subject)
+            try (duty.map(reader.lookup.demanded) ?? reader.lookup).knows(subject)
         {
             listed.subject = subject
         }
@@ -58,14 +58,14 @@ struct ShareHandler: RouteHandler {
             )
         }
         let names = try parameters.rest.filter { $0.name == "record" }.map(\.value)
-        let reader = try reader
-        let patient = try reader.named(subject, type: "Patient")
-        for name in names { try reader.named(name) }
+        let lookup = try reader.lookup
+        let patient = try lookup.named(subject, type: "Patient")
+        for name in names { try lookup.named(name) }
         try node.access.requireMayShare(patient, by: caller)
         let prepared = try node.sharing.sender.prepare(subject: subject, records: names)
         return StoredShareTerms(
             handles: prepared.handles.map(\.description), terms: "\(prepared.terms)",
             subject: prepared.reference,
-            records: names.isEmpty ? try reader.count(ofPatient: patient) : prepared.count)
+            records: names.isEmpty ? try lookup.count(ofPatient: patient) : prepared.count)
     }
 }

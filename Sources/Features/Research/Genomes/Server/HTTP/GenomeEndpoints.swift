@@ -94,7 +94,7 @@ struct GenomeHandler: RouteHandler {
         let values = try call.values(among: ["sample", "assembly"])
         let assembly = try values["assembly"].map(Assembly.init(named:))
         let reader = try reader
-        let patient = try await reader.genomeSubject(call.argument(0)).row
+        let patient = try await GenomeReader(reader).genomeSubject(call.argument(0)).row
         let request = WriteRequest(caller: try caller, reader: reader)
         let added = try await call.body.collect(limitBytes: GenomeLimits.fileBytesMax) {
             try await node.genomes.add(
@@ -107,7 +107,7 @@ struct GenomeHandler: RouteHandler {
     fileprivate func variants() async throws -> VariantPage {
         let values = try call.values(among: ["region", "offset", "count"])
         let reader = try reader
-        return try await reader.variants(
+        return try await GenomeReader(reader).variants(
             of: try await reader.read(type: "Patient", id: call.argument(0)).row,
             in: try values["region"].map { try Region($0) },
             offset: try values.number("offset", in: 0...Int(Int32.max)) ?? 0,

@@ -33,7 +33,7 @@ extension GenomesFeature: PageContributor {
             return { $0.linkButton(localized("Add genome"), "/new-genome/\(patient.row.fhirID)") }
         case .patient(let patient)
         where isTreating || caller.holds(.patient) || caller.holds(.guardian):
-            let items = try await handlers.reader(call).genomes(of: patient.row).map {
+            let items = try await GenomeReader(handlers.reader(call)).genomes(of: patient.row).map {
                 WorkItem(
                     localized("Genetic variants"), path: "/patients/\(patient.row.fhirID)/variants",
                     detail: translated($0.summary.words))
@@ -54,7 +54,7 @@ extension GenomeHandler {
     /// GET and POST /new-genome/{id}
     func genomeForm() async throws -> Response {
         let reader = try reader
-        let patient = try await reader.genomeSubject(call.argument(0))
+        let patient = try await GenomeReader(reader).genomeSubject(call.argument(0))
         let path = "/patients/\(patient.row.fhirID)"
         let name = try JSONDocument(parsing: patient.content).root.displayName
         let fields = [
@@ -95,7 +95,7 @@ extension GenomeHandler {
         let name = try JSONDocument(parsing: patient.content).root.displayName
         let (text, offset) = (values["region"], try values.number("offset", in: 0...Int(Int32.max)))
         let region = text.flatMap { try? Region($0) }
-        let found = try await reader.variants(
+        let found = try await GenomeReader(reader).variants(
             of: patient.row, in: region, offset: offset ?? 0, count: Self.variantsShown)
         return await page(title: localized("Genetic variants")) { html in
             html.styleSheet("genomes.css")

@@ -87,7 +87,8 @@ struct ModelHandler: RouteHandler {
     fileprivate func record(_ opinion: SecondOpinion) async throws -> RecordedOpinion {
         let request = WriteRequest(caller: try caller, base: call.serverBase, reader: try reader)
         let entries = opinion.entries(by: try await author(), nowMs: Int64(clock()))
-        let outcome = try await records.bundle(JSONObject.transaction(entries).bytes, request)
+        let outcome = try await BundleProcessor(records, request).process(
+            JSONObject.transaction(entries).bytes)
         func reference(_ place: Int) -> String? {
             guard case .written(let written) = outcome.entries[place] else { return nil }
             return written.row?.reference

@@ -4,23 +4,25 @@ import FHIRSearch
 import Identity
 import LedgerCore
 import NodeSupport
-package import RecordStore
+import RecordStore
 import SearchIndex
 
-/// `_include` and `_revinclude`. Each step finds only what the caller may see, and goes on from
-/// nothing else.
-extension RecordReader {
+/// Resolves `_include` and `_revinclude`. Each step finds only what the caller may see, and goes on
+/// from nothing else.
+struct IncludeResolver {
+    let reader: RecordReader
+    private var records: Records { reader.records }
+
     /// References in one query of the index.
     private static let referencesMax = 1_000
 
     /// The resources included with a page's matches, without duplicates or matches. A reference to
     /// one version gives that version's row. The caller audits them.
-    func included(
+    func resolve(
         _ includes: [SearchInclude], with matches: [FoundRecord]
     ) async throws -> [FoundRecord] {
-        guard !includes.isEmpty else { return [] }
         // To follow a reference is to read; to find what refers to something is to search.
-        let scopes = (forward: doing(.reading).scope, reverse: doing(.search).scope)
+        let scopes = (forward: reader.doing(.reading).scope, reverse: reader.doing(.search).scope)
         var known = Set(matches.map(\.row))
         var (all, newest, steps) = ([FoundRecord](), matches, includes)
         for depth in 0... {
@@ -47,7 +49,7 @@ extension RecordReader {
             all += newest
             steps = steps.filter(\.isIterative)
         }
-        guard try await records.fitting(all.map(\.row), room) == all.count else {
+        guard try await records.fitting(all.map(\.row), reader.room) == all.count else {
             throw Self.tooMuch("more than \(ResponseMemoryBudget.bytesMax >> 20) MiB")
         }
         return all
@@ -75,7 +77,8 @@ extension RecordReader {
                 try isUpgrading || links.contains(where: { $0.namesVersions(in: entries) })
                     || index.current(record: row.record) != row
             {
-                entries = try await records.open([row], isDecided: true, room: room).flatMap {
+                entries = try await records.open([row], isDecided: true, room: reader.room).flatMap
+                {
                     SearchIndexer.entries(of: try $0.parsed(), parameters: index.parameters)
                 }
             }
@@ -98,24 +101,9 @@ extension RecordReader {
         }
         var found: [FoundRecord?] = []
         for name in named.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
-            found.append(try await referenced(type: name[0], id: name[1], version: name[2]))
+            found.append(try await reader.referenced(type: name[0], id: name[1], version: name[2]))
         }
         return found.compactMap(\.self)
-    }
-
-    /// The target of a reference to one version; `nil` alike where it is unknown or hidden.
-    package func referenced(type: String, id: String, version: String) async throws -> FoundRecord?
-    {
-        guard let found = try records.index.found(type: type, fhirID: id),
-            try doing(.reading).judge(found, .read).decision.isPermitted,
-            let number = UInt32(version),
-            let row = try records.index.version(record: found.row.record, number), !row.deleted
-        else { return nil }
-        guard row != found.row else { return found }
-        guard let stored = try await records.open([row], isDecided: true, room: room).first,
-            try isShown(stored, of: found, by: .reading)
-        else { return nil }
-        return FoundRecord(row: row, data: found.data)
     }
 
     private func targets(of origins: [Origin]) -> [IndexQuery] {
@@ -157,8 +145,10 @@ extension RecordReader {
             var names = targets.flatMap { $0.names(withCanonical: link.hasCanonicals) }
             // A search returns one Patient per person, so follow its linked Patients too.
             for target in targets
-            where target.row.type == "Patient" && Self.personParameters.contains(link.entryName) {
-                let ids = try linked(id: target.row.fhirID)?.ids ?? []
+            where target.row.type == "Patient"
+                && SearchPlan.personParameters.contains(link.entryName)
+            {
+                let ids = try reader.linked(id: target.row.fhirID)?.ids ?? []
                 names += ids.map { ReferenceMatch(type: "Patient", id: $0) }
             }
             queries += Self.queries(link.source, names) {

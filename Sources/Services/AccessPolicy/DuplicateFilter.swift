@@ -45,7 +45,12 @@ private struct IdentifiedRecord {
     }
 }
 
-extension RecordReader {
+/// Finds a person's records that were filed twice under one business identifier: under two linked
+/// Patients, or at two members. It makes no access decision.
+struct DuplicateFilter {
+    let index: RecordIndex
+    let access: AccessControl
+
     /// Where a record is filed: under which Patient, and at which member.
     private struct Filing: Hashable {
         let subject: Identifier?
@@ -53,29 +58,29 @@ extension RecordReader {
     }
 
     private func filing(_ found: FoundRecord) -> Filing {
-        Filing(subject: found.data.subject, custodian: custodian(of: found))
+        Filing(subject: found.data.subject, custodian: access.custodian(of: found))
     }
 
     /// A person's records of one type that are filed twice under one business identifier, each with
     /// the records that supersede it. Any of them may be hidden.
-    func duplicates(
+    func find(
         of type: String, about person: CombinedPatient
     ) throws -> [Identifier: [Identifier]] {
         guard type != "Patient", !person.links.isEmpty else { return [:] }
         let clauses: [IndexClause] = [
             .subject(anyOf: person.subjects), .missing(parameter: "identifier", false),
         ]
-        let rows = try records.index.rows(
+        let rows = try index.rows(
             IndexQuery(type: type, clauses: clauses, limit: .max), in: .whole)
-        return try duplicates(among: rows)
+        return try find(among: rows)
     }
 
     /// The same among some records of one type and person.
-    func duplicates(among rows: [FoundRecord]) throws -> [Identifier: [Identifier]] {
+    func find(among rows: [FoundRecord]) throws -> [Identifier: [Identifier]] {
         guard Set(rows.map(filing)).count > 1 else { return [:] }
         var byIdentifier: [SearchValue: [Filing: [IdentifiedRecord]]] = [:]
         for found in rows {
-            let entries = try records.index.ask { try $0.entries(found.row.record) }
+            let entries = try index.ask { try $0.entries(found.row.record) }
             let record = IdentifiedRecord(found, entries)
             for identifier in record.identifiers {
                 byIdentifier[identifier, default: [:]][filing(found), default: []].append(record)
@@ -100,13 +105,13 @@ extension RecordReader {
     private static let sharersMax = 100
 
     /// Visible records of one type and person, without superseded duplicates.
-    func withoutDuplicates(
-        _ found: [FoundRecord], of person: CombinedPatient
+    func removed(
+        from found: [FoundRecord], of person: CombinedPatient
     ) throws -> [FoundRecord] {
         guard !person.links.isEmpty, let first = found.first,
             case let place = filing(first), found.contains(where: { filing($0) != place })
         else { return found }
-        let duplicates = try duplicates(of: first.row.type, about: person)
+        let duplicates = try find(of: first.row.type, about: person)
         guard !duplicates.isEmpty else { return found }
         let listed = Set(found.map(\.row.record))
         return found.filter { duplicates[$0.row.record]?.contains(where: listed.contains) != true }

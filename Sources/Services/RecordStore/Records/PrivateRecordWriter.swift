@@ -5,26 +5,32 @@ package import LedgerCore
 import LedgerRuntime
 import NodeSupport
 
-extension Records {
-    /// Writes a ``PrivateRecord`` in the node's own name, so that the ledger names no person.
+/// Writes ``PrivateRecord``s in the node's own name, so that the ledger names no person.
+package struct PrivateRecordWriter: Sendable {
+    private let records: Records
+    private var committer: Committer { records.committer }
+
+    package init(_ records: Records) { self.records = records }
+
+    /// Writes the next version of a record.
     ///
     /// - Parameters:
     ///   - current: the version that it follows; `nil` creates a record.
     ///   - data: the value, or `nil` once it is removed.
-    package func writePrivate(
+    package func write(
         _ record: Identifier, after current: VersionRow?, keys: [String], sources: [Identifier],
-        data: String?,
-        subject: Identifier?, sensitivity: Choice<Sensitivity>
+        data: String?, subject: Identifier?, sensitivity: Choice<Sensitivity>
     ) async throws -> VersionRow {
-        let isByNode = try NodeRecords.areActive(state.overlay)
+        let isByNode = try NodeRecords.areActive(records.state.overlay)
         let caller = Caller(
             person: isByNode ? committer.node : try standIn(), member: committer.member, roles: [],
             tier: .bearer, key: nil, evidence: .zero)
         let request = WriteRequest(caller: caller)
         let target = Planner.Target(
-            record: record, previous: current.map(index.newest) ?? 0, type: PrivateRecord.type,
+            record: record, previous: current.map(records.index.newest) ?? 0,
+            type: PrivateRecord.type,
             fhirID: "\(record)", position: 0,
-            lastUpdatedMs: max(Int64(clamping: clock()), (current?.lastUpdatedMs ?? 0) + 1))
+            lastUpdatedMs: max(Int64(clamping: records.clock()), (current?.lastUpdatedMs ?? 0) + 1))
         var json = JSONWriter()
         json.beginObject()
         json.member("resourceType", PrivateRecord.type)
@@ -38,7 +44,7 @@ extension Records {
         }
         if let data { json.member("data", data) }
         json.endObject()
-        var write = try planner(request, isCommitted: true).write(
+        var write = try records.planner(request, isCommitted: true).write(
             target, resource: try JSONDocument(parsing: json.bytes).root, references: [])
         write.sidecar.author = committer.node
         (write.sidecar.patient, write.sidecar.sensitivity) = (subject, sensitivity)
@@ -60,9 +66,10 @@ extension Records {
     /// active, whatever the patient. An administrator, if they may write.
     private func standIn() throws -> Identifier {
         let administratorsWrite = try ContractVersions.isActive(
-            Contracts.Name.records.rawValue, ContractVersions.officersVersion, state.overlay)
+            Contracts.Name.records.rawValue, ContractVersions.officersVersion, records.state.overlay
+        )
         let roles: Set<Role> = administratorsWrite ? [.administrator] : Set(Role.recordAuthors)
-        let person = try PeopleDirectory(state: state).staff(and: []).first {
+        let person = try PeopleDirectory(state: records.state).staff(and: []).first {
             $0.member == committer.member && !$0.knownRoles.isDisjoint(with: roles)
         }
         guard let person else {

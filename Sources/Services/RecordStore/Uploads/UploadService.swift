@@ -6,27 +6,32 @@ import Vault
 /// Resumable uploads: files sent in several requests, or continued after a disconnect or restart.
 ///
 /// Acknowledged bytes are durable. A signed part counts only when complete; of an unsigned one,
-/// whatever arrived counts.
-extension Records {
+/// whatever arrived counts. Only the person who began an upload can see or change it.
+package struct UploadService: Sendable {
+    let records: Records
+    var table: UploadTable { records.uploadTable }
+    var committer: Committer { records.committer }
+
     /// Begins an upload; `id` replaces or creates a Binary under the client's id.
-    package func beginUpload(
+    package func begin(
         id: String?, mediaType: String, ifMatch: String?, lengthBytes: UInt64?,
         _ request: WriteRequest
     ) async throws -> UploadStatus {
         try committer.requireOpen()
-        try checkLength(lengthBytes ?? 0)
-        try uploads.requireRoom(for: request.caller.person)
-        let (_, sidecar, secret) = try planFile(
-            id: id, mediaType: mediaType, ifMatch: ifMatch, request)
+        try records.files.checkLength(lengthBytes ?? 0)
+        try table.requireRoom(for: request.caller.person)
+        let (_, sidecar, secret) = try records.planner(request)
+            .planFile(id: id, mediaType: mediaType, ifMatch: ifMatch)
         do {
-            var upload = try await vault.beginResumable(
+            var upload = try await records.vault.beginResumable(
                 locator: Identifier.random(),
-                compartment: try vault.keystore.compartment(patient: nil, sensitivityClass: 0),
+                compartment: try records.vault.keystore.compartment(
+                    patient: nil, sensitivityClass: 0),
                 secret: secret)
             do {
                 let draft = try await UploadDraft(
                     upload, sidecar: sidecar, stamp: request.stamp, lengthBytes: lengthBytes)
-                try uploads.add(draft)
+                try table.add(draft)
                 return status(draft)
             } catch {
                 try? await upload.abandon()
@@ -41,16 +46,16 @@ extension Records {
     ///
     /// - Parameter interrupt: ends the request if another one comes for the same upload.
     /// - Throws: `notFound`, also for other people's uploads.
-    package func upload(
-        _ id: Identifier, _ request: WriteRequest, interrupt: @escaping @Sendable () -> Void
+    package func status(
+        of id: Identifier, _ request: WriteRequest, interrupt: @escaping @Sendable () -> Void
     ) async throws -> UploadStatus {
-        let found = try await uploads.with(id, interrupt: interrupt) { draft in
+        let found = try await table.with(id, interrupt: interrupt) { draft in
             try requireOwn(draft, request)
             return status(draft)
         }
         if let found { return found }
         guard let row = try await finished(id, request).row else { throw Self.noUpload }
-        let file = try await file(id: row.fhirID, version: String(row.version))
+        let file = try await records.file(id: row.fhirID, version: String(row.version))
         return UploadStatus(id: id, sizeBytes: file.sidecar.contentBytes, isComplete: true)
     }
 
@@ -65,7 +70,7 @@ extension Records {
         interrupt: @escaping @Sendable () -> Void,
         _ receive: (_ take: ([UInt8]) async throws -> Void) async throws -> Void
     ) async throws -> UploadAnswer {
-        let answer = try await uploads.with(id, interrupt: interrupt) { draft in
+        let answer = try await table.with(id, interrupt: interrupt) { draft in
             try requireOwn(draft, request)
             try await check(part, &draft)
             do {
@@ -97,10 +102,10 @@ extension Records {
     }
 
     /// Cancels an upload.
-    package func cancelUpload(
+    package func cancel(
         _ id: Identifier, _ request: WriteRequest, interrupt: @escaping @Sendable () -> Void
     ) async throws {
-        let found: Void? = try await uploads.with(id, interrupt: interrupt) { draft in
+        let found: Void? = try await table.with(id, interrupt: interrupt) { draft in
             try requireOwn(draft, request)
             try await end(&draft)
         }
@@ -108,11 +113,11 @@ extension Records {
     }
 
     /// Cancels expired uploads.
-    package func cancelOldUploads() async throws {
+    package func cancelExpired() async throws {
         var failure: (any Error)?
-        for id in uploads.ids where !uploads.isServing(id) {
+        for id in table.ids where !table.isServing(id) {
             do {
-                _ = try await uploads.with(id, interrupt: {}) { draft in
+                _ = try await table.with(id, interrupt: {}) { draft in
                     if secondsLeft(draft) == 0 { try await end(&draft) }
                 }
             } catch { failure = error }
@@ -121,10 +126,10 @@ extension Records {
     }
 
     /// Cancels expired uploads every minute, until its task is cancelled.
-    package func tendUploads() async {
+    package func run() async {
         while !Task.isCancelled {
             // What fails is tried again.
-            await FailureLog.attempt("cancelling expired uploads") { try await cancelOldUploads() }
+            await FailureLog.attempt("cancelling expired uploads") { try await cancelExpired() }
             try? await Task.sleep(for: .seconds(60))
         }
     }
@@ -139,12 +144,6 @@ extension Records {
 
     private func requireOwn(_ draft: UploadDraft, _ request: WriteRequest) throws {
         guard draft.sidecar.author == request.caller.person else { throw Self.noUpload }
-    }
-
-    func checkLength(_ bytes: UInt64) throws {
-        guard bytes <= files.bytesMax else {
-            throw NodeError(.tooLarge, "a file may have at most \(files.bytesMax) bytes")
-        }
     }
 
     private func check(_ part: UploadPart, _ draft: inout UploadDraft) async throws {
@@ -162,7 +161,7 @@ extension Records {
                 draft)
         }
         do {
-            try checkLength(length)
+            try records.files.checkLength(length)
             try await draft.setLength(length)
         } catch { throw problem(VaultProblem.error(error), draft) }
     }
@@ -171,7 +170,7 @@ extension Records {
         _ bytes: [UInt8], of part: UploadPart, into draft: inout UploadDraft
     ) async throws {
         let size = draft.sizeBytes + UInt64(bytes.count)
-        try checkLength(size)
+        try records.files.checkLength(size)
         guard size <= draft.lengthBytes ?? .max else {
             // It is unknown which bytes belong to the file.
             try await end(&draft)
@@ -195,8 +194,8 @@ extension Records {
     }
 
     private func secondsLeft(_ draft: UploadDraft) -> UInt64 {
-        let age = clock() > draft.beganMs ? (clock() - draft.beganMs) / 1_000 : 0
-        return age < files.uploadSeconds ? files.uploadSeconds - age : 0
+        let age = records.clock() > draft.beganMs ? (records.clock() - draft.beganMs) / 1_000 : 0
+        return age < records.files.uploadSeconds ? records.files.uploadSeconds - age : 0
     }
 
     private func status(_ draft: UploadDraft) -> UploadStatus {

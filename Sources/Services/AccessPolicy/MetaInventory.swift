@@ -6,16 +6,21 @@ import NodeSupport
 import RecordStore
 import SearchIndex
 
-extension RecordReader {
+/// Lists the profiles, security labels and tags in use, for `$meta`. A value appears only if the
+/// caller may search a record that has it.
+package struct MetaInventory: Sendable {
+    private let reader: RecordReader
+
+    package init(_ reader: RecordReader) { self.reader = reader }
+
     /// Of each kind. Every one takes a query.
     private static let labelsMax = 1_000
 
-    /// A `Meta` with the profiles, security labels and tags of the records that the caller may
-    /// search. Like a count, it names no patient.
+    /// The values as a `Meta`. Like a count, it names no patient.
     ///
     /// - Parameter type: `nil` for all types.
-    package func metaInUse(type: String?) throws -> JSONObject {
-        trail.add(AccessNote(.listing, of: nil, nil))
+    package func meta(type: String?) throws -> JSONObject {
+        reader.trail.add(AccessNote(.listing, of: nil, nil))
         let types = type.map { [$0] } ?? FHIRDefinitions.shared.resourceTypes
         var meta = JSONObject(["profile": try tokensInUse("_profile", types).map { $0[1] }])
         for kind in ["security", "tag"] {
@@ -28,20 +33,23 @@ extension RecordReader {
     /// Each as its system, which may be empty, and its code.
     private func tokensInUse(_ parameter: String, _ types: [String]) throws -> [[String]] {
         // Refuses while an earlier release's index lacks the parameter.
-        _ = try records.index.condition(
+        _ = try reader.records.index.condition(
             type: "Basic", [(parameter + ":missing", "false")], base: nil)
-        let scope = doing(.search).scope
-        let own: [IndexClause] = isPatientOrGuardian ? [.subject(anyOf: try ownSubjects())] : []
+        let scope = reader.doing(.search).scope
+        let own: [IndexClause] =
+            reader.isPatientOrGuardian ? [.subject(anyOf: try reader.ownSubjects())] : []
         var found = Set<[String]>()
         for type in types {
-            let tokens = try records.index.ask { try $0.distinctTokens(of: parameter, type: type) }
+            let tokens = try reader.records.index.ask {
+                try $0.distinctTokens(of: parameter, type: type)
+            }
             for (system, code) in tokens where !found.contains([system ?? "", code]) {
                 let match: TokenMatch =
                     system.map { .exact(system: $0, code: code) } ?? .noSystem(code: code)
                 let query = IndexQuery(
                     type: type, clauses: own + [.token(parameter: parameter, anyOf: [match])],
                     limit: 1)
-                guard try !records.index.rows(query, in: scope).isEmpty else { continue }
+                guard try !reader.records.index.rows(query, in: scope).isEmpty else { continue }
                 found.insert([system ?? "", code])
                 guard found.count <= Self.labelsMax else {
                     let text = "more than \(Self.labelsMax) values of \(parameter) are in use"

@@ -5,9 +5,26 @@ import NodeSupport
 package import RecordStore
 import Vault
 
-/// Naming records for purposes other than reading: sharing, erasure, locating and proofs.
-/// Administrators and privacy officers may name any; others only those they may know of.
-extension RecordReader {
+/// Looks up records for purposes other than reading: sharing, erasure, locating and proofs.
+///
+/// This member's administrators and privacy officers may name any record, and get no content. For
+/// everybody else a hidden record looks absent. Lookups are audited as listings.
+package struct RecordLookup: Sendable {
+    let reader: RecordReader
+    /// `.duty` for a lookup under a legal duty.
+    var step: AccessStep?
+    var duty: Digest?
+    private var records: Records { reader.records }
+    private var caller: AccessCaller { reader.caller }
+
+    /// A copy for an officer acting under a legal duty. The patient sees the lookup with the same
+    /// delay as reads under that duty.
+    ///
+    /// - Parameter duty: `nil` before it is signed.
+    package func demanded(by duty: Digest? = nil) -> Self {
+        Self(reader: reader, step: .duty, duty: duty)
+    }
+
     /// The record that a text names.
     ///
     /// - Parameters:
@@ -18,7 +35,7 @@ extension RecordReader {
     package func named(_ text: String, type: String? = nil) throws -> VersionRow {
         let row: VersionRow
         do { row = try records.row(named: text, type: type) } catch {
-            trail.add(AccessNote(.refusal, of: nil, nil))
+            reader.trail.add(AccessNote(.refusal, of: nil, nil))
             throw error
         }
         guard try known(row) else {
@@ -26,16 +43,6 @@ extension RecordReader {
             throw try records.state.missing(type ?? "record", id)
         }
         return row
-    }
-
-    /// A reader for an officer acting under a legal duty. The patient sees the lookup with the same
-    /// delay as reads under that duty.
-    ///
-    /// - Parameter duty: `nil` before it is signed.
-    package func demanded(by duty: Digest? = nil) -> RecordReader {
-        var reader = self
-        (reader.byOffice.step, reader.byOffice.source) = (.duty, duty)
-        return reader
     }
 
     /// Refuses a prepared share that the caller may no longer open, because a visit was entered in
@@ -58,7 +65,9 @@ extension RecordReader {
             guard let row = try records.index.current(record: record), try isThere(row) else {
                 throw try records.state.missing("record", "\(record)")
             }
-            if record == patient { try access.requireMayShare(row, by: request.caller) }
+            if record == patient {
+                try reader.access.requireMayShare(row, by: reader.request.caller)
+            }
         }
     }
 
@@ -66,19 +75,19 @@ extension RecordReader {
     ///
     /// - Parameter all: also files that other records name, too.
     package func erasureScope(
-        _ target: Records.ErasureTarget, all: Bool = false
+        _ target: ErasureTarget, all: Bool = false
     ) async throws -> [VersionRow] {
         switch target {
         case .record(let text): try named(text)
         case .subject(let text):
             try named(text, type: "Patient")
-            for follower in access.services.all((any ImportFollower).self) {
+            for follower in reader.access.services.all((any ImportFollower).self) {
                 try await follower.fileQueue()
             }
         }
         // Audit events can be counted, so hidden records must leave none.
         let known = { (row: VersionRow) in try isThere(row) && self.known(row) }
-        let rows = try await records.erasureScope(target, all: all)
+        let rows = try await records.erasure.scope(target, all: all)
         return try rows.filter { row in
             guard row.isPrivate, !isOfficer else { return try known(row) }
             // For other callers, the node erases private records separately.
@@ -87,7 +96,7 @@ extension RecordReader {
     }
 
     private func isPatient(_ subject: Identifier?) -> Bool {
-        !caller.roles.contains(.guardian) && subject.map(request.own.contains) == true
+        !caller.roles.contains(.guardian) && subject.map(reader.request.own.contains) == true
     }
 
     /// Stores audit events for an erasure. This must succeed first, since afterwards the records'
@@ -95,25 +104,23 @@ extension RecordReader {
     package func noteErasure(of rows: [VersionRow]) async throws {
         for row in rows {
             let subject = try records.index.subject(of: row.record)
-            trail.add(AccessNote(.erasure, of: subject, nil), record: row.record)
+            reader.trail.add(AccessNote(.erasure, of: subject, nil), record: row.record)
         }
-        try await trail.settle(request)
+        try await reader.trail.settle(reader.request)
     }
 
     /// Whether a record is visible to the caller; not audited.
     private func isThere(_ row: VersionRow) throws -> Bool {
-        guard !isOfficer, !seesAll, let found = try records.index.found(record: row.record)
+        guard !isOfficer, !reader.seesAll, let found = try records.index.found(record: row.record)
         else { return true }
-        return try judge(found, .read).decision.isPermitted
+        return try reader.mayRead(found)
     }
 
     /// How many records there are about a patient.
     package func count(ofPatient patient: VersionRow) throws -> Int {
         guard let subject = try records.index.subject(of: patient.record) else { return 0 }
-        guard !isOfficer, !seesAll else { return try records.index.count(ofSubject: subject) }
-        return try records.index.found(ofSubject: subject).count {
-            try judge($0, .read).decision.isPermitted
-        }
+        if isOfficer || reader.seesAll { return try records.index.count(ofSubject: subject) }
+        return try records.index.found(ofSubject: subject).count(where: reader.mayRead)
     }
 
     /// Whether the caller may know of a record by its type and id.
@@ -121,24 +128,24 @@ extension RecordReader {
         let parts = reference.split(separator: "/").map(String.init)
         guard parts.count == 2,
             let found = try records.index.found(type: parts[0], fhirID: parts[1])
-        else { return isOfficer || seesAll }
+        else { return isOfficer || reader.seesAll }
         return try known(found)
     }
 
     /// Whether the caller may name a care team in a consent. A team for a single patient is part of
     /// that patient's records.
     package func mayName(team: FoundRecord) throws -> Bool {
-        try isOfficer || team.data.subject == nil || knows(team)
+        try isOfficer || team.data.subject == nil || reader.knows(team)
     }
 
     /// The record behind a type and an id, where it may be proved.
     package func record(type: String, id: String) throws -> Identifier {
         guard let found = try records.index.found(type: type, fhirID: id) else {
-            noteAbsence()
+            reader.noteAbsence()
             throw try records.state.missing(type, id)
         }
-        guard try isAuditor || judge(found, .read).decision.isPermitted else {
-            _ = try note(.listing, found)
+        guard try isAuditor || reader.mayRead(found) else {
+            _ = try reader.note(.listing, found)
             throw try records.state.missing(type, id)
         }
         return found.row.record
@@ -153,20 +160,23 @@ extension RecordReader {
     ) async throws {
         guard isOpened || !isAuditor else { return }
         // The proof builder reports a missing record.
-        guard let found = try records.index.found(record: record) else { return noteAbsence() }
-        guard try note(isOpened ? .export : .listing, found, isOpened ? .export : .read) else {
+        guard let found = try records.index.found(record: record) else {
+            return reader.noteAbsence()
+        }
+        guard try reader.note(isOpened ? .export : .listing, found, isOpened ? .export : .read)
+        else {
             throw try records.state.missing("record", "\(record)")
         }
         guard isOpened else { return }
         var row = found.row
         if let version, version != row.version {
-            row = try await read(
+            row = try await reader.read(
                 type: row.type, id: row.fhirID, version: String(version), to: .export
             ).row
         }
         // The proof is built in memory. Its builder refuses missing or oversized content.
         let size = (try? records.vault.contentSize(row.locator)) ?? 0
-        if size <= records.files.provenBytesMax { try await room?.make?(size) }
+        if size <= records.files.provenBytesMax { try await reader.room?.make?(size) }
     }
 
     private func known(_ row: VersionRow) throws -> Bool {
@@ -175,20 +185,20 @@ extension RecordReader {
 
     private func known(_ found: FoundRecord) throws -> Bool {
         // Only officers may look up records under a legal duty.
-        guard isOfficer else { return try byOffice.step == nil && note(.listing, found) }
-        var note = byOffice
-        note.subject = found.data.subject
-        note.custodian = custodian(of: found)
-        trail.add(note, record: found.row.record)
+        guard isOfficer else { return try step == nil && reader.note(.listing, found) }
+        var note = AccessNote(.listing, of: found.data.subject, nil)
+        (note.step, note.source) = (step, duty)
+        note.custodian = reader.access.custodian(of: found)
+        reader.trail.add(note, record: found.row.record)
         return true
     }
 
     private var isOfficer: Bool {
-        caller.member == house.member
+        caller.member == reader.house.member
             && (caller.roles.contains(.administrator) || caller.roles.contains(.privacyOfficer))
     }
 
     private var isAuditor: Bool {
-        caller.member == house.member && caller.roles.contains(.auditor)
+        caller.member == reader.house.member && caller.roles.contains(.auditor)
     }
 }

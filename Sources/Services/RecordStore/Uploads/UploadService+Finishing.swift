@@ -12,14 +12,16 @@ import Vault
 /// The transaction carries an idempotency reservation derived from the upload id, so a client can
 /// repeat the last request, and after a crash the ledger has the outcome. The intent is saved
 /// before submission, and no other is built while a block may still accept it.
-extension Records {
+extension UploadService {
     /// After an intent's window has ended, clocks of nodes may still differ by this much.
     private static let driftMs = Duration.minutes(1).ms
 
     /// Commits the file.
     func finish(_ draft: inout UploadDraft, _ request: WriteRequest) async throws -> WriteOutcome {
         let claim = uploadReservation(draft.upload.locator, request)
-        if let earlier = try await replay(claim).first { return try await release(&draft, earlier) }
+        if let earlier = try await records.replays.outcomes(under: claim).first {
+            return try await release(&draft, earlier)
+        }
         try committer.requireOpen()
         try await takeStamp(&draft, request)
         do {
@@ -28,9 +30,9 @@ extension Records {
             let committed = try await committer.commit(
                 [write], intentBytes: intent.bytes, stamps: stamps, caller: request.caller,
                 idempotency: claim)
-            return try await release(&draft, outcome(write, committed))
+            return try await release(&draft, records.outcome(write, committed))
         } catch let refusal as LedgerRefusal {
-            if let earlier = try await replay(claim).first {
+            if let earlier = try await records.replays.outcomes(under: claim).first {
                 return try await release(&draft, earlier)
             }
             guard refusal.reason != RefusalReason.outsideWindow.rawValue else {
@@ -48,7 +50,10 @@ extension Records {
     ///
     /// - Throws: `notFound` if the caller finished no upload with this id.
     func finished(_ id: Identifier, _ request: WriteRequest) async throws -> WriteOutcome {
-        guard let earlier = try await replay(uploadReservation(id, request)).first else {
+        guard
+            let earlier = try await records.replays.outcomes(under: uploadReservation(id, request))
+                .first
+        else {
             throw Self.noUpload
         }
         return earlier
@@ -57,7 +62,8 @@ extension Records {
     private func uploadReservation(_ id: Identifier, _ request: WriteRequest)
         -> IdempotencyReservation
     {
-        reservationKeys.idempotency(author: request.caller.person, key: "upload-\(id)", entry: 0)
+        records.reservationKeys.idempotency(
+            author: request.caller.person, key: "upload-\(id)", entry: 0)
     }
 
     private func release(
@@ -85,7 +91,7 @@ extension Records {
             if !draft.upload.isWhole { try await draft.setStamp(stamp) }
         }
         guard let stamp = draft.upload.isWhole ? request.stamp : draft.stamp else { return }
-        guard stamp.notAfterMs > clock() else { throw Self.staleStamp }
+        guard stamp.notAfterMs > records.clock() else { throw Self.staleStamp }
     }
 
     private static var staleStamp: NodeError {
@@ -102,7 +108,7 @@ extension Records {
         guard draft.upload.isWhole, let earlier,
             let commitment = try RecordsCommand.writes(earlier.intent.command).first?.commitment
         else { return try await seal(&draft, request) }
-        let sidecar = try Sidecar(bytes: try await vault.openSidecar(draft.upload.locator))
+        let sidecar = try Sidecar(bytes: try await records.vault.openSidecar(draft.upload.locator))
         let write = write(draft, sidecar, draft.upload.sealed(commitment))
         guard try isOver(earlier) else {
             // A crash may have come before the version was tied to this intent.
@@ -124,8 +130,8 @@ extension Records {
         // Where another node orders, the block that accepted it may still be on its way here.
         let isPast =
             engine.ordering.decidesElsewhere
-            ? endMs < engine.head.tip.timeMs : endMs + Records.driftMs < clock()
-        return try isPast && reader.leaf(of: earlier.id) == nil
+            ? endMs < engine.head.tip.timeMs : endMs + Self.driftMs < records.clock()
+        return try isPast && records.reader.leaf(of: earlier.id) == nil
     }
 
     private func seal(
@@ -133,7 +139,7 @@ extension Records {
     ) async throws -> (PlannedWrite, ReceivedIntent) {
         var sidecar = draft.sidecar
         sidecar.contentBytes = draft.sizeBytes
-        sidecar.lastUpdatedMs = max(sidecar.lastUpdatedMs, Int64(clamping: clock()))
+        sidecar.lastUpdatedMs = max(sidecar.lastUpdatedMs, Int64(clamping: records.clock()))
         let sealed = try await draft.upload.seal(sidecar: sidecar.bytes)
         do {
             let write = write(draft, sidecar, sealed)
@@ -164,7 +170,7 @@ extension Records {
             secret: draft.upload.secret, commitment: sealed.commitment, sidecar: sidecar,
             locator: sealed.locator)
         if write.previous == 0, sidecar.fhirID != sidecar.record.description {
-            write.claims = reservationKeys.name(type: sidecar.type, id: sidecar.fhirID)
+            write.claims = records.reservationKeys.name(type: sidecar.type, id: sidecar.fhirID)
                 .map { ($0, .name) }
         }
         write.uploaded = sealed

@@ -1,7 +1,7 @@
 package import FHIR
 package import LedgerCore
 import LedgerRuntime
-import SearchIndex
+package import SearchIndex
 package import Vault
 
 /// A write that files a record under another patient.
@@ -16,8 +16,14 @@ package struct PlannedMove: Sendable {
     package let together: Set<String>
 }
 
-/// Records that were filed under one patient, and then under another.
-extension Records {
+/// Finds the records that were filed under one patient and later under another.
+///
+/// A version's key stays in the key scope of the patient under whom it was written, so the keystore
+/// is the source of truth. A merge of two Patients is not a move.
+package struct RecordMoves: Sendable {
+    let index: RecordIndex
+    let keystore: Keystore
+
     /// Types whose patient changes for other reasons than a mistake, or that follow other records.
     private static let reassignable: Set<String> = [
         "Basic", "Binary", "Device", "Group", "Linkage", "Patient", "Person", "Provenance", "Task",
@@ -28,23 +34,14 @@ extension Records {
     /// The tag of the Provenance that a move leaves with the former patient.
     package static let removalTag = (system: "urn:cairn:move", code: "removal")
 
+    /// Longest chain of patient merges that is followed.
+    private static let mergesMax = 16
+    /// Targets in one query of the index.
+    private static let targetsMax = 500
+
     /// Whether a change of patient means that a record of this type was misfiled.
     package static func isMovable(_ type: String) -> Bool {
         !reassignable.contains(type) && FHIRDefinitions.shared.isResourceType(type)
-    }
-
-    /// Has the author's reader check a write that changes a record's patient, except by a merge.
-    func checkMove(_ write: PlannedWrite, after before: Sidecar, _ planner: Planner) async throws {
-        guard let former = before.patient, let patient = write.sidecar.patient, former != patient,
-            write.sidecar.form == .fhirJSON, Self.isMovable(write.sidecar.type),
-            try survivor(former) != survivor(patient),
-            let row = try index.history(record: write.record).first(where: { !$0.deleted })
-        else { return }
-        let resource = try JSONDocument(parsing: try write.sidecar.served(write.content)).root
-        try await planner.request.reader?.requireClean(
-            PlannedMove(
-                before: row, former: former, patient: patient, resource: resource,
-                together: planner.together))
     }
 
     /// The other patients whose record one of this member's was, each with their last version.
@@ -58,7 +55,7 @@ extension Records {
     }
 
     /// The records that were moved from or to a patient, each with a version from before a move.
-    package func moves(ofSubjects subjects: [Identifier]) throws
+    package func all(ofSubjects subjects: [Identifier]) throws
         -> [(now: FoundRecord, before: VersionRow)]
     {
         let tags: [TokenMatch] = [
@@ -71,7 +68,8 @@ extension Records {
             limit: IndexLimits.pageRowsMax)
         var moved: [Identifier: FoundRecord] = [:]
         for note in try index.rows(query, in: .whole).map(\.row.record) {
-            for (type, id) in try references("entity", of: note) + references("target", of: note) {
+            let named = try ["entity", "target"].flatMap { try index.references($0, of: note) }
+            for (type, id) in named {
                 guard Self.isMovable(type), let found = try index.found(type: type, fhirID: id),
                     !found.row.deleted
                 else { continue }
@@ -95,7 +93,7 @@ extension Records {
 
     /// The versions of a record that such Provenances name.
     package func uncleanVersions(of row: VersionRow) throws -> [Range<UInt32>] {
-        try provenances("target", row).compactMap { found in
+        try index.provenances("target", row).compactMap { found in
             let parts = found.row.fhirID.split(separator: "-")
             guard parts.count == 4, parts[0] == "move", parts[1] == "\(row.record)",
                 let first = UInt32(parts[2]), let end = UInt32(parts[3]), first <= end
@@ -131,16 +129,101 @@ extension Records {
         }
         return nil
     }
+
+    /// The former patient that a file may name, if a record that refers to it was refiled since.
+    package func formerPatient(in file: VersionRow, of holder: FoundRecord) throws -> Identifier? {
+        guard Self.isMovable(holder.row.type) else { return nil }
+        return try formerPatient(of: holder, whenStored: file)
+    }
+
+    /// A record's patient when a file was stored (or in version 1), if it has changed since.
+    func formerPatient(of record: FoundRecord, whenStored file: VersionRow) throws
+        -> Identifier?
+    {
+        guard record.row.version > 1 else { return nil }
+        let height = try index.height(of: file.record, file.version)
+        var (low, high) = (UInt32(1), record.row.version)
+        while low < high {
+            let middle = high - (high - low) / 2
+            let isEarlier = try index.height(of: record.row.record, middle) <= height
+            (low, high) = isEarlier ? (middle, high) : (low, middle - 1)
+        }
+        guard low < record.row.version, record.data.share == nil,
+            let then = try index.version(record: record.row.record, low)
+        else { return nil }
+        return try formerPatient(of: record, in: then.locator)
+    }
+
+    /// The patient under whom a version was written, unless that is still the record's patient.
+    private func formerPatient(of record: FoundRecord, in locator: Identifier) throws -> Identifier?
+    {
+        let former: Identifier?
+        do { former = try keystore.slot(locator)?.compartment.patient } catch {
+            throw VaultProblem.error(error)
+        }
+        guard let former, former != record.data.subject else { return nil }
+        let isMerged = try record.data.subject.map { try survivor($0) == survivor(former) } ?? false
+        return isMerged ? nil : former
+    }
+
+    /// The surviving patient after following merges.
+    func survivor(_ subject: Identifier) throws -> Identifier {
+        var seen = [subject]
+        while seen.count < Self.mergesMax,
+            let patient = try index.records(ofSubject: seen[seen.count - 1], type: "Patient").first,
+            try index.isReplaced(patient)
+        {
+            let linked = try index.references("link", of: patient.record)
+                .compactMap { try index.found(type: $0.type, fhirID: $0.id) }
+                .filter { $0.data.subject.map(seen.contains) == false }
+            let next = try linked.first { try !index.isReplaced($0.row) } ?? linked.last
+            guard let next = next?.data.subject else { break }
+            seen.append(next)
+        }
+        return seen[seen.count - 1]
+    }
+
+    /// The Provenances that target any of some records and no Patient, under whomever they are
+    /// filed; perhaps some twice. Those of a moved record are left out: they may be about its
+    /// former patient.
+    package func provenances(targeting targets: [FoundRecord], in scope: IndexScope) throws
+        -> [FoundRecord]
+    {
+        let names = try targets.filter { try !wasMoved($0) }
+            .map { ReferenceMatch(type: $0.row.type, id: $0.row.fhirID) }
+        return try stride(from: 0, to: names.count, by: Self.targetsMax).flatMap { first in
+            let some = Array(names[first...].prefix(Self.targetsMax))
+            let clauses: [IndexClause] = [
+                .reference(parameter: "target", anyOf: some), .missing(parameter: "patient", true),
+            ]
+            return try index.rows(
+                IndexQuery(type: "Provenance", clauses: clauses, limit: .max), in: scope)
+        }.filter { !$0.row.isImportNote }
+    }
 }
 
 extension Records {
+    /// Has the author's reader check a write that changes a record's patient, except by a merge.
+    func checkMove(_ write: PlannedWrite, after before: Sidecar, _ planner: Planner) async throws {
+        guard let former = before.patient, let patient = write.sidecar.patient, former != patient,
+            write.sidecar.form == .fhirJSON, RecordMoves.isMovable(write.sidecar.type),
+            try moves.survivor(former) != moves.survivor(patient),
+            let row = try index.history(record: write.record).first(where: { !$0.deleted })
+        else { return }
+        let resource = try JSONDocument(parsing: try write.sidecar.served(write.content)).root
+        try await planner.request.reader?.requireClean(
+            PlannedMove(
+                before: row, former: former, patient: patient, resource: resource,
+                together: planner.together))
+    }
+
     /// Whether a version of a moved record shows a former patient who has been erased. An erasure
     /// destroys whole records, so such a version stays, and nobody may read it.
     package func showsErasedPatient(_ stored: StoredVersion, of record: FoundRecord) throws -> Bool
     {
         guard record.row.version > 1 else { return false }
         let filed = stored.sidecar.patient == record.data.subject ? nil : stored.sidecar.patient
-        guard let former = try filed ?? formerPatient(shownIn: stored) else { return false }
+        guard let former = try filed ?? moves.formerPatient(shownIn: stored) else { return false }
         return try isErased(patient: former)
     }
 

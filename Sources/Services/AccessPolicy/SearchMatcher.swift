@@ -9,9 +9,15 @@ package import SearchIndex
 /// A search that is asked about particular records and versions. It writes no audit events: whoever
 /// reveals a match must.
 package struct SearchMatcher {
-    fileprivate let query: IndexQuery
-    fileprivate let scope: IndexScope
-    fileprivate let records: Records
+    private let query: IndexQuery
+    private let scope: IndexScope
+    private let records: Records
+
+    /// Prepares a search as the reader would run it, with value sets and linked Patients.
+    package init(_ search: SearchQuery, _ reader: RecordReader) async throws {
+        query = try SearchPlan(try await reader.resolved([search]), reader).queries[0]
+        (scope, records) = (reader.doing(.search).scope, reader.records)
+    }
 
     /// The visible records whose newest versions match, and meet further conditions.
     package func matches(_ conditions: [IndexClause]) throws -> [FoundRecord] {
@@ -53,22 +59,13 @@ package struct SearchMatcher {
 }
 
 extension RecordReader {
-    /// Prepares a search as `search` would run it, with value sets and linked Patients.
-    package func matcher(_ search: SearchQuery) async throws -> SearchMatcher {
-        SearchMatcher(
-            query: try plan(try await resolved([search])).queries[0], scope: doing(.search).scope,
-            records: records)
-    }
-
     /// A copy for work that goes on without the caller, which break-glass access does not cover.
     package var unattended: RecordReader {
         var reader = self
         reader.steps.removeAll { $0 == .emergency }
         return reader
     }
-}
 
-extension RecordReader {
     fileprivate static let receiverPrefix = "subscription to "
 
     /// A listener whose audit events name the host that gets the records.

@@ -3,11 +3,16 @@ import HL7v2Parser
 import Intake
 import RecordStore
 
-/// Stored messages, for what only their headers tell. Nothing of them is shown.
-extension RecordReader {
+/// Finds the stored messages from which a record was imported, to reconcile it with a new one.
+struct MessageArchive {
+    let reader: RecordReader
+    private var records: Records { reader.records }
+
+    init(_ reader: RecordReader) { self.reader = reader }
+
     /// The last ones about a record, in the order of arrival.
     func messages(about row: VersionRow, atMost limit: Int) async throws -> [HL7Message] {
-        let notes = try records.provenances("target", row).map(\.row).filter(\.isImportNote)
+        let notes = try records.index.provenances("target", row).map(\.row).filter(\.isImportNote)
         var all: [HL7Message] = []
         for note in notes.sorted(by: { $0.lastUpdatedMs < $1.lastUpdatedMs }).suffix(limit) {
             if let message = try await message(of: note) { all.append(message) }
@@ -28,7 +33,7 @@ extension RecordReader {
             let file = try await records.file(id: id)
             guard file.sidecar.mediaType == HL7Importer.mediaType || !file.sidecar.form.isFile
             else { continue }
-            return try? HL7Message(parsing: try await content(of: file))
+            return try? HL7Message(parsing: try await reader.content(of: file))
         }
         return nil
     }

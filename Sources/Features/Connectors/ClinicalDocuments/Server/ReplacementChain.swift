@@ -3,8 +3,13 @@ import LedgerCore
 import RecordStore
 import SearchIndex
 
-/// Replacements by `DocumentReference.relatesTo`, as the XDS and MHD registry makes them.
-extension Records {
+/// Follows the `relatesTo` links between documents, to undo what a misfiled one superseded.
+struct ReplacementChain {
+    let records: Records
+    private var index: RecordIndex { records.index }
+
+    init(_ records: Records) { self.records = records }
+
     /// `Type/id` of a patient's documents that are superseded only because of a misfiled one.
     ///
     /// - Parameter last: its last version before it was moved or retracted.
@@ -14,13 +19,13 @@ extension Records {
         var (misfiled, seen, parents) = ([last], Set([last.record]), [VersionRow]())
         while let row = misfiled.popLast() {
             guard try await documents(["replaces"], row, of: subject).isEmpty else { continue }
-            for id in try await open(row).parsed().targets(["replaces"]) {
+            for id in try await records.open(row).parsed().targets(["replaces"]) {
                 guard let parent = try index.found(type: row.type, fhirID: id), !parent.row.deleted,
                     parent.data.share == nil, seen.insert(parent.row.record).inserted
                 else { continue }
-                if let former = try formerPatients(of: parent)[subject] {
+                if let former = try records.moves.formerPatients(of: parent)[subject] {
                     misfiled.append(former)
-                } else if try await open(parent.row).parsed().isRetracted {
+                } else if try await records.open(parent.row).parsed().isRetracted {
                     misfiled.append(parent.row)
                 } else if try await documents(["replaces"], parent.row, of: subject).isEmpty {
                     parents.append(parent.row)
@@ -48,8 +53,9 @@ extension Records {
             limit: .max)
         var rows: [VersionRow] = []
         for found in try index.rows(query, in: .whole)
-        where try found.data.share == nil && formerPatients(of: found)[subject] == nil {
-            let json = try await open(found.row).parsed()
+        where try found.data.share == nil && records.moves.formerPatients(of: found)[subject] == nil
+        {
+            let json = try await records.open(found.row).parsed()
             if !json.isRetracted, json.targets(codes).contains(target.fhirID) {
                 rows.append(found.row)
             }

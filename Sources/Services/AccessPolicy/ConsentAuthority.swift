@@ -7,8 +7,7 @@ package import RecordStore
 import Vault
 import VaultSharing
 
-/// Who may consent or object for a patient. The ledger checks that a patient, a guardian or two
-/// staff members signed; only the member's node knows whether it was for *this* patient.
+/// Somebody who may consent or object for a patient, and the limits of that authority.
 package struct ConsentGrantor {
     package let capacity: Capacity
     /// When this authority ends; 0 for never.
@@ -29,22 +28,12 @@ package struct ConsentGrantor {
     }
 }
 
-extension Records {
-    /// The `Sidecar.patient` for a Patient record. The mapping survives erasure of the Patient
-    /// alone, and index rebuilds, so that consents still cover the other records.
-    package func subject(ofPatient record: Identifier) throws -> Identifier? {
-        let keystore = vault.keystore
-        // FHIR ids contain no slash, so this cannot collide with one.
-        let name = "Patient/\(record)"
-        if let subject = try index.subject(of: record) {
-            _ = try keystore.patient(named: name) { subject }
-            return subject
-        }
-        let earlier = try keystore.patient(named: name) { nil }
-        if try index.count(ofSubject: earlier) > 0 { return earlier }
-        try keystore.forgetPatient(named: name)
-        return nil
-    }
+/// Decides who may consent or object for a patient. The ledger checks that a patient, a guardian or
+/// two staff members signed; only the member's node knows whether it was for *this* patient.
+package struct ConsentAuthority: Sendable {
+    let records: Records
+    private var index: RecordIndex { records.index }
+    private var state: LedgerState { records.state }
 
     /// In which capacity a person of this member speaks for a patient; `nil`: in none.
     ///
@@ -52,11 +41,12 @@ extension Records {
     package func speaker(_ person: Identifier, for subject: Identifier) async throws
         -> ConsentGrantor?
     {
-        guard let entry = try state.person(person), Identifier(entry.member) == committer.member
+        guard let entry = try state.person(person),
+            Identifier(entry.member) == records.committer.member
         else { return nil }
         let roles = try state.roles(of: entry)
         if roles.contains(.patient) {
-            for row in try patients(ofPerson: person)
+            for row in try records.patients(ofPerson: person)
             where try index.subject(of: row.record) == subject {
                 return ConsentGrantor(capacity: .patient)
             }
@@ -71,7 +61,7 @@ extension Records {
     /// A guardian's authority to decide, from RelatedPersons; `nil` if they have none. Their
     /// current ledger role is not checked.
     package func guardian(_ person: Identifier, for subject: Identifier) throws -> ConsentGrantor? {
-        let now = Int64(clamping: clock())
+        let now = Int64(clamping: records.clock())
         let all = try index.guardianships(of: person, for: subject, atMs: now)[subject] ?? []
         guard
             let last = all.filter({ $0.fromMs <= now }).max(by: { $0.untilMs < $1.untilMs })
@@ -93,7 +83,7 @@ extension Records {
         let command = try Wire.command(WireBasisCommand.self, from: intent.command)
         switch command.command {
         case .open(let basis) where basis.isPatientsWord:
-            guard let terms = try vault.keystore.shareTerms(basis.terms) else {
+            guard let terms = try records.vault.keystore.shareTerms(basis.terms) else {
                 throw NodeError(
                     .unprocessable, "the terms of this consent are not stored on this node",
                     hint: "prepare it on this node, and sign it within a day")
@@ -102,7 +92,7 @@ extension Records {
                 terms.speaker == intent.author.bytes.field,
                 speaker.capacity.rawValue == basis.capacity,
                 speaker.except.codes.allSatisfy(terms.untouched.contains),
-                !basis.forbidsOthers(than: committer.member) || terms.mayForbidOthers,
+                !basis.forbidsOthers(than: records.committer.member) || terms.mayForbidOthers,
                 speaker.untilMs == 0 || 1...speaker.untilMs ~= basis.untilMs
             else { throw ConsentGrantor.refusal }
         case .open(let basis) where basis.capacity == Capacity.staff.rawValue:
@@ -119,9 +109,10 @@ extension Records {
                     hint: "if it was signed recently, try again once this node has caught up")
             }
             // The contract checks other kinds of basis, and other custodians'.
-            guard basis.opened.isPatientsWord, Identifier(basis.custodian) == committer.member
+            guard basis.opened.isPatientsWord,
+                Identifier(basis.custodian) == records.committer.member
             else { return }
-            let terms = try vault.keystore.shareTerms(basis.opened.terms)
+            let terms = try records.vault.keystore.shareTerms(basis.opened.terms)
             // The original signer may withdraw it in the same capacity.
             let isOwn = Identifier(basis.opener) == intent.author
             let capacity =
@@ -149,7 +140,7 @@ extension Records {
             return .witnessed
         }
         guard let speaker = try await speaker(person, for: terms),
-            try !touches(speaker.except, basis, terms)
+            try !index.touches(speaker.except, basis, terms)
         else { return nil }
         return speaker.capacity
     }
@@ -210,4 +201,8 @@ extension Keystore {
             throw error
         }
     }
+}
+
+extension Records {
+    package var authority: ConsentAuthority { ConsentAuthority(records: self) }
 }

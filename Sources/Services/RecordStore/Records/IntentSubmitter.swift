@@ -6,30 +6,40 @@ import LedgerRuntime
 package import NodeSupport
 import Replication
 
-/// Intents that authors build themselves.
-extension Records {
+/// Checks and commits the intents that one caller built.
+///
+/// Items succeed or fail independently. Content is stored only if it matches its commitment, and
+/// passes the same checks as a FHIR write.
+package struct IntentSubmitter: Sendable {
+    private let records: Records
+    private let caller: Caller
+    private let reader: (any WriteAuthorizer)?
+    private let validate: Validation
+
     /// Longest media type that is kept.
     private static let mediaTypeBytesMax = 255
 
     package typealias Validation = @Sendable (Intent, [EStamp]) async throws -> Void
     private typealias Outcome = Result<SubmittedOutcome, NodeError>
 
-    /// Commits independent items, which are stored, signed and ordered in groups.
-    ///
     /// - Parameters:
     ///   - reader: the caller's access to existing records; `nil` hides nothing.
     ///   - validate: checks intents of other contracts against this node's local data.
-    package func submit(
-        _ items: [SubmittedItem], caller: Caller, reader: (any WriteAuthorizer)?,
+    package init(
+        _ records: Records, caller: Caller, reader: (any WriteAuthorizer)?,
         validate: @escaping Validation
-    ) async -> [Result<SubmittedOutcome, NodeError>] {
+    ) {
+        (self.records, self.caller) = (records, caller)
+        (self.reader, self.validate) = (reader, validate)
+    }
+
+    /// Commits the items, which are stored, signed and ordered in groups.
+    package func submit(_ items: [SubmittedItem]) async -> [Result<SubmittedOutcome, NodeError>] {
         let groups = SubmittedGroup.cut(items)
-        if groups.count == 1 { return await submit(items[...], caller, reader, validate) }
+        if groups.count == 1 { return await submit(group: items[...]) }
         return await withTaskGroup(of: (Int, [Outcome]).self) { tasks in
             for group in groups {
-                tasks.addTask {
-                    (group.lowerBound, await self.submit(items[group], caller, reader, validate))
-                }
+                tasks.addTask { (group.lowerBound, await submit(group: items[group])) }
             }
             var parts = [(Int, [Outcome])]()
             for await part in tasks { parts.append(part) }
@@ -38,23 +48,20 @@ extension Records {
     }
 
     /// Commits a group of one kind.
-    private func submit(
-        _ items: ArraySlice<SubmittedItem>, _ caller: Caller, _ reader: (any WriteAuthorizer)?,
-        _ validate: Validation
-    ) async -> [Outcome] {
+    private func submit(group items: ArraySlice<SubmittedItem>) async -> [Outcome] {
         var outcomes = [Outcome?](repeating: nil, count: items.count)
         var places = [Int]()
         var ready = [PreparedWrites]()
         for (place, item) in items.enumerated() {
             do {
-                ready.append(try await prepare(item, caller, reader, validate))
+                ready.append(try await prepare(item))
                 places.append(place)
-            } catch { outcomes[place] = .failure(Records.problem(error)) }
+            } catch { outcomes[place] = .failure(Self.problem(error)) }
         }
-        let results = await committer.commit(ready, caller: caller)
+        let results = await records.committer.commit(ready, caller: caller)
         for (place, result) in zip(places, results) {
             outcomes[place] = result.map { SubmittedOutcome(receipt: $0.receipt) }
-                .mapError(Records.problem)
+                .mapError(Self.problem)
         }
         return outcomes.map { $0 ?? .failure(NodeError(.damaged, "the item was not committed")) }
     }
@@ -70,10 +77,7 @@ extension Records {
     }
 
     /// Checks an item and plans what it writes.
-    private func prepare(
-        _ item: SubmittedItem, _ caller: Caller, _ reader: (any WriteAuthorizer)?,
-        _ validate: Validation
-    ) async throws -> PreparedWrites {
+    private func prepare(_ item: SubmittedItem) async throws -> PreparedWrites {
         let received = try item.intent.get()
         let intent = received.intent
         guard !item.stamps.isEmpty || intent.author == caller.person else {
@@ -89,7 +93,7 @@ extension Records {
             guard !item.stamps.isEmpty else { throw MalformedBytes("transaction", .tooMany) }
             try reader?.requireRoom(forQuestionOf: caller)
             try await validate(intent, item.stamps)
-            try committer.timestamps.requireInTime()
+            try records.committer.timestamps.requireInTime()
             try reader?.requireRoom(for: intent, item.stamps, by: caller)
             return PreparedWrites(intent: received, stamps: item.stamps)
         }
@@ -100,10 +104,10 @@ extension Records {
                 .badRequest, "the command has \(writes.count) writes, not \(item.contents.count)",
                 hint: "send one content for each write, in order")
         }
-        try committer.requireOpen()
+        try records.committer.requireOpen()
         let request = WriteRequest(
             caller: caller, idempotencyKey: item.idempotencyKey, reader: reader)
-        var planner = try self.planner(request, isCommitted: true)
+        var planner = try records.planner(request, isCommitted: true)
         if writes.count > 1 {
             planner.together = Set(try writes.compactMap { try current($0)?.reference })
         }
@@ -114,8 +118,8 @@ extension Records {
         planned.inherit()
         return PreparedWrites(
             intent: received, stamps: item.stamps, writes: planned,
-            naming: try committer.naming(received),
-            idempotency: try idempotencyReservation(request, entry: 0))
+            naming: try records.committer.naming(received),
+            idempotency: try records.replays.reservation(request, entry: 0))
     }
 
     private func plan(
@@ -130,7 +134,7 @@ extension Records {
                 .badRequest, "a content does not match its commitment",
                 hint: "compute the commitment from the exact bytes and the secret that you send")
         }
-        guard content.mediaType.utf8.count <= Records.mediaTypeBytesMax else {
+        guard content.mediaType.utf8.count <= Self.mediaTypeBytesMax else {
             throw NodeError(.badRequest, "a media type is too long")
         }
         let current = try current(write)
@@ -138,17 +142,17 @@ extension Records {
         let isHidden =
             try current.map { try planner.request.reader?.hides($0, for: .update) ?? false }
             ?? false
-        guard !isHidden, (current.map(index.newest) ?? 0) == write.previous else {
+        guard !isHidden, (current.map(records.index.newest) ?? 0) == write.previous else {
             throw LedgerProblem.error("version-conflict")
         }
         var target = Planner.Target(
             record: write.record, previous: write.previous, type: current?.type ?? "Binary",
             fhirID: current?.fhirID ?? write.record.description, position: 0,
-            lastUpdatedMs: max(Int64(clamping: clock()), (current?.lastUpdatedMs ?? 0) + 1))
+            lastUpdatedMs: max(Int64(clamping: records.clock()), (current?.lastUpdatedMs ?? 0) + 1))
         let form = self.form(content)
         var resource: JSONView?
         if form == .fhirJSON {
-            let view = try parse(content.content)
+            let view = try records.parse(content.content)
             target.type = view["resourceType"]?.string ?? ""
             try planner.validate(view, type: target.type)
             guard current == nil || current?.type == target.type else {
@@ -162,15 +166,15 @@ extension Records {
         }
         var planned = try planner.submitted(
             target, write, content, form: form, resource: resource, author: author)
-        try await finish(&planned, planner)
+        try await records.finish(&planned, planner)
         return planned
     }
 
     /// The version that a write follows. The ledger is ahead of the index, so a record that it
     /// lacks needs no index lookup.
     private func current(_ write: RecordsCommand.Write) throws -> VersionRow? {
-        if write.previous == 0, try state.record(write.record) == nil { return nil }
-        return try index.current(record: write.record)
+        if write.previous == 0, try records.state.record(write.record) == nil { return nil }
+        return try records.index.current(record: write.record)
     }
 
     private func form(_ content: SubmittedContent) -> Sidecar.Form {

@@ -4,12 +4,16 @@ import LedgerCore
 package import RecordStore
 import SearchIndex
 
-/// The records that a claim reveals. Its label lacks the classes of those that are hidden from its
-/// author, as most are from a billing clerk.
-extension Records {
+/// Finds the sensitive records that a claim would reveal.
+package struct BilledRecords: Sendable {
+    let records: Records
+    private var index: RecordIndex { records.index }
+
+    package init(_ records: Records) { self.records = records }
+
     /// This member's sensitive records that a claim cites or whose visit it cites, whoever may read
     /// them, if a line repeats their code or name or `isRevealed` says so.
-    package func sensitiveRecords(
+    package func sensitive(
         billedIn claim: JSONView, isRevealed: (VersionRow, _ isCited: Bool) -> Bool
     ) async throws -> [FoundRecord] {
         var billed: [FoundRecord] = []
@@ -19,7 +23,7 @@ extension Records {
                 let row = try index.history(record: found.row.record).first(where: { !$0.deleted })
             else { continue }
             if !isRevealed(row, isCited) {
-                guard claim.hasLine(for: try await open(row).parsed()) else { continue }
+                guard claim.hasLine(for: try await records.open(row).parsed()) else { continue }
             }
             billed.append(found)
         }

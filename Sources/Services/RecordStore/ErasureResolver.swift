@@ -5,30 +5,35 @@ import LedgerRuntime
 import NodeSupport
 import SearchIndex
 
-/// Which records an erasure covers: one with its files and originals, or all of a patient's.
-extension Records {
-    /// What somebody wants erased.
-    package enum ErasureTarget: Hashable, Sendable {
-        /// `Type/id`, or a record's id.
-        case record(String)
-        /// All records of a patient, given by FHIR id or record id.
-        case subject(String)
-    }
+/// What somebody wants erased.
+package enum ErasureTarget: Hashable, Sendable {
+    /// `Type/id`, or a record's id.
+    case record(String)
+    /// All records of a patient, given by FHIR id or record id.
+    case subject(String)
+}
+
+/// Finds the records that an erasure covers: one with its files and originals, or all of a
+/// patient's.
+///
+/// It makes no access decision and writes no audit event. A request goes through `RecordLookup`.
+package struct ErasureResolver: Sendable {
+    let records: Records
+    private var index: RecordIndex { records.index }
+    private var state: LedgerState { records.state }
 
     /// The records to erase, including deleted ones, sorted by id.
     ///
     /// - Parameter all: include files that other records also reference, which normally stay.
     /// - Throws: `NodeError`: `notFound`; `gone` if it was already erased.
-    package func erasureScope(
-        _ target: ErasureTarget, all: Bool = false
-    ) async throws -> [VersionRow] {
+    package func scope(_ target: ErasureTarget, all: Bool = false) async throws -> [VersionRow] {
         let rows: [VersionRow]
         switch target {
         case .record(let text):
-            let named = try row(named: text, type: nil)
+            let named = try records.row(named: text, type: nil)
             rows = try withProvenances([named] + issues(quoting: named))
         case .subject(let text):
-            let patient = try row(named: text, type: "Patient")
+            let patient = try records.row(named: text, type: "Patient")
             guard let subject = try index.subject(of: patient.record) else {
                 rows = [patient]
                 break
@@ -37,7 +42,7 @@ extension Records {
             rows = own.isEmpty ? [patient] : try own + index.unfiled(dependingOn: own)
         }
         var attached = try await files(of: rows, all: all)
-        attached += try importNotes(goingWith: rows + attached)
+        attached += try records.imports.importNotes(goingWith: rows + attached)
         let following = try index.privateRecords(following: (rows + attached).map(\.record))
             .map(\.row).filter { try state.erasure(of: $0.record) == nil }
         let found = Dictionary(
@@ -65,9 +70,9 @@ extension Records {
         var (all, pending) = (rows, rows)
         while let row = pending.popLast() {
             let subjects = [nil, try index.subject(of: row.record)]
-            for found in try provenances("target", row)
+            for found in try index.provenances("target", row)
             where !found.row.isImportNote && subjects.contains(found.data.subject) {
-                let targets = try references("target", of: found.row.record)
+                let targets = try index.references("target", of: found.row.record)
                     .compactMap { try index.current(type: $0.type, fhirID: $0.id) }
                 guard !all.contains(found.row), targets.allSatisfy(all.contains) else { continue }
                 all.append(found.row)
@@ -100,7 +105,7 @@ extension Records {
             let holders = others.filter { !$0.isImportNote }
             return (holders.isEmpty ? others : holders).allSatisfy { naming.contains($0.record) }
         }
-        return try attached + originals(of: rows).filter(isOwn)
+        return try attached + records.imports.originals(of: rows).filter(isOwn)
     }
 
     /// Refuses approval if writes since the request changed its meaning: it would erase another
@@ -138,7 +143,7 @@ extension Records {
         guard places.contains(where: { $0.place.height > height }),
             let asked = places.first(where: { $0.place.height <= height && !$0.row.deleted })
         else { return false }
-        return try await open(asked.row).sidecar.patient != index.subject(of: row.record)
+        return try await records.open(asked.row).sidecar.patient != index.subject(of: row.record)
     }
 
     /// A patient's records written after a block, if the erasure covers all older ones. If an older
@@ -161,24 +166,7 @@ extension Records {
     /// Whether this member is a record's custodian. Its records may refer to copies, or share a
     /// patient with them; only the copies' custodian erases those.
     private func isOwn(_ row: VersionRow) throws -> Bool {
-        try state.isOwn(row.record, committer.member)
-    }
-
-    package func row(named text: String, type: String?) throws -> VersionRow {
-        // Many clients choose FHIR ids that look like record ids.
-        if let type, let row = try index.current(type: type, fhirID: text) { return row }
-        if let record = Identifier(hex: text) {
-            guard let row = try index.current(record: record), !row.isPrivate else {
-                throw try state.missing(type ?? "record", text)
-            }
-            return row
-        }
-        let parts = text.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
-        let (kind, id) = parts.count == 2 ? (parts[0], parts[1]) : (type ?? "", text)
-        guard parts.count <= 2, type == nil || type == kind,
-            let row = try index.current(type: kind, fhirID: id)
-        else { throw try state.missing(type ?? "record", id) }
-        return row
+        try state.isOwn(row.record, records.committer.member)
     }
 
     /// The files of this node that any version of a record names.
@@ -186,7 +174,7 @@ extension Records {
         guard row.type != "Binary" else { return [] }
         var names = Set<String>()
         for version in try index.history(record: row.record) where !version.deleted {
-            let stored = try await open(version)
+            let stored = try await records.open(version)
             guard stored.sidecar.form == .fhirJSON else { continue }
             names.formUnion(Attachments.ids(in: try stored.parsed()))
         }

@@ -1,51 +1,35 @@
-import AccessPolicy
+package import AccessPolicy
 import Contracts
 import FHIR
 import LedgerCore
 import LedgerRuntime
-import RecordStore
+import NodeSupport
+package import RecordStore
 import SearchIndex
 
-/// Orders and results as one caller sees them.
-extension RecordReader {
+/// Reads orders and their results as the caller sees them.
+package struct OrderReader: Sendable {
+    let reader: RecordReader
+    private var records: Records { reader.records }
+    private var access: AccessControl { reader.access }
+
     /// Of one type, for one order: more than any panel has values.
     private static let partsMax = 500
-
-    func mayRead(_ found: FoundRecord) throws -> Bool {
-        try judge(found, .read).decision.isPermitted
-    }
-
-    /// Visible records from the index. `opened(all:)` writes the audit events.
-    func find(
-        _ type: String, _ clauses: [IndexClause], sort: IndexSort = .creation, limit: Int
-    ) throws -> [FoundRecord] {
-        try records.index.rows(
-            IndexQuery(type: type, clauses: clauses, sort: sort, limit: limit), in: scope)
-    }
-
-    func opened(all found: [FoundRecord]) async throws -> [StoredVersion] {
-        var versions = [StoredVersion]()
-        try await scan(found) {
-            versions.append($0)
-            return true
-        }
-        return versions
-    }
 
     /// An order with its results.
     ///
     /// - Throws: `NodeError.notFound` alike where it is unknown or hidden.
     func result(ofOrder id: String) async throws -> OrderResult {
         try await result(
-            of: try Order(await read(type: "ServiceRequest", id: id), access.testCatalogue))
+            of: try Order(await reader.read(type: "ServiceRequest", id: id), access.testCatalogue))
     }
 
     /// What is based on an order, and the values that its reports name.
     func result(of order: Order) async throws -> OrderResult {
         let found = try ResultPart.types.flatMap {
-            try find($0, [.basedOn([order.id])], limit: RecordReader.partsMax)
+            try reader.find($0, [.basedOn([order.id])], limit: Self.partsMax)
         }
-        var parts = try await access.parts(opened(all: found))
+        var parts = try await access.parts(reader.opened(all: found))
         let named = parts.flatMap(\.valueIDs)
         var known = Set(parts.filter { !$0.isReport }.map(\.stored.row.fhirID))
         for report in parts.filter(\.isReport) {
@@ -63,10 +47,10 @@ extension RecordReader {
 
     /// The visible ones of a report's Observations, unless they were moved to another patient.
     func values(_ ids: [String], of report: ResultPart) async throws -> [ResultPart] {
-        let found = try ids.prefix(RecordReader.partsMax).compactMap {
-            try referenced(type: "Observation", id: $0)
+        let found = try ids.prefix(Self.partsMax).compactMap {
+            try reader.referenced(type: "Observation", id: $0)
         }
-        return try await access.parts(opened(all: found)).filter {
+        return try await access.parts(reader.opened(all: found)).filter {
             $0.stored.sidecar.patient == report.stored.sidecar.patient
         }
     }
@@ -75,7 +59,8 @@ extension RecordReader {
     /// as part of a shared record.
     func isAddressedHere(copy: FoundRecord) throws -> Bool {
         try access.decide(
-            copy.data, .read, for: request, caller, at: try access.house(), steps: [.order]
+            copy.data, .read, for: reader.request, reader.caller, at: try access.house(),
+            steps: [.order]
         ).isPermitted
     }
 
@@ -109,4 +94,40 @@ extension RecordReader {
         let person = try performer.literal.flatMap { try records.index.people(behind: $0).first }
         return try person.flatMap { try records.state.person($0) }.flatMap { Identifier($0.member) }
     }
+
+    /// Each query of a scanner opens them all.
+    private static let imagingOrdersMax = 10_000
+
+    /// Visits the visible orders on radiology's worklist that are known to be for imaging, with
+    /// their names in the catalogue. A visitor that shows one MUST `note` the read.
+    ///
+    /// - Returns: whether it visited all.
+    package func forEachImagingOrder(
+        _ visit: (FoundRecord, StoredVersion, String?) async throws -> Void
+    ) async throws -> Bool {
+        let catalogue = access.testCatalogue
+        let found = try reader.find(
+            "ServiceRequest",
+            IndexClause.waiting + [.any(IndexClause.marks(of: [.radiology], catalogue))],
+            sort: .lastUpdatedDescending, limit: Self.imagingOrdersMax)
+        var isWhole = found.count < Self.imagingOrdersMax
+        for one in found.reversed() {
+            do {
+                let order = try Order(try await records.open(one.row, isDecided: true), catalogue)
+                guard order.departments.contains(.radiology), try isPerformedHere(order) else {
+                    continue
+                }
+                try await visit(one, order.stored, order.entry?.name)
+            } catch let error as NodeError {
+                // One damaged record must not hide the others.
+                FailureLog.note("reading an imaging order", error)
+                isWhole = false
+            }
+        }
+        return isWhole
+    }
+}
+
+extension RecordReader {
+    package var orders: OrderReader { OrderReader(reader: self) }
 }

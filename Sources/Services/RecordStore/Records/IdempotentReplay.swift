@@ -1,17 +1,25 @@
 import FHIR
+import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
 
-/// Answers to repeated requests: an idempotency key that was used before leads to its transaction.
-extension Records {
+/// Answers a repeated request from the transaction that holds its idempotency key.
+///
+/// It keeps no state: the ledger's reservation is the only record of a key. A key that was used for
+/// different content is refused.
+struct IdempotentReplay {
+    let records: Records
+    private var index: RecordIndex { records.index }
+    private var state: LedgerState { records.state }
+
     /// The outcomes of the transaction under an idempotency reservation, one per write; empty if
     /// the reservation is not held.
     ///
     /// Waits for the index, which lags slightly behind the ledger.
     ///
     /// - Throws: `busy` if the index stays behind.
-    func replay(_ claim: IdempotencyReservation) async throws -> [WriteOutcome] {
+    func outcomes(under claim: IdempotencyReservation) async throws -> [WriteOutcome] {
         for _ in 0..<Self.indexLooks {
             if let earlier = try indexed(claim) { return earlier }
             try await Task.sleep(for: .milliseconds(Self.indexLookMs))
@@ -21,14 +29,13 @@ extension Records {
             hint: "try again in a second")
     }
 
-    private static var indexLooks: Int { 500 }
-    private static var indexLookMs: Int { 10 }
+    private static let indexLooks = 500
+    private static let indexLookMs = 10
 
     /// The outcomes under a reservation; `nil` until its block is indexed.
     private func indexed(_ claim: IdempotencyReservation) throws -> [WriteOutcome]? {
-        guard let id = try transaction(under: claim), let found = try reader.written(id) else {
-            return []
-        }
+        guard let id = try transaction(under: claim), let found = try records.reader.written(id)
+        else { return [] }
         state.pending.track(id)
         let writes = try RecordsCommand.writes(found.intent.command)
         var outcomes = [WriteOutcome]()
@@ -48,14 +55,15 @@ extension Records {
                 return nil
             }
             outcomes.append(
-                WriteOutcome(effect: effect(of: row), row: row, receipt: nil, isReplay: true))
+                WriteOutcome(
+                    effect: records.effect(of: row), row: row, receipt: nil, isReplay: true))
         }
         return outcomes
     }
 
     private func transaction(under claim: IdempotencyReservation) throws -> Digest? {
         for id in claim.taken + claim.earlier {
-            let held = try state.claim(id, of: committer.member, nowMs: clock())
+            let held = try state.claim(id, of: records.committer.member, nowMs: records.clock())
             if let held { return Digest(held.transaction) }
         }
         return nil
@@ -63,10 +71,10 @@ extension Records {
 
     /// The answer of an earlier single write under the same idempotency key; `nil` where there is
     /// none.
-    func replay(_ claim: IdempotencyReservation, of write: RepeatedWrite) async throws
+    func outcome(under claim: IdempotencyReservation, of write: RepeatedWrite) async throws
         -> WriteOutcome?
     {
-        guard let earlier = try await replay(claim).first else { return nil }
+        guard let earlier = try await outcomes(under: claim).first else { return nil }
         try await check(earlier, repeats: write)
         return earlier
     }
@@ -79,7 +87,7 @@ extension Records {
         if earlier.effect != .unchanged {
             isSame = isSame && row.deleted == write.deletes
             if isSame, let content = write.content {
-                isSame = try await open(row).content.elementsEqual(content)
+                isSame = try await records.open(row).content.elementsEqual(content)
             }
             if isSame, let patch = write.patch { isSame = try await isResult(row, of: patch) }
         }
@@ -90,9 +98,23 @@ extension Records {
     private func isResult(_ row: VersionRow, of patch: ResourcePatch) async throws -> Bool {
         let earlier = try index.history(record: row.record).first { $0.version < row.version }
         guard let earlier, !earlier.deleted else { return false }
-        let before = try await open(earlier)
-        guard let result = try? patch.apply(to: try patchable(before)) else { return false }
-        return try await open(row).content.elementsEqual(result.rawBytes)
+        let before = try await records.open(earlier)
+        guard let result = try? patch.apply(to: try before.patchable()) else { return false }
+        return try await records.open(row).content.elementsEqual(result.rawBytes)
+    }
+
+    /// The reservation for the request's idempotency key.
+    func reservation(_ request: WriteRequest, entry: Int) throws -> IdempotencyReservation? {
+        guard let key = request.idempotencyKey else { return nil }
+        guard (1...ReservationKeys.idempotencyKeyBytesMax).contains(key.utf8.count),
+            key.utf8.allSatisfy({ (0x21...0x7e).contains($0) })
+        else {
+            throw NodeError(
+                .badRequest, "Idempotency-Key must have 1 to 255 visible ASCII characters",
+                hint: "use a random one, such as a UUID, for each new request")
+        }
+        return records.reservationKeys.idempotency(
+            author: request.caller.person, key: key, entry: entry)
     }
 }
 

@@ -7,7 +7,6 @@ import LedgerRuntime
 import NodeSupport
 import RecordStore
 import SearchIndex
-import SearchIndex
 import Vault
 
 /// A service that knows which members' nodes have gone silent.
@@ -48,45 +47,51 @@ package struct MissingMember: Sendable, Hashable {
     }
 }
 
-extension RecordReader {
+/// Finds the members whose records of a patient the caller lacks.
+///
+/// Where else somebody is a patient is data about them, so it names only members that the caller
+/// may know of, and audits the answer.
+package struct MissingMemberFinder: Sendable {
+    let reader: RecordReader
+    private var access: AccessControl { reader.access }
+
     /// Most people per search that other members are asked about; each takes a round trip.
     private static let locatedMax = 4
 
     /// The members whose records of a patient the caller lacks and may know of. It asks the other
     /// members, which decide whether to reveal that they have this patient.
-    package func missingMembers(asking patient: Identifier) async throws -> [MissingMember] {
-        try await missingMembers(of: combined(patient), asks: true)
+    package func members(asking patient: Identifier) async throws -> [MissingMember] {
+        try await members(of: reader.combined(patient), asks: true)
     }
 
     /// The missing members for the people of one search.
-    package func missingMembers(of people: [CombinedPatient]) async throws -> [MissingMember] {
+    package func members(of people: [CombinedPatient]) async throws -> [MissingMember] {
         var missing: [MissingMember] = []
         for (place, person) in people.enumerated() {
-            missing += try await missingMembers(of: person, asks: place < Self.locatedMax)
+            missing += try await members(of: person, asks: place < Self.locatedMax)
         }
         return missing
     }
 
-    private func missingMembers(
+    private func members(
         of person: CombinedPatient, asks: Bool
     ) async throws -> [MissingMember] {
         var gaps: [Identifier: Gap] = [:]
         if asks, mayKnowMembers(of: person) {
             for source in access.services.all((any PatientLinkSource).self) {
-                let (holders, unreached) = try await source.locate(person.record, for: self)
+                let (holders, unreached) = try await source.locate(person.record, for: reader)
                 for member in unreached { gaps[member] = (.unreachable, nil) }
                 for holder in holders { gaps[holder.member] = (.notShared, holder.record) }
             }
         }
         // A copy that the caller may not read names no member: the patient may have objected.
         let copies = try person.links.filter(\.rank.isCopy).compactMap(\.found).filter(
-            heard.mayRead)
-        for case (let member?, let patients) in Dictionary(grouping: copies, by: custodian) {
+            reader.heard.mayReadCurrent)
+        for case (let member?, let patients) in Dictionary(grouping: copies, by: access.custodian) {
             gaps[member] = try gap(in: patients, of: member)
         }
         guard !gaps.isEmpty else { return [] }
-        // Where else somebody is a patient is data about them.
-        if let patient = person.patients.first { _ = try note(.listing, patient) }
+        if let patient = person.patients.first { _ = try reader.note(.listing, patient) }
         return try PeerDirectory(state: access.state).members().compactMap { member in
             gaps[member.id].map {
                 MissingMember(member: member.id, name: member.name, reason: $0, patient: $1)
@@ -101,23 +106,27 @@ extension RecordReader {
     /// a member's name can tell of an illness.
     private func mayKnowMembers(of person: CombinedPatient) -> Bool {
         let local = person.patients.filter { $0.data.share == nil }.compactMap(\.data.subject)
-        guard !local.isEmpty, local.allSatisfy({ request.unseen[$0] == nil }) else { return false }
-        return local.contains(where: request.own.contains)
-            || caller.member == access.member && caller.isStaff
-                && [.treat, .etreat].contains(request.purpose)
+        guard !local.isEmpty, local.allSatisfy({ reader.request.unseen[$0] == nil }) else {
+            return false
+        }
+        return local.contains(where: reader.request.own.contains)
+            || reader.caller.member == access.member && reader.caller.isStaff
+                && [.treat, .etreat].contains(reader.request.purpose)
     }
 
     /// What is lacking of the Patients that a member shares with the caller.
     private func gap(in patients: [FoundRecord], of member: Identifier) throws -> Gap? {
         let sources = access.services.all((any MemberLivenessSource).self)
         let isSilent = try sources.contains { try $0.isSilent(member: member) }
-        if isSilent || withheldCopies != nil { return (.unreachable, patients.first?.row.record) }
+        if isSilent || reader.withheldCopies != nil {
+            return (.unreachable, patients.first?.row.record)
+        }
         return try patients.first { patient in
             // Records stay with a duplicate that the member merged, which needs its own share.
-            for entry in try records.index.ask({ try $0.entries(patient.row.record) }) {
+            for entry in try reader.records.index.ask({ try $0.entries(patient.row.record) }) {
                 guard entry.parameter == "link", case .reference("Patient"?, let id) = entry.value
                 else { continue }
-                if try referenced(type: "Patient", id: id) == nil { return true }
+                if try reader.referenced(type: "Patient", id: id) == nil { return true }
             }
             return try !readsWholeRecord(of: patient)
         }.map { (.partlyShared, $0.row.record) }
@@ -126,44 +135,20 @@ extension RecordReader {
     /// Whether the caller could read a new, ordinary record of a Patient that is a copy. The answer
     /// depends on no record, so it reveals none.
     private func readsWholeRecord(of patient: FoundRecord) throws -> Bool {
-        if try doing(.read).judge(patient, .read).decision.step == .emergency { return true }
+        if try reader.doing(.read).judge(patient, .read).decision.step == .emergency { return true }
         guard let subject = patient.data.subject else { return false }
-        var person = withoutRoleLimits()
+        var person = reader.withoutRoleLimits()
         person.steps.removeAll { $0 == .scope }
         var probe = AccessedData(
             record: subject, type: "Condition", subject: subject,
             dataMs: Int64(clamping: access.clock()))
         probe.contexts = []
         return try access.shares.bases(about: subject).contains { id, share in
-            guard let terms = try records.vault.keystore.shareTerms(share.terms),
+            guard let terms = try reader.records.vault.keystore.shareTerms(share.terms),
                 terms.records.isEmpty, terms.contexts.isEmpty
             else { return false }
             probe.share = id
             return try person.decide(probe, .read).isPermitted
         }
-    }
-
-    /// Why records are missing from an answer about some people, as the issues of its
-    /// OperationOutcome.
-    package func omissions(_ missing: [MissingMember]) -> [Issue] {
-        let withheld = withheldCopies.map {
-            Issue(
-                .transient, severity: .warning,
-                "some shared copies of other members' records are omitted: \($0.message)")
-        }
-        var seen: Set<String> = []
-        return [withheld].compactMap(\.self)
-            + missing.map(\.issue).filter { seen.insert($0.diagnostics).inserted }
-    }
-
-    /// `SearchPage.withheld`, whose issues are `omissions`.
-    func withheld(from plan: SearchPlan) async throws -> NodeError? {
-        let asksForRecords = plan.queries.contains { $0.type != "Patient" }
-        let missing = asksForRecords ? try await missingMembers(of: plan.people) : []
-        guard withheldCopies != nil || !missing.isEmpty else { return nil }
-        let names = Set(missing.map(\.name)).sorted().joined(separator: ", ")
-        return NodeError(
-            .unavailable, withheldCopies?.message ?? "records at \(names) are missing",
-            hint: withheldCopies?.hint, issues: omissions(missing))
     }
 }

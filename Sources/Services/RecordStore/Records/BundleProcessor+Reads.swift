@@ -4,9 +4,12 @@ import FHIRSearch
 import NodeSupport
 
 /// Read entries of bundles, and concurrent processing of entries.
-extension Records {
+extension BundleProcessor {
     /// Entries of one bundle under way at once.
     private static let width = 128
+
+    /// A copy whose responses share one memory budget.
+    func together() -> Self { Self(records, request.together()) }
 
     /// Runs independent entries concurrently and returns their outcomes in order.
     ///
@@ -15,14 +18,14 @@ extension Records {
     ///
     /// - Parameter start: when the bundle was received.
     func sideBySide(
-        _ entries: [BundleEntry], _ request: WriteRequest, since start: ContinuousClock.Instant,
+        _ entries: [BundleEntry], since start: ContinuousClock.Instant,
         _ carryOut: @escaping @Sendable (BundleEntry) async -> EntryOutcome
     ) async -> [EntryOutcome] {
         await withTaskGroup(of: [(Int, EntryOutcome)].self) { group in
             var running = 0
             var results = [EntryOutcome?](repeating: nil, count: entries.count)
-            for sequence in Records.sequences(entries) {
-                if running == Records.width, let done = await group.next() {
+            for sequence in Self.sequences(entries) {
+                if running == Self.width, let done = await group.next() {
                     for (index, outcome) in done { results[index] = outcome }
                     running -= 1
                 }
@@ -62,17 +65,17 @@ extension Records {
 
     /// What became of entries that write nothing, by their index in the bundle.
     func answers(
-        to entries: [BundleEntry], _ request: WriteRequest, since start: ContinuousClock.Instant
+        to entries: [BundleEntry], since start: ContinuousClock.Instant
     ) async -> [Int: EntryOutcome] {
-        let request = request.together()
-        let outcomes = await sideBySide(entries, request, since: start) { entry in
-            await self.outcome { try await self.answer(to: entry, request) }
+        let shared = together()
+        let outcomes = await shared.sideBySide(entries, since: start) { entry in
+            await Self.catching { try await shared.answer(to: entry) }
         }
         return Dictionary(uniqueKeysWithValues: zip(entries.map(\.index), outcomes))
     }
 
     /// Runs an entry, turning an error into a failed outcome.
-    func outcome(of body: () async throws -> EntryOutcome) async -> EntryOutcome {
+    static func catching(_ body: () async throws -> EntryOutcome) async -> EntryOutcome {
         do {
             return try await body()
         } catch let error as NodeError {
@@ -83,32 +86,32 @@ extension Records {
     }
 
     /// An entry that writes nothing: a read, a search, or a deletion of what is not there.
-    func answer(to entry: BundleEntry, _ request: WriteRequest) async throws -> EntryOutcome {
+    func answer(to entry: BundleEntry) async throws -> EntryOutcome {
         switch entry.request?.interaction {
         case .read(let type, let id):
-            .read(try await read(type, id, nil, request.reader), try entry.subset())
+            .read(try await records.read(type, id, nil, request.reader), try entry.subset())
         case .vread(let type, let id, let version):
-            .read(try await read(type, id, version, request.reader), try entry.subset())
+            .read(try await records.read(type, id, version, request.reader), try entry.subset())
         case .historyInstance(let type, let id, let query):
             .history(
-                try await history(
+                try await records.history(
                     type: type, id: id, try HistoryQuery(query: query), as: request.reader),
                 path: "\(type)/\(id)/_history", query: query ?? "")
         case .search(let type, let query):
-            .searched(try await search(type, query, request), path: type, query: query ?? "")
+            .searched(try await search(type, query), path: type, query: query ?? "")
         case .searchSystem(let query):
-            .searched(try await search(nil, in: nil, query, request), path: "", query: query ?? "")
+            .searched(try await search(nil, in: nil, query), path: "", query: query ?? "")
         case .searchCompartment(let type, let id, let member, let query):
             .searched(
-                try await search(member == "*" ? nil : member, in: (type, id), query, request),
+                try await search(member == "*" ? nil : member, in: (type, id), query),
                 path: "\(type)/\(id)/\(member)", query: query ?? "")
         case .historyType(let type, let query):
             .history(
-                try await history(type, query, request.reader), path: "\(type)/_history",
+                try await history(type, query), path: "\(type)/_history",
                 query: query ?? "")
         case .historySystem(let query):
             .history(
-                try await history(nil, query, request.reader), path: "_history", query: query ?? "")
+                try await history(nil, query), path: "_history", query: query ?? "")
         case .delete, .conditionalDelete:
             .written(WriteOutcome(effect: .unchanged, row: nil, receipt: nil))
         default:
@@ -117,40 +120,25 @@ extension Records {
         }
     }
 
-    func read(
-        _ type: String, _ id: String, _ version: String?, _ reader: (any WriteAuthorizer)?
-    ) async throws -> StoredVersion {
-        if let reader {
-            return try await reader.read(type: type, id: id, version: version, to: .read)
-        }
-        guard let version else { return try await read(type: type, id: id) }
-        return try await read(type: type, id: id, version: version)
-    }
-
-    private func history(
-        _ type: String?, _ query: String?, _ reader: (any WriteAuthorizer)?
-    ) async throws -> HistoryPage {
-        guard let reader else {
+    private func history(_ type: String?, _ query: String?) async throws -> HistoryPage {
+        guard let reader = request.reader else {
             throw NodeError(.forbidden, "the history of many records is read on a user's behalf")
         }
         return try await reader.history(type: type, try HistoryQuery(query: query))
     }
 
-    private func search(
-        _ type: String, _ query: String?, _ request: WriteRequest
-    ) async throws -> SearchPage {
-        let asked = try index.parsing { known in
+    private func search(_ type: String, _ query: String?) async throws -> SearchPage {
+        let asked = try records.index.parsing { known in
             try SearchQuery(
                 type: type, parameters: SearchQuery.withoutEmpty(QueryString.pairs(query ?? "")),
                 base: request.base, known: known)
         }
         if let reader = request.reader { return try await reader.search([asked]) }
-        return try await search(asked)
+        return try await records.search(asked)
     }
 
     private func search(
-        _ type: String?, in owner: (type: String, id: String)?, _ query: String?,
-        _ request: WriteRequest
+        _ type: String?, in owner: (type: String, id: String)?, _ query: String?
     ) async throws -> SearchPage {
         guard let reader = request.reader else {
             throw NodeError(.forbidden, "several types are searched on a user's behalf")
@@ -159,7 +147,7 @@ extension Records {
         guard owner == nil || compartment != nil else {
             throw NodeError(.notFound, "there is no such compartment")
         }
-        let asked = try index.parsing { known in
+        let asked = try records.index.parsing { known in
             try SearchQuery.across(
                 type: type, in: compartment,
                 parameters: SearchQuery.withoutEmpty(QueryString.pairs(query ?? "")),
@@ -169,7 +157,7 @@ extension Records {
     }
 }
 
-extension Records.EntryOutcome {
+extension EntryOutcome {
     /// Whether it identifies its record, in which case nothing hidden affected it.
     fileprivate var namesRecord: Bool {
         switch self {
