@@ -1,5 +1,6 @@
 // The one import of a feature: the building blocks of its services, routes, pages and commands.
-// Other features, and the libraries that few need, are imported by name.
+// Other features are imported by name. So are Foundation and SwiftProtobuf, which would hide parts
+// of the standard library, such as `Decoder`, in every file.
 
 @_exported public import AccessAudit
 @_exported public import AccessPolicy
@@ -11,13 +12,13 @@
 @_exported public import ConsoleAssets
 @_exported public import ConsoleKit
 @_exported public import Contracts
+@_exported public import Crypto
 @_exported public import FHIR
 @_exported public import FHIRAPI
 @_exported public import FHIRPath
 @_exported public import FHIRSearch
 @_exported public import FHIRXML
 @_exported public import FeatureKit
-@_exported public import FoundationEssentials
 @_exported public import HTTPKit
 @_exported public import HTTPTypes
 @_exported public import Hummingbird
@@ -40,7 +41,6 @@
 @_exported public import Replication
 @_exported public import SearchIndex
 @_exported public import SignIn
-@_exported public import SwiftProtobuf
 @_exported public import Synchronization
 @_exported public import Threads
 @_exported public import Vault

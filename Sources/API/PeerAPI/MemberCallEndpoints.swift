@@ -7,7 +7,11 @@ import NodeSupport
 import ServiceLifecycle
 
 /// The routes of `MemberCalls`: a direct call, a poll for calls, and the reply to a polled one.
-extension MemberCallsFeature: PeerEndpointProvider {
+extension MemberCallsFeature: NodeFeature, PeerEndpointProvider {
+    package static let extensionPoints: [Any.Type] = [
+        (any NodeFeature.Type).self, (any PeerEndpointProvider.Type).self,
+    ]
+
     package static func answer(_ call: PeerCall, _ responder: PeerResponder) async throws
         -> Response?
     {

@@ -1,6 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import FHIR
+package import CairnKit
 
 /// `cairn bench`
 package struct BenchCommand: AsyncParsableCommand {

@@ -1,11 +1,6 @@
-import CLIKit
-import CairnClient
-import Crypto
+import CairnKit
 import Foundation
-import Identity
-import LedgerCore
 import LocalEtcd
-import NodeSupport
 
 /// A member of a ``BenchNetwork``: its `cairn serve` process and its administrator.
 struct BenchMember: Sendable {
@@ -112,7 +107,7 @@ final class BenchNetwork {
             ["--join", "\(url)#\(invitation.text)"] + (etcd?.certificateArguments ?? []))
         let deadline = ContinuousClock.now + Self.startLimit
         try await founder.withClient { client in
-            var request: JoinRequest?
+            var request: CairnClient.JoinRequest?
             while request == nil, node.0.isRunning, ContinuousClock.now < deadline {
                 try await Task.sleep(for: .milliseconds(Self.pollMs))
                 request = try await client.joinRequests().first {

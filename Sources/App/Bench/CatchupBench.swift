@@ -1,15 +1,5 @@
-import CivilTime
-import CLIKit
-import CairnClient
+import CairnKit
 import CairnServer
-import Contracts
-import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Ordering
-import Replication
 
 /// Another member's node that has everything to catch up: each block's stamps verified, each
 /// applied and compared with the header that the ordering node signed.
@@ -72,7 +62,7 @@ enum CatchupBench {
             directory, url: "https://localhost:1", invitation: try invitations.make(),
             member: "Second", passphrase: nil, nowMs: WallClock.nowMs())
         _ = try invitations.knock(
-            try JoinRequest(bytes: try joining.knock()),
+            try Replication.JoinRequest(bytes: try joining.knock()),
             transportKey: try SigningKey.p256(joining.keys.transport).publicKey())
         var command = WireMembersCommand()
         command.admit = joining.membership.admit

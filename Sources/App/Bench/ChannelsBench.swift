@@ -1,11 +1,6 @@
-import CLIKit
-import CairnClient
+import CairnKit
 import ChannelsContract
-import Contracts
-import Identity
-import LedgerCore
 import LocalEtcd
-import NodeSupport
 import ProgramsContract
 
 /// Two of three members call the program of ``ProgramBench``: on `main`, on one private channel,

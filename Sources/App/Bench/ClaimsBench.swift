@@ -1,9 +1,4 @@
-import CivilTime
-import CLIKit
-import CairnClient
-import FHIR
-import Identity
-import LedgerCore
+import CairnKit
 import LocalEtcd
 
 /// Claims from a provider to an insurer, in a network of three member processes.

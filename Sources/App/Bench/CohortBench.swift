@@ -1,10 +1,4 @@
-import CLIKit
-import CairnClient
-import Contracts
-import FHIR
-import Identity
-import LedgerCore
-import NodeSupport
+import CairnKit
 import StudiesContract
 import SwiftProtobuf
 

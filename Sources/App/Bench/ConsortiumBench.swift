@@ -1,7 +1,5 @@
-import CLIKit
-import LedgerCore
+import CairnKit
 import LocalEtcd
-import NodeSupport
 
 /// Three members on three etcd processes, beside three members on `local` ordering.
 ///

@@ -1,6 +1,4 @@
-import CLIKit
-import CairnClient
-import FHIR
+import CairnKit
 import Foundation
 import ImagingParser
 import LocalEtcd

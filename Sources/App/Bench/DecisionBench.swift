@@ -1,14 +1,5 @@
-import CivilTime
-import AccessPolicy
-import CLIKit
-import CairnClient
+import CairnKit
 import CairnServer
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 
 /// Whether somebody may read a record, decided in process: again and again for the same person, for
 /// whom the rules are in memory then; and for somebody else each time, for whom they come from the

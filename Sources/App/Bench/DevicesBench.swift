@@ -1,11 +1,6 @@
-import CivilTime
-import CLIKit
-import CairnClient
+import CairnKit
 import Devices
 import DevicesParser
-import FHIR
-import FHIRAPI
-import Identity
 
 /// Signed SenML packs over HTTP, each durable before its answer.
 enum DevicesBench {

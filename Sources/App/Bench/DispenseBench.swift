@@ -1,7 +1,4 @@
-import CairnClient
-import FHIR
-import LedgerCore
-import Synchronization
+import CairnKit
 
 /// Dispenses over HTTP at one node, which is also the prescriber's.
 enum DispenseBench {

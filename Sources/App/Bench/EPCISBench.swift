@@ -1,6 +1,4 @@
-import CLIKit
-import CairnClient
-import FHIR
+import CairnKit
 import SupplyChainContract
 
 /// Serials commissioned through `POST /epcis/capture`, then single packs verified among them.

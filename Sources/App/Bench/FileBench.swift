@@ -1,7 +1,5 @@
-import CLIKit
-import CairnClient
+import CairnKit
 import Foundation
-import Synchronization
 
 /// A large file over HTTP, to a server process and back, as `cairn put` and `cairn get` do it.
 enum FileBench {

@@ -1,8 +1,4 @@
-import CivilTime
-import CLIKit
-import CairnClient
-import LedgerCore
-import Synchronization
+import CairnKit
 
 /// Sends transactions to several members with `wait=final`, and counts those
 /// that a final checkpoint covers. All are signed before the clock starts.

@@ -1,9 +1,7 @@
-import CLIKit
-import CairnClient
+import CairnKit
 import HL7v2
 import HL7v2Parser
 import LocalEtcd
-import Synchronization
 
 /// Laboratory results over MLLP, each acknowledged before its connection sends the next.
 enum HL7Bench {

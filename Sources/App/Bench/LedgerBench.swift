@@ -1,9 +1,5 @@
-import CairnClient
+import CairnKit
 import CairnServer
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 
 /// Transactions through the ledger in process: stamps verified, ordered, applied, durable. Content
 /// and index take no part; `load` measures them.

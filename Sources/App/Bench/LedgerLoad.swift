@@ -1,14 +1,5 @@
-import CivilTime
-import CairnClient
-import Contracts
-import Crypto
-import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 import StandardContracts
-import struct LedgerCore.Digest
 
 /// Transactions that a person stamped with a P-256 key of their own.
 enum LedgerLoad {

@@ -1,8 +1,5 @@
-import CivilTime
-import CairnClient
-import FHIR
+import CairnKit
 import Foundation
-import Identity
 
 /// FHIR resources loaded over HTTP into a server process of their own, as `cairn load` does it.
 enum LoadBench {

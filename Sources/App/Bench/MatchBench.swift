@@ -1,7 +1,5 @@
-import CairnClient
-import FHIR
+import CairnKit
 import SampleData
-import Synchronization
 
 /// `Patient/$match` over HTTP, one request at a time, for people who are registered already.
 enum MatchBench {

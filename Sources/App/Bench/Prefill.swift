@@ -1,11 +1,5 @@
-import CivilTime
-import Contracts
-import FeatureKit
+import CairnKit
 import Foundation
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 
 /// A ledger with many transactions in it: what it costs to keep and to prove.
 enum Prefill {

@@ -1,11 +1,5 @@
-import CLIKit
-import CairnClient
+import CairnKit
 import CairnServer
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 import ProgramsContract
 import Wasm
 

@@ -1,6 +1,4 @@
-import CairnClient
-import FHIR
-import Identity
+import CairnKit
 
 /// Reads over HTTP by this process from a server process, each with a token: of single resources,
 /// or of the ledger's transactions and the proofs that they are in its log.

@@ -1,13 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import CairnClient
+import CairnKit
 import CairnServer
-import Contracts
-import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 
 /// Receipts of reads in process: durable before each returns, and taken over into the map beside.
 enum ReceiptBench {

@@ -1,18 +1,7 @@
-import CivilTime
-import AccessAudit
-import AccessPolicy
-import CLIKit
-import CairnClient
+import CairnKit
 import CairnServer
-import FeatureKit
 import Gateway
-import HTTPKit
-import Identity
-import LedgerRuntime
-import Logging
-import NodeSupport
 import ServiceLifecycle
-import Synchronization
 
 /// What a receipt costs a read over HTTP: one server keeps them and keeps none, in turn.
 ///

@@ -1,9 +1,4 @@
-import CLIKit
-import CairnClient
-import CivilTime
-import Identity
-import LedgerCore
-import Synchronization
+import CairnKit
 
 extension PreparedRequests {
     /// Requests that carry a bearer token.

@@ -1,7 +1,5 @@
-import CLIKit
-import CairnClient
+import CairnKit
 import Foundation
-import Identity
 
 /// `cairn serve` as a process of its own, on any free port.
 final class ServerProcess {

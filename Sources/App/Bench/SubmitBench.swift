@@ -1,11 +1,4 @@
-import CivilTime
-import CLIKit
-import CairnClient
-import Contracts
-import Crypto
-import Identity
-import LedgerCore
-import struct LedgerCore.Digest
+import CairnKit
 
 /// Transactions handed in over HTTP by this process to a server process: each creates one sealed
 /// record and carries its author's own P-256 stamp.

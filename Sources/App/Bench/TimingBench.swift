@@ -1,10 +1,4 @@
-import CivilTime
-import CLIKit
-import CairnClient
-import FHIR
-import Identity
-import LedgerCore
-import Synchronization
+import CairnKit
 
 /// Whether the time of an answer tells what is hidden from what never was. A server process has
 /// patients whom the one who asks does not treat. Who asks draws one of them, or an id that nobody

@@ -1,7 +1,4 @@
-import CLIKit
-import CairnClient
-import CivilTime
-import FHIR
+import CairnKit
 import Profiles
 import SampleData
 

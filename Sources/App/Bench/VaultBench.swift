@@ -1,11 +1,5 @@
-import CivilTime
-import CLIKit
-import CairnClient
-import Crypto
+import CairnKit
 import Glibc
-import LedgerCore
-import Vault
-import struct LedgerCore.Digest
 
 /// A large file through the vault in process: sealed, coded 4+2 over six folders, durable, and read
 /// back from the fragments with every check on.

@@ -1,9 +1,6 @@
-import CivilTime
-import CLIKit
-import Crypto
+import CairnKit
 import Foundation
 import Glibc
-import Vault
 
 /// What the machine does when each part of the vault's work runs alone on all cores: MB of content
 /// a second through all parts, one after the other (the harmonic sum of their rates).

@@ -1,9 +1,4 @@
-import CLIKit
-import Crypto
-import LedgerCore
-import Vault
-import VaultSharing
-import struct LedgerCore.Digest
+import CairnKit
 
 /// What the keys of 10,000 records cost, all of one patient: when they are shared, and when one of
 /// the records is erased. In process; the ledger takes no part.

@@ -1,7 +1,4 @@
-import Crypto
-import LedgerCore
-import Vault
-import struct LedgerCore.Digest
+import CairnKit
 
 /// Records of 1 kB through the vault in process: put in batches, sealed, packed and durable at six
 /// folders; then read one after the other from their fragments.

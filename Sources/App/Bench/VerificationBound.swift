@@ -1,5 +1,4 @@
-import CivilTime
-import LedgerCore
+import CairnKit
 
 /// What bounds anything that carries a stamp of its own.
 struct VerificationBound: Sendable {

@@ -1,7 +1,4 @@
-import CivilTime
-import CLIKit
-import FHIR
-import FHIRPath
+import CairnKit
 import Foundation
 import SampleData
 import Views

@@ -1,5 +1,4 @@
-import CivilTime
-import Synchronization
+import CairnKit
 
 /// What workers measured side by side.
 struct Measured: Sendable {

@@ -1,5 +1,4 @@
-import ArgumentParser
-import CLIKit
+import CairnKit
 import PublicAnchor
 
 /// Options of `cairn serve` for a public anchor.

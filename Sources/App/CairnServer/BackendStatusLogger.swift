@@ -1,6 +1,4 @@
-import FeatureKit
-import Logging
-import RecordStore
+import CairnKit
 
 /// Logs when a provider stays away and comes back, and which one gave wrong bytes or has
 /// lost fragments.

@@ -1,7 +1,4 @@
-import CLIKit
-import FHIR
-import LedgerCore
-import PeerAPI
+import CairnKit
 
 /// An object in the configuration file that a connector reads for itself. An absent setting is
 /// `nil`; a wrong one throws a usage failure that names the file and the setting's whole path.

@@ -1,11 +1,5 @@
-import ArgumentParser
-import CLIKit
+import CairnKit
 import DICOMNetwork
-import FeatureKit
-import Identity
-import LedgerRuntime
-import Logging
-import NodeSupport
 import ServiceLifecycle
 
 /// Options of `cairn serve` about DICOM networking, and the section `dicom` of its configuration.

@@ -1,9 +1,6 @@
-import CLIKit
-import Contracts
+import CairnKit
 import HL7v2
 import HL7v2Parser
-import LedgerCore
-import PeerAPI
 
 /// Reads one of the `interfaces` of the configuration file.
 struct InterfaceConfiguration {

@@ -1,10 +1,5 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
+import CairnKit
 import Gateway
-import HTTPKit
-import NodeSupport
-import PeerAPI
 
 /// Options of `cairn serve` about the listener for people and applications.
 package struct ListenerOptions: ParsableArguments {

@@ -1,12 +1,5 @@
-import ArgumentParser
-import CLIKit
-import FeatureKit
+import CairnKit
 import HL7v2
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Logging
-import NodeSupport
 import ServiceLifecycle
 
 /// Options of `cairn serve` about HL7 v2 over MLLP.

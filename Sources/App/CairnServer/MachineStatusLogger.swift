@@ -1,7 +1,4 @@
-import FeatureKit
-import Logging
-import NodeSupport
-import Replication
+import CairnKit
 
 /// Logs when the node's disk runs out of space, and when its clock and the ledger's time
 /// are too far apart.

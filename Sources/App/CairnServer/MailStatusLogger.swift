@@ -1,6 +1,5 @@
-import FeatureKit
+import CairnKit
 import Inbox
-import Logging
 
 /// Logs mail that failed or was dropped, without addresses or patient data.
 struct MailStatusLogger {

@@ -1,15 +1,8 @@
 import BreakGlass
-import CLIKit
-import CairnClient
+import CairnKit
 import Erasure
 import Etcd
-import FeatureKit
 import KeyEscrow
-import LedgerRuntime
-import Logging
-import NodeSupport
-import RecordStore
-import Replication
 import ServiceLifecycle
 import Sharing
 

@@ -1,4 +1,4 @@
-import CLIKit
+import CairnKit
 
 /// A setting of the configuration file that stands for an option of `cairn serve`.
 struct OptionSetting: Sendable {

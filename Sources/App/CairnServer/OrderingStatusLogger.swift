@@ -1,8 +1,5 @@
+import CairnKit
 import EtcdOrdering
-import FeatureKit
-import LedgerCore
-import Logging
-import Replication
 
 /// Logs when the ordering node or etcd comes and goes, and when histories differ.
 struct OrderingStatusLogger {

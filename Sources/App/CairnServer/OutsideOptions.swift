@@ -1,10 +1,4 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 
 /// Options of `cairn serve` that name services outside of the network.
 package struct OutsideOptions: ParsableArguments {

@@ -1,7 +1,4 @@
-import FeatureKit
-import Logging
-import NodeSupport
-import Replication
+import CairnKit
 
 /// Logs when witnesses and timestamps come and stay away, and what waits for the
 /// operator.

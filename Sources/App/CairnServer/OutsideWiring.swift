@@ -1,9 +1,5 @@
-import CLIKit
-import CairnClient
-import FHIR
+import CairnKit
 import Inbox
-import LedgerCore
-import NodeSupport
 
 extension OutsideTransport {
     /// Over a client.

@@ -1,4 +1,4 @@
-import Logging
+import CairnKit
 
 /// Logs a problem when it appears or its reason changes, not at every check.
 struct ProblemLog {

@@ -1,8 +1,6 @@
-import CLIKit
-import FeatureKit
+import CairnKit
 import Glibc
 import ServiceLifecycle
-import Synchronization
 
 /// Ends, and so shuts the server down, when the node has to be opened again to follow its member's
 /// primary.

@@ -1,6 +1,4 @@
-import ArgumentParser
-import CLIKit
-import KeyValue
+import CairnKit
 
 /// Options of `cairn serve` for a small machine and a poor link.
 package struct ProfileOptions: ParsableArguments {

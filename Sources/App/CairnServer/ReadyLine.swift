@@ -1,13 +1,6 @@
-import CLIKit
-import Contracts
+import CairnKit
 import EtcdOrdering
-import FeatureKit
 import Glibc
-import HTTPKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Replication
 import ServiceLifecycle
 import Setup
 

@@ -1,6 +1,4 @@
-import FeatureKit
-import Logging
-import RecordStore
+import CairnKit
 import Reindexing
 
 /// Logs when reindexing starts, stalls and ends.

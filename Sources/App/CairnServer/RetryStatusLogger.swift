@@ -1,7 +1,4 @@
-package import CairnClient
-import FeatureKit
-import Logging
-import NodeSupport
+package import CairnKit
 
 /// Logs when the jobs of a retry queue fail, and when they succeed again.
 struct RetryStatusLogger {

@@ -1,6 +1,4 @@
-import FeatureKit
-import Logging
-import RecordStore
+import CairnKit
 
 /// Logs what a look over all fragments finds, when providers are empty, and whether
 /// `providers.json` was taken in.

@@ -1,23 +1,10 @@
 import Accounts
-import CivilTime
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import Contracts
+package import CairnKit
 import Etcd
-import FeatureKit
 import Gateway
 import Glibc
-import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Logging
 import NIOCore
-import NodeSupport
-import PeerAPI
 import PublicAnchor
-import Replication
 import ServiceLifecycle
 import UnixSignals
 

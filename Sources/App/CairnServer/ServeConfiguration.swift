@@ -1,10 +1,5 @@
-import CivilTime
-import CLIKit
-import Contracts
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import Logging
 
 /// The file of `cairn serve --config`: JSON, every key optional, unknown keys refused.
 struct ServeConfiguration: Sendable {

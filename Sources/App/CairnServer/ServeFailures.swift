@@ -1,11 +1,8 @@
-import CLIKit
+import CairnKit
 import CoreFoundation
 import Glibc
-import HTTPKit
 import Hosting
-import Identity
 import NIOCore
-import NodeSupport
 
 /// Why a node does not start, in words.
 extension CommandFailure {

@@ -5,6 +5,7 @@ import Backup
 import BreakGlass
 import Bridges
 import BulkExport
+package import CairnKit
 import Care
 import Channels
 import ClinicalDocuments
@@ -20,7 +21,6 @@ import EPCIS
 import Erasure
 import Extracts
 import FHIROperations
-package import FeatureKit
 import Formulary
 import Genomes
 import Governance
@@ -31,11 +31,8 @@ import Inbox
 import Insurance
 import IntakeQueue
 import KeyEscrow
-package import LedgerRuntime
-import MemberCalls
 import Models
 import NetworkStatus
-package import NodeSupport
 import Offline
 import Orders
 import PatientHome

@@ -1,7 +1,5 @@
 import BridgesContract
-import CLIKit
-import CairnClient
-import FHIR
+import CairnKit
 import FoundationEssentials
 
 /// A second network, with a bridge to the demo's own.

@@ -1,7 +1,4 @@
-import CLIKit
-import CairnClient
-import FHIR
-import Identity
+import CairnKit
 
 /// Calls a member's API as the owner of a wallet.
 struct DemoClient: Sendable {

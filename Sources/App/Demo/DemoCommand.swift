@@ -1,5 +1,4 @@
-import ArgumentParser
-import CLIKit
+import CairnKit
 import FoundationEssentials
 import LocalEtcd
 import UnixSignals

@@ -1,8 +1,5 @@
-import CLIKit
-import CairnClient
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
 
 /// Makes the decisions that need a majority of the members.
 ///

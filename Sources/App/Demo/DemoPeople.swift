@@ -1,10 +1,5 @@
-import CLIKit
-import CairnClient
-import Crypto
-import FHIR
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
 import SampleData
 import SampleLogin
 

@@ -1,4 +1,4 @@
-import CLIKit
+import CairnKit
 import FoundationEssentials
 
 #if canImport(Glibc)

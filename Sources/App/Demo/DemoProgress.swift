@@ -1,4 +1,4 @@
-import CLIKit
+import CairnKit
 import SampleLogin
 
 /// Shows the steps of the demo's set-up in the terminal and on the login page.

@@ -1,5 +1,4 @@
-import CLIKit
-import FHIR
+import CairnKit
 import SampleLogin
 
 /// What the demo prints once it is ready.

@@ -1,10 +1,5 @@
-import CivilTime
-import CLIKit
-import CairnClient
-import FHIR
-import FHIRAPI
+import CairnKit
 import FoundationEssentials
-import Identity
 
 /// A part of the demo that dates its records from the demo's first start.
 protocol DemoSetup: Sendable {

@@ -1,4 +1,4 @@
-import CLIKit
+import CairnKit
 import FoundationEssentials
 
 /// Runs `work` for all items at once, and stops the others at the first error.

@@ -1,6 +1,4 @@
-import CLIKit
-import CairnClient
-import LedgerCore
+import CairnKit
 import SampleData
 
 extension DemoStory {

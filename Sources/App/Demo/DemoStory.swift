@@ -1,8 +1,5 @@
-import CLIKit
-import CairnClient
-import FHIR
+import CairnKit
 import FoundationEssentials
-import Identity
 import SampleData
 
 /// Sets up what a newcomer finds in the demo, through the commands and the API.

@@ -1,5 +1,4 @@
-import CLIKit
-import LedgerCore
+import CairnKit
 import SampleData
 
 /// A person of the demo with an account on the ledger.

@@ -1,8 +1,6 @@
-import NodeSupport
 import AdminCLI
-import ArgumentParser
 import Bench
-import CLIKit
+import CairnKit
 import CairnServer
 import Demo
 import RecordsCLI

@@ -3,11 +3,9 @@ import NodeSupport
 import RecordStore
 
 /// Requests and replies between members, for other features, also where only one of two listens.
-package enum MemberCallsFeature: NodeFeature {
-    package static let extensionPoints: [Any.Type] = [
-        (any NodeFeature.Type).self, (any PeerEndpointProvider.Type).self,
-    ]
-
+/// PeerAPI adds its routes and makes it a `Feature`.
+package enum MemberCallsFeature: Sendable {
+    /// Opens its services.
     package static func open(_ context: NodeContext) {
         let calls = MemberCalls(context)
         context.services.add(calls, as: (any ClosableService).self)

@@ -1,4 +1,4 @@
-import LedgerCore
+import CairnKit
 
 /// Takes one connection's block stream apart, and completes a block that the last one broke off.
 struct BlockStreamReader {

@@ -1,8 +1,5 @@
-import ArgumentParser
-import CLIKit
-import Contracts
+import CairnKit
 import Etcd
-import LedgerCore
 
 /// Options of `cairn serve` for ordering on etcd.
 package struct EtcdOptions: ParsableArguments {

@@ -1,5 +1,4 @@
-import ArgumentParser
-import CLIKit
+import CairnKit
 
 /// Options of `cairn serve` about fragments of other members, and whose law this one is under.
 package struct HostingOptions: ParsableArguments {

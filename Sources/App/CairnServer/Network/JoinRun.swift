@@ -1,11 +1,5 @@
-import CLIKit
-import CairnClient
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Replication
 
 /// `cairn serve --join`: makes the member, knocks, and waits until the network has admitted it.
 struct JoinRun {

@@ -1,13 +1,5 @@
-import CLIKit
-import CairnClient
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Ordering
-import Replication
-import Synchronization
 
 /// The ways to the node that orders.
 ///

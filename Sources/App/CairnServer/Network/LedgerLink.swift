@@ -1,13 +1,5 @@
-import CLIKit
-import CairnClient
+import CairnKit
 import Compression
-import LedgerCore
-import NodeSupport
-import Ordering
-import PeerAPI
-import Replication
-import Synchronization
-import Threads
 
 /// Carries blocks from a peer and submissions to it. On a slow link they are compressed, and
 /// continue after a cut where they stopped. A peer without the routes for that gets the plain ones.

@@ -1,12 +1,6 @@
-import CLIKit
-import CairnClient
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 import Sharing
-import Synchronization
 
 /// Connections to the nodes that `--partner` names. Sharing finds all others by `PeerNetwork`.
 final class PartnerClients: Sendable {

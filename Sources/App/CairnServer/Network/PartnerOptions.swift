@@ -1,7 +1,4 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import LedgerRuntime
+import CairnKit
 
 /// Options of `cairn serve` about working with other members, and without them.
 package struct PartnerOptions: ParsableArguments {

@@ -1,13 +1,5 @@
-import CLIKit
-import CairnClient
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Ordering
-import Replication
-import Synchronization
 
 /// Connections to other nodes, made when they are first needed.
 final class PeerClients: Sendable {

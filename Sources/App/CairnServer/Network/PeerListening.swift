@@ -1,10 +1,5 @@
-import CLIKit
-import CairnClient
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import Logging
-import PeerAPI
-import Synchronization
 
 /// `--peer-listen` and `--peer-url`.
 final class PeerListening: Sendable {

@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// The manufacturer and the pharmacy trade a lot of which no other member sees the size.
 extension DemoCommerce {

@@ -1,7 +1,4 @@
-import CLIKit
-import CairnClient
-import FHIR
-import FHIRAPI
+import CairnKit
 import SampleData
 
 /// A visit to the hospital, and its claim.

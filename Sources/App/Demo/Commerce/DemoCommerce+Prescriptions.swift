@@ -1,5 +1,4 @@
-import FHIR
-import FHIRAPI
+import CairnKit
 import SampleData
 
 extension DemoCommerce {

@@ -1,8 +1,5 @@
 import CFeatureFiles
-import CairnClient
-import Contracts
-import Identity
-import LedgerCore
+import CairnKit
 import ProgramsContract
 
 extension DemoCommerce {

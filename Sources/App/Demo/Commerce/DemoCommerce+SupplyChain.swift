@@ -1,6 +1,4 @@
-import FHIR
-import FHIRAPI
-import LedgerCore
+import CairnKit
 
 /// A medicine that the demo's manufacturer makes.
 struct DemoProduct: Sendable {

@@ -1,9 +1,5 @@
-import CLIKit
-import CairnClient
-import FHIR
-import FHIRAPI
+import CairnKit
 import FoundationEssentials
-import Identity
 import SampleData
 
 /// Sets up the work that waits for the pharmacists, the manufacturer and the insurers.

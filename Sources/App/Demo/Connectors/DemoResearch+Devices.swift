@@ -1,11 +1,7 @@
-import CLIKit
-import CairnClient
+import CairnKit
 import Devices
-import FHIR
-import FHIRAPI
 import FoundationEssentials
 import Glibc
-import Identity
 import SampleData
 
 /// The main patient's simulated wearable.

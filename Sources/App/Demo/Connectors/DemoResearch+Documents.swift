@@ -1,6 +1,4 @@
-import CairnClient
-import FHIR
-import LedgerCore
+import CairnKit
 import SampleData
 
 extension DemoResearch {

@@ -1,7 +1,4 @@
-import CLIKit
-import CairnClient
-import FHIR
-import FHIRAPI
+import CairnKit
 import HL7v2
 import SampleData
 

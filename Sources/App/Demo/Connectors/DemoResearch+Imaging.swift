@@ -1,8 +1,5 @@
-import CairnClient
-import FHIR
-import FHIRAPI
+import CairnKit
 import ImagingParser
-import LedgerCore
 import SampleData
 
 extension DemoResearch {

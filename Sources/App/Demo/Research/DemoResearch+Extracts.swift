@@ -1,4 +1,4 @@
-import FHIRAPI
+import CairnKit
 
 extension DemoResearch {
     /// Every site allows the study extracts.

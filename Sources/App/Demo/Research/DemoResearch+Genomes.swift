@@ -1,4 +1,4 @@
-import CairnClient
+import CairnKit
 import SampleData
 
 extension DemoResearch {

@@ -1,4 +1,4 @@
-import FHIRAPI
+import CairnKit
 
 extension DemoResearch {
     /// Fits a risk model, which doctors can ask about a patient, and compares two drugs.

@@ -1,8 +1,4 @@
-import CLIKit
-import CairnClient
-import FHIR
-import FHIRAPI
-import Identity
+import CairnKit
 import SampleData
 
 /// Five quiet weeks, then gastroenteritis in one district, and three notifiable cases.

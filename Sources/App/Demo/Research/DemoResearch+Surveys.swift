@@ -1,6 +1,4 @@
-import CairnClient
-import FHIR
-import FHIRAPI
+import CairnKit
 
 extension DemoResearch {
     /// Two surveys that the main patient can answer anonymously, one of them with results.

@@ -1,8 +1,4 @@
-import CairnClient
-import FHIR
-import FHIRAPI
-import Identity
-import LedgerCore
+import CairnKit
 import SampleData
 
 extension DemoResearch {

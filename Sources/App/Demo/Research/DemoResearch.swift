@@ -1,9 +1,5 @@
-import CLIKit
-import CairnClient
-import FHIR
-import FHIRAPI
+import CairnKit
 import FoundationEssentials
-import LedgerCore
 import SampleData
 
 /// Sets up the institute's study, and the work that waits for its researcher and its officer.

@@ -1,7 +1,4 @@
-import ConsoleKit
-import FHIR
-import FHIRAPI
-import LedgerCore
+import CairnKit
 
 /// An invented person in the institute's registry. Sixty patients alone would vanish in the noise.
 ///

@@ -1,8 +1,8 @@
+import Erasure
+import Consent
 import Bridges
-package import FeatureKit
+package import CairnKit
 package import FoundationEssentials
-import MemberCalls
-package import NodeSupport
 import Sharing
 
 /// Gives a provider in a bridged network a patient's summary, under a pass that the patient signs.

@@ -1,13 +1,6 @@
-import Localization
-import NodeSupport
-package import ConsoleAssets
-package import ConsoleKit
+package import CairnKit
 import Formulary
-package import HTTPKit
-package import Identity
-import LedgerCore
 import Terminology
-package import RecordStore
 
 /// Clinical work in the console: registration, appointments, visits, chart entries, referrals and
 /// requests for an opinion. All its state is in ordinary FHIR records.

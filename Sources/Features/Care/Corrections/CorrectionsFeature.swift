@@ -1,8 +1,5 @@
-import AccessPolicy
+package import CairnKit
 import Erasure
-package import FeatureKit
-import MemberCalls
-import NodeSupport
 import Sharing
 
 /// Corrections of records, notices to those who read them, and patients' requests for them.

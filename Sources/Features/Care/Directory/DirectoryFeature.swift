@@ -1,8 +1,4 @@
-import AccessAudit
-package import AccessPolicy
-package import FeatureKit
-import LedgerRuntime
-import NodeSupport
+package import CairnKit
 
 /// The directory of members, their staff and care teams.
 package enum DirectoryFeature: NodeFeature {

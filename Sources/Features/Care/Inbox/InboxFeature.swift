@@ -1,16 +1,7 @@
-import AccessPolicy
-package import ArgumentParser
 import BreakGlass
-package import CLIKit
-import Contracts
+package import CairnKit
 import Erasure
-package import FeatureKit
 package import FoundationEssentials
-import LedgerCore
-package import NodeSupport
-import Notifications
-import RecordStore
-import Synchronization
 
 /// Inboxes, live streams, FHIR Subscriptions and mail.
 package enum InboxFeature: NodeFeature {

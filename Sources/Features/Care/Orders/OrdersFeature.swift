@@ -1,7 +1,4 @@
-package import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+package import CairnKit
 import Terminology
 
 /// Orders for tests and images, their results, and the acknowledgement of these.

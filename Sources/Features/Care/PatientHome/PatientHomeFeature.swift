@@ -1,13 +1,5 @@
-package import ConsoleAssets
-package import ConsoleKit
-package import FeatureKit
-package import HTTPKit
-package import Identity
-import LedgerCore
-import Localization
-import NodeSupport
+package import CairnKit
 import Portal
-import RecordStore
 
 /// The home of patients and guardians: what needs attention, medicines, results, a printable
 /// summary, and messages to the care team with the staff's pages for answering them.

@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// The routes below /api/v1/patient-links, and their bodies.
 enum LinkAPI {

@@ -1,9 +1,4 @@
-package import FHIR
-package import FeatureKit
-import MemberCalls
-import NodeSupport
-package import RecordStore
-package import SearchIndex
+package import CairnKit
 
 /// Finds the Patients that are one person, at this member and across the network, and links them.
 package enum PatientIdentityFeature: NodeFeature {

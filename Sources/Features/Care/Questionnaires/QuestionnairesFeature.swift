@@ -1,16 +1,4 @@
-import AccessAudit
-import AccessPolicy
-package import ConsoleAssets
-package import ConsoleKit
-import FHIRAPI
-package import FeatureKit
-package import HTTPKit
-import HTTPTypes
-import Identity
-import LedgerCore
-import Localization
-import NodeSupport
-package import RecordStore
+package import CairnKit
 
 /// Stored Questionnaires as forms for staff and patients, and their answers as Observations. All
 /// its state is in ordinary FHIR records.

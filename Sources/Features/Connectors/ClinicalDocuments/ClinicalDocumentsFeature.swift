@@ -1,7 +1,5 @@
+package import CairnKit
 import ClinicalDocumentsParser
-package import FeatureKit
-import Intake
-import NodeSupport
 
 /// C-CDA and International Patient Summary documents. Its state is in ordinary records: a
 /// DocumentReference names the original, and the resources that were taken from it.

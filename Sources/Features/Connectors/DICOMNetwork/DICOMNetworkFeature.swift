@@ -1,5 +1,4 @@
-import Intake
-import NodeSupport
+import CairnKit
 
 /// DICOM networking for scanners and workstations. It has no state of its own: images are
 /// Imaging's, and the worklist is a view of orders. `cairn serve` runs its `DICOMListener`.

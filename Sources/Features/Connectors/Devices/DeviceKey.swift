@@ -1,6 +1,4 @@
-import Crypto
-package import Identity
-import LedgerCore
+package import CairnKit
 
 /// A device's Ed25519 or P-256 key in PEM, as OpenSSL writes it.
 package enum DeviceKey {

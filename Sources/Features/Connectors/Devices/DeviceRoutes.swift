@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// The JSON routes for devices and their alerts.
 enum DeviceRoutes {

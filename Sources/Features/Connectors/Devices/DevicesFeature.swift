@@ -1,6 +1,4 @@
-package import FeatureKit
-import LedgerRuntime
-import NodeSupport
+package import CairnKit
 
 /// Enrols devices, stores their readings by a filter policy, and raises alerts.
 package enum DevicesFeature: NodeFeature, SiteFileOwner {

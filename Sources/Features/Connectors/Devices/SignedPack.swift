@@ -1,8 +1,5 @@
+package import CairnKit
 import DevicesParser
-import FHIR
-package import Identity
-import LedgerCore
-import NodeSupport
 
 /// A SenML pack as the payload of a compact JWS (RFC 7515) under the device's key.
 package struct SignedPack: Sendable {

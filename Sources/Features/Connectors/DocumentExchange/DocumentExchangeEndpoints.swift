@@ -1,8 +1,5 @@
+package import CairnKit
 import DocumentExchangeParser
-import FHIRAPI
-package import HTTPKit
-import HTTPTypes
-import NodeSupport
 
 extension DocumentExchangeFeature: EndpointProvider {
     private static let authors = Permissions.Rule.roles(Permissions.authors)

@@ -1,6 +1,4 @@
-package import FeatureKit
-import Intake
-import NodeSupport
+package import CairnKit
 
 /// IHE MHD and XDS.b over the node's DocumentReference, List and Binary resources.
 package enum DocumentExchangeFeature: NodeFeature {

@@ -1,8 +1,5 @@
-package import FeatureKit
+package import CairnKit
 import HL7v2Parser
-import Intake
-import LedgerRuntime
-import NodeSupport
 
 /// HL7 version 2 messages: from files and over MLLP into the records, and their changes out.
 package enum HL7v2Feature: NodeFeature, SiteFileOwner, StoreOwner {

@@ -1,9 +1,4 @@
-package import FHIR
-package import FeatureKit
-import Intake
-import NodeSupport
-package import RecordStore
-package import SearchIndex
+package import CairnKit
 
 /// DICOMweb and the console's image viewer. Its state is in ordinary records: an ImagingStudy names
 /// the Binary of each instance, and so decides who reads it and when it is erased.

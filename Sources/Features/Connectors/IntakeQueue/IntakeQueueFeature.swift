@@ -1,12 +1,6 @@
-import AccessPolicy
-import Contracts
-import FHIR
-package import FeatureKit
-import HTTPKit
-import Intake
-import NodeSupport
+import Erasure
+package import CairnKit
 import PatientIdentity
-import RecordStore
 
 /// Opens the intake service, and gives it the routes, pages and commands for imports and their
 /// queue.

@@ -1,6 +1,4 @@
-import FHIR
-import Intake
-import NodeSupport
+import CairnKit
 
 /// The JSON routes of the intake queue.
 enum IntakeRoutes {

@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// The JSON routes for recordings. Times are in seconds, and empty lists are left out.
 enum SignalRoutes {

@@ -1,5 +1,4 @@
-package import FeatureKit
-import NodeSupport
+package import CairnKit
 
 /// EDF and BDF recordings: import, time windows and heart rate.
 package enum SignalsFeature: NodeFeature {

@@ -1,8 +1,4 @@
-import CivilTime
-import FHIR
-import Intake
-import NodeSupport
-import SearchIndex
+import CairnKit
 import SpreadsheetsParser
 
 /// Cuts a register into rows. Each row's original is the header with that row, so that it is read

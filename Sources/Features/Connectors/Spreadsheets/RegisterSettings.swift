@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 import SpreadsheetsParser
 
 /// The options of an import, as the API takes them and as a queued row keeps them.

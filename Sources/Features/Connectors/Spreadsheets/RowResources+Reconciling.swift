@@ -1,8 +1,4 @@
-import AccessPolicy
-import FHIR
-import Intake
-import RecordStore
-import SearchIndex
+import CairnKit
 import SpreadsheetsParser
 
 /// Finds the stored result that a row completes, corrects or cancels.

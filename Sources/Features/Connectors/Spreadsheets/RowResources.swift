@@ -1,7 +1,5 @@
-import FHIR
-import FHIRPath
+import CairnKit
 import Glibc
-import Intake
 import SpreadsheetsParser
 
 /// The FHIR resources of one row.

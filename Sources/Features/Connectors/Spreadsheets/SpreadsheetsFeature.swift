@@ -1,5 +1,4 @@
-package import FeatureKit
-import NodeSupport
+package import CairnKit
 
 /// Imports CSV registers of patients and observations.
 package enum SpreadsheetsFeature: NodeFeature {

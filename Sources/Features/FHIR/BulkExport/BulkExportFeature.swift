@@ -1,5 +1,4 @@
-package import FeatureKit
-import NodeSupport
+package import CairnKit
 
 /// FHIR Bulk Data Access 2.0: `$export` of the system, of all patients, and of a group.
 package enum BulkExportFeature: NodeFeature, StoreOwner {

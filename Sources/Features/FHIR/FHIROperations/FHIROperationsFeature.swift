@@ -1,7 +1,4 @@
-import FHIRAPI
-package import HTTPKit
-import HTTPTypes
-import NodeSupport
+package import CairnKit
 
 /// FHIR operations on records: `$everything`, `$summary`, `$lastn` and `$document`.
 package enum FHIROperationsFeature: EndpointProvider {

@@ -1,11 +1,4 @@
-import FHIR
-import FHIRAPI
-package import FeatureKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerCore
-import NodeSupport
+package import CairnKit
 import Terminology
 
 /// FHIR packages, validation against their profiles, and profiles that writes must conform to.

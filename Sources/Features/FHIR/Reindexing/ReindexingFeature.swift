@@ -1,9 +1,4 @@
-import FHIR
-package import FeatureKit
-package import HTTPKit
-import Hummingbird
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 /// Online reindexing: after an upgrade, and for custom SearchParameters. Also the filing of records
 /// whose patient becomes known after they were written.

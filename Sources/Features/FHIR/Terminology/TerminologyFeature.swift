@@ -1,11 +1,4 @@
-package import ConsoleAssets
-import ConsoleKit
-import FHIR
-import FHIRAPI
-package import FeatureKit
-package import HTTPKit
-import LedgerRuntime
-import NodeSupport
+package import CairnKit
 
 /// Imported code systems, type-ahead fields, and FHIR's terminology operations.
 package enum TerminologyFeature: NodeFeature {

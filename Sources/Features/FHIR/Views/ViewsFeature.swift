@@ -1,6 +1,4 @@
-import NodeSupport
-package import HTTPKit
-import HTTPTypes
+package import CairnKit
 
 /// Tables from FHIR resources, by the ViewDefinitions of SQL on FHIR v2: `$viewdefinition-run` and
 /// `cairn view run`. The code in `Engine` is pure.

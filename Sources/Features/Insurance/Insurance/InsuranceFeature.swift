@@ -1,11 +1,6 @@
-import Sharing
-import MemberCalls
+package import CairnKit
 import Erasure
-package import FHIR
-package import FeatureKit
-import NodeSupport
-package import RecordStore
-package import SearchIndex
+import Sharing
 
 /// Policies, claims and payments between providers, patients and insurers.
 package enum InsuranceFeature: NodeFeature {

@@ -1,8 +1,5 @@
-package import CairnClient
-package import FeatureKit
+package import CairnKit
 import Governance
-import NodeSupport
-import Synchronization
 
 /// Accounts without a terminal: invitations for patients, guardians and staff, and the restoration
 /// of lost access (docs/guides/accounts.md).

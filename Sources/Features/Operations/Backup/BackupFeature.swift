@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// Backup and restore of a data directory.
 package enum BackupFeature: Feature {

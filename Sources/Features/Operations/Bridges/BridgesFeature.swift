@@ -1,6 +1,4 @@
-package import FeatureKit
-import MemberCalls
-import NodeSupport
+package import CairnKit
 
 /// Bridges to other networks: messages between their contracts, and calls between their members.
 package enum BridgesFeature: NodeFeature {

@@ -1,5 +1,4 @@
-package import FeatureKit
-import NodeSupport
+package import CairnKit
 
 /// Private channels: ledgers that only some members store, anchored on main.
 package enum ChannelsFeature: NodeFeature {

@@ -1,7 +1,4 @@
-package import FeatureKit
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 /// What a node does for the members' decisions: it reports ordering and quorum, checks an etcd
 /// cluster before a vote for it, and brings an idle ledger to the height of an activation. It

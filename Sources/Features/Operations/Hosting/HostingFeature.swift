@@ -1,6 +1,4 @@
-package import FeatureKit
-import LedgerRuntime
-package import NodeSupport
+package import CairnKit
 
 /// Runs the nodes of members that have no server, as child processes of this one.
 package enum HostingFeature: NodeFeature {

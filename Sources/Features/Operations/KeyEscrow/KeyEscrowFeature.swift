@@ -1,9 +1,5 @@
 import Backup
-package import FeatureKit
-import LedgerCore
-import LedgerRuntime
-package import NodeSupport
-import RecordStore
+package import CairnKit
 
 /// Has other members keep shares of this member's keys, and its emergency sets.
 package enum KeyEscrowFeature: NodeFeature {

@@ -1,7 +1,4 @@
-package import FeatureKit
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 /// The health of ordering and of every node, and each member's use of the ledger.
 package enum NetworkStatusFeature: NodeFeature {

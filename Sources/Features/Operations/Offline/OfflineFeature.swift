@@ -1,9 +1,5 @@
+package import CairnKit
 import Consent
-import FHIR
-package import FeatureKit
-import NodeSupport
-import OfflineWrites
-import RecordStore
 
 /// What people and monitors see of a site that takes writes while it is offline.
 package enum OfflineFeature: NodeFeature, StoreOwner {

@@ -1,7 +1,4 @@
-package import FeatureKit
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 /// Contracts that members write themselves, in WebAssembly.
 package enum ProgramsFeature: NodeFeature {

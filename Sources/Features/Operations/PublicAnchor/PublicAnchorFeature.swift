@@ -1,7 +1,5 @@
-package import CairnClient
-package import FeatureKit
-import MemberCalls
-import NodeSupport
+import Insurance
+package import CairnKit
 import Studies
 
 /// Final checkpoints and hash-locked payments on an EVM chain.

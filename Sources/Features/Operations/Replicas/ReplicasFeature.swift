@@ -1,12 +1,5 @@
+package import CairnKit
 import Erasure
-import Ordering
-package import FeatureKit
-package import HTTPKit
-import LedgerCore
-package import LedgerRuntime
-package import NodeSupport
-package import RecordStore
-import Synchronization
 
 /// Several nodes for one member: a primary that writes, and replicas that read and take over.
 package enum ReplicasFeature: RoleProvider {

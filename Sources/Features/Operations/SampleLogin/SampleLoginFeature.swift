@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// One-click login as the sample people of `cairn demo`.
 package enum SampleLoginFeature: Feature {

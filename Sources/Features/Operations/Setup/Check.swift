@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// The response of `GET /api/v1/checks`.
 struct CheckReport: Codable, Sendable {

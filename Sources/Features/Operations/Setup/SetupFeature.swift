@@ -1,11 +1,4 @@
-package import ConsoleAssets
-package import ConsoleKit
-import FeatureKit
-package import HTTPKit
-package import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+package import CairnKit
 import Terminology
 
 /// A new node's checklist, and `cairn doctor`. Both store nothing: they look at the node each time.

@@ -1,6 +1,5 @@
 import Bridges
-package import FeatureKit
-import NodeSupport
+package import CairnKit
 
 /// Lets a pharmacy dispense and bill a prescription of a bridged network.
 package enum CrossBorderFeature: NodeFeature, NoticeKindProvider {

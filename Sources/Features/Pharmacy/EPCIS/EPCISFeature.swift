@@ -1,9 +1,4 @@
-package import FHIR
-package import FeatureKit
-package import LedgerCore
-import NodeSupport
-package import RecordStore
-package import SearchIndex
+package import CairnKit
 
 /// A repository of GS1 EPCIS 2.0 events at each member.
 package enum EPCISFeature: NodeFeature {

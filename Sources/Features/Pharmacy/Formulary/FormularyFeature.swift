@@ -1,8 +1,4 @@
-package import ConsoleAssets
-import ConsoleKit
-package import FeatureKit
-import LedgerRuntime
-import NodeSupport
+package import CairnKit
 package import Terminology
 
 /// Drug knowledge as site data, and the safety check that prescribing and dispensing use.

@@ -1,7 +1,6 @@
+import CairnKit
 import Formulary
 import FoundationEssentials
-import HTTPKit
-import NodeSupport
 import PrescriptionsContract
 
 /// The routes below /api/v1/prescriptions, and their bodies. All are POST, which keeps tokens out

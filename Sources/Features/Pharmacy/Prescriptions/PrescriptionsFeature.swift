@@ -1,13 +1,9 @@
+package import CairnKit
+import Erasure
 import Formulary
+import Sharing
 import SupplyChain
 import Terminology
-import AccessPolicy
-import Erasure
-package import FeatureKit
-import MemberCalls
-import NodeSupport
-import Sharing
-import Synchronization
 
 /// Electronic prescriptions that any pharmacy of the network can redeem with the patient's token.
 package enum PrescriptionsFeature: NodeFeature {

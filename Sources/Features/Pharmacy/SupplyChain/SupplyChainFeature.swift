@@ -1,8 +1,5 @@
+package import CairnKit
 import EPCIS
-package import FeatureKit
-package import LedgerCore
-import MemberCalls
-import NodeSupport
 
 /// Serialised packs of medicines, from the manufacturer to the pharmacy's counter.
 package enum SupplyChainFeature: NodeFeature {

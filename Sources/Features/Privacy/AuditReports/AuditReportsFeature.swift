@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// Access logs for patients, and reports of unusual reads.
 package enum AuditReportsFeature: Feature {

@@ -1,8 +1,4 @@
-package import AccessPolicy
-package import FeatureKit
-import LedgerRuntime
-import NodeSupport
-import Synchronization
+package import CairnKit
 
 /// Emergency access to records, and its review.
 package enum BreakGlassFeature: NodeFeature {

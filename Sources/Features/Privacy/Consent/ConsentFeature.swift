@@ -1,7 +1,4 @@
-package import AccessPolicy
-package import FeatureKit
-package import LedgerCore
-import NodeSupport
+package import CairnKit
 
 /// What patients permit and forbid, and what laws demand.
 package enum ConsentFeature: NodeFeature, StoreOwner {

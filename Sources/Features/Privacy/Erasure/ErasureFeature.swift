@@ -1,11 +1,5 @@
-import MemberCalls
-import AccessPolicy
-package import FeatureKit
+package import CairnKit
 package import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-package import NodeSupport
-import RecordStore
 
 /// Destroys records for good and certifies it.
 package enum ErasureFeature: NodeFeature {

@@ -1,7 +1,5 @@
+package import CairnKit
 import Sharing
-import MemberCalls
-package import FeatureKit
-import NodeSupport
 
 /// A patient's one account for all members, and clinicians' requests for access.
 package enum PortalFeature: NodeFeature {

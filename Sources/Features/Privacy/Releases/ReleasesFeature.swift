@@ -1,7 +1,4 @@
-package import AccessPolicy
-package import FeatureKit
-package import LedgerCore
-import NodeSupport
+package import CairnKit
 
 /// Files that a member hands out once several people have approved.
 package enum ReleasesFeature: NodeFeature {

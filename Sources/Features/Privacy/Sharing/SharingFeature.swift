@@ -1,15 +1,5 @@
+package import CairnKit
 import Erasure
-package import AccessPolicy
-import Contracts
-package import FHIR
-package import FeatureKit
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Ordering
-package import RecordStore
-package import SearchIndex
-import Vault
 
 /// Carries records between members, under shares, orders and treatment relationships.
 package enum SharingFeature: NodeFeature {

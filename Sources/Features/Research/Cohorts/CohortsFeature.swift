@@ -1,10 +1,5 @@
+package import CairnKit
 import Studies
-import MemberCalls
-package import FHIR
-package import FeatureKit
-import NodeSupport
-package import RecordStore
-package import SearchIndex
 import Terminology
 
 /// Counts, means and histograms over the patients of a study, without moving their records.

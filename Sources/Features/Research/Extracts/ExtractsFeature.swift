@@ -1,7 +1,5 @@
+package import CairnKit
 import Studies
-import MemberCalls
-package import FeatureKit
-import NodeSupport
 
 /// De-identified tables for approved studies. Each member de-identifies its own records, and the
 /// researcher's node runs views on the result.

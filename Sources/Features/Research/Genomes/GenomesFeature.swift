@@ -1,7 +1,6 @@
-import Studies
+package import CairnKit
 import Cohorts
-package import FeatureKit
-import NodeSupport
+import Studies
 
 /// Patients' variants from VCF files, and a GA4GH Beacon that counts their carriers.
 package enum GenomesFeature: NodeFeature, StoreOwner {

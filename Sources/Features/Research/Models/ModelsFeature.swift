@@ -1,8 +1,6 @@
-import Studies
+package import CairnKit
 import Cohorts
-import MemberCalls
-package import FeatureKit
-import NodeSupport
+import Studies
 
 /// Regression across members, and second opinions.
 package enum ModelsFeature: NodeFeature, StoreOwner {

@@ -1,6 +1,5 @@
-import MemberCalls
-package import FeatureKit
-import NodeSupport
+import AuditReports
+package import CairnKit
 
 /// Patients with the same condition find and write to each other, under pseudonyms.
 package enum PeerSupportFeature: NodeFeature, StoreOwner, NoticeKindProvider {

@@ -1,7 +1,5 @@
+package import CairnKit
 import Sharing
-import MemberCalls
-package import FeatureKit
-import NodeSupport
 
 /// Case reports and syndromic surveillance.
 package enum PublicHealthFeature: NodeFeature, StoreOwner, NoticeKindProvider {

@@ -1,5 +1,5 @@
-package import FeatureKit
-import NodeSupport
+import AuditReports
+package import CairnKit
 
 /// Studies that members approve, and patients' choices about research.
 package enum StudiesFeature: NodeFeature, StoreOwner, BackupParticipant {

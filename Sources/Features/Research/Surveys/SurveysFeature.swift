@@ -1,7 +1,5 @@
-package import FeatureKit
+package import CairnKit
 package import FoundationEssentials
-import LedgerRuntime
-package import NodeSupport
 
 /// Patients rate a treatment or report side effects anonymously, with blindly signed tokens.
 package enum SurveysFeature: NodeFeature, StoreOwner {

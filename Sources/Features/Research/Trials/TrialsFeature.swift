@@ -1,8 +1,5 @@
+package import CairnKit
 import Studies
-import MemberCalls
-import Replication
-package import FeatureKit
-import NodeSupport
 
 /// Members screen their own patients for a trial, and their clinicians invite them.
 package enum TrialsFeature: NodeFeature, StoreOwner, NoticeKindProvider {

@@ -1,9 +1,5 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import Contracts
+package import CairnKit
 import FoundationEssentials
-import LedgerCore
 
 extension AbroadFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,13 +1,5 @@
-import CairnClient
-import Contracts
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 
 extension CairnNode {
     /// A proof file without the people whom it does not need. With all of them it would outgrow a

@@ -1,14 +1,9 @@
 import Bridges
 import BridgesContract
-import CairnClient
+import CairnKit
 import ChannelsContract
 import FHIROperations
-import FeatureKit
 import FoundationEssentials
-import HTTPKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 
 /// What a provider abroad asks of a patient's home.
 struct PassCall: Codable {

@@ -1,12 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 import Portal
-import RecordStore
 
 /// This member's records as a pass in force shows them.
 struct PassGrant {

@@ -1,17 +1,8 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
+import CairnKit
 import FHIROperations
-import FeatureKit
 import FoundationEssentials
 import Glibc
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 import Portal
-import Proofs
-import RecordStore
 import Sharing
 
 /// Each member decides, audits and tracks what leaves of its own records.

@@ -1,18 +1,8 @@
-import AccessPolicy
 import Bridges
 import BridgesContract
-import CairnClient
-import Contracts
+import CairnKit
 import Erasure
-import FeatureKit
 import FoundationEssentials
-import HTTPKit
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import RecordStore
-import Synchronization
 
 /// A copy is recalled once it has anything that could not be sent again.
 extension PassService: PrimaryWorker {

@@ -1,20 +1,8 @@
-import AccessAudit
-import AccessPolicy
 import Bridges
 import BridgesContract
+import CairnKit
 import Consent
-import Contracts
-import FeatureKit
-import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import Ordering
 import Portal
-import RecordStore
-import Synchronization
 
 /// At home: answers a provider abroad, and passes its questions on to the patient's other members.
 final class PassService: BridgeCallHandler {

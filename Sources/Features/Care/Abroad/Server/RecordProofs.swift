@@ -1,19 +1,8 @@
 import BridgesContract
-import CairnClient
+import CairnKit
 import Channels
 import ChannelsContract
-import Contracts
-import FHIR
-import FeatureKit
 import FoundationEssentials
-import HTTPKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Ordering
-import RecordStore
-import Replication
-import Vault
 
 /// Proves records to a network that follows this one's validators, so it needs no membership: a
 /// final header, each record's state entry, the intent that it names, and the commitment's opening.

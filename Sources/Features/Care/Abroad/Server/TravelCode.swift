@@ -1,4 +1,4 @@
-import LedgerCore
+import CairnKit
 
 /// What a patient shows abroad, in Crockford's base 32: one group that tells whom to ask, and four
 /// with 100 random bits.

@@ -1,11 +1,6 @@
 import BridgesContract
-import CivilTime
-import Contracts
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import HTTPKit
-import LedgerCore
-import LedgerRuntime
 
 /// A member of a bridged network.
 struct ForeignMember: Codable, Sendable {

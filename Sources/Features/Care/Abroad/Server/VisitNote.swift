@@ -1,17 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
-import Contracts
-import FHIR
-import FeatureKit
-import Identity
-import Intake
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Notifications
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// A note from a provider abroad: a DocumentReference at the pass's home.
 struct VisitNote {

@@ -1,13 +1,7 @@
-import AccessPolicy
 import BridgesContract
-import CairnClient
-import FHIR
+import CairnKit
 import FHIROperations
-import FeatureKit
 import FoundationEssentials
-import LedgerCore
-import NodeSupport
-import RecordStore
 
 extension SummaryExtract.Entry {
     /// Its proof would show the patient's id on the other ledger, so its member vouches for it.

@@ -1,19 +1,8 @@
-import AccessPolicy
 import Bridges
-import CairnClient
-import CivilTime
-import Contracts
+import CairnKit
 import Erasure
 import FHIROperations
-import FeatureKit
 import FoundationEssentials
-import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Synchronization
 
 /// A patient from another network, known here by one pass alone.
 struct Visitor: PatientRecordValue {

@@ -1,9 +1,5 @@
-import ConsoleKit
+import CairnKit
 import Formulary
-import HTTPKit
-import Hummingbird
-import Localization
-import NodeSupport
 
 /// Checks an allergy against current medicines. It is saved first: no warning may hold it back.
 extension Chart {

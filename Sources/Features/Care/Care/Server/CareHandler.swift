@@ -1,16 +1,5 @@
-import AccessPolicy
-import ConsoleKit
+import CairnKit
 import Directory
-import FHIR
-import FHIRSearch
-import FeatureKit
-import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-import RecordStore
 
 /// A record that the caller may read.
 struct CareRecord {

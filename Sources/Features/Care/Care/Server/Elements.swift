@@ -1,7 +1,4 @@
-import CivilTime
-import ConsoleKit
-import FHIR
-import Localization
+import CairnKit
 
 /// Code and identifier systems.
 enum Systems {

@@ -1,11 +1,4 @@
-import ConsoleKit
-import FHIR
-import HTTPKit
-import Hummingbird
-import LedgerCore
-import Localization
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// A form that adds records to a patient's chart.
 struct EntryForm: Sendable {

@@ -1,8 +1,4 @@
-import CivilTime
-import ConsoleKit
-import FHIR
-import LedgerCore
-import Localization
+import CairnKit
 
 /// What this feature adds to a patient's page.
 extension CareHandler {

@@ -1,11 +1,4 @@
-import ConsoleKit
-import FHIR
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// One recipient's request, with the answers that the caller may read.
 struct Consultation {

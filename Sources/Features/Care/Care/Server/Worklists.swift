@@ -1,11 +1,4 @@
-import CivilTime
-import ConsoleKit
-import FHIR
-import HTTPKit
-import Hummingbird
-import Identity
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// The lists of the home page, the schedule and the page of requests.
 extension CareHandler {

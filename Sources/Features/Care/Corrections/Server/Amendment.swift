@@ -1,5 +1,4 @@
-import ConsoleKit
-import FHIR
+import CairnKit
 import Orders
 
 /// The form fields for a record's main values, and the JSON Patch that their answers make.

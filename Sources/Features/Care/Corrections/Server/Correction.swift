@@ -1,9 +1,4 @@
-import FHIR
-import Identity
-import LedgerCore
-import Localization
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// The ways to correct a record. The raw values are in paths, the API and Provenances.
 enum Correction: String, CaseIterable, Codable, Sendable {

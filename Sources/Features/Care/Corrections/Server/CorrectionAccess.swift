@@ -1,10 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
-import LedgerCore
-import RecordStore
-import SearchIndex
+import CairnKit
 import Sharing
 
 /// The reads and writes of corrections, as the caller: each is decided, and what is opened is

@@ -1,20 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
-import Contracts
-import FHIR
-import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import Notifications
-import Ordering
-import RecordStore
-import SearchIndex
-import Synchronization
-import Vault
+import CairnKit
 
 /// The corrections of the last 30 days, and who had read the versions that they replaced.
 ///

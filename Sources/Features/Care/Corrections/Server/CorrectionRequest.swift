@@ -1,6 +1,4 @@
-import FeatureKit
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 /// A patient's request for a correction, until it is answered.
 struct CorrectionRequest: Sendable {

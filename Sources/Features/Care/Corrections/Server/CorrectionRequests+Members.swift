@@ -1,14 +1,6 @@
-import AccessPolicy
+import CairnKit
 import Consent
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import RecordStore
 import Sharing
-import Vault
 
 /// Requests about another member's records.
 ///

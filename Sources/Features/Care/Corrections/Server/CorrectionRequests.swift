@@ -1,15 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import FHIR
-import FeatureKit
-import Identity
-import LedgerCore
-import NodeSupport
-import Notifications
-import RecordStore
-import SearchIndex
+import CairnKit
 import Sharing
-import Vault
 
 /// Open requests. The ledger lets only staff write records, so a request waits in a private record
 /// and becomes a Task in the patient's record with its answer.

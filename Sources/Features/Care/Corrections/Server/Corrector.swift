@@ -1,14 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 import Orders
-import RecordStore
-import SearchIndex
 
 /// Writes one correction as one transaction: the record's next version, a Provenance with reason
 /// and author, and the answers to the requests that it settles.

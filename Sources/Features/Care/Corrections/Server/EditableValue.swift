@@ -1,8 +1,5 @@
-import CivilTime
-import ConsoleKit
-import FHIR
+import CairnKit
 import FoundationEssentials
-import LedgerCore
 
 /// One value of a record that the form of an amendment offers.
 struct EditableValue {

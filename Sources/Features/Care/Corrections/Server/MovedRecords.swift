@@ -1,16 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import ChainStore
-import Contracts
+import CairnKit
 import Erasure
-import FHIR
-import Identity
-import Intake
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Vault
 
 /// Holds every move to what a correction does: the record shows nothing of its former patient, and
 /// members that had it as that patient's destroy their copies.

@@ -1,4 +1,4 @@
-import CivilTime
+import CairnKit
 
 /// When another member is asked for its corrections. Times are milliseconds since 1970.
 ///

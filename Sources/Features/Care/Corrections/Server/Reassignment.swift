@@ -1,8 +1,4 @@
-import AccessPolicy
-import FHIR
-import LedgerCore
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// Rewrites records that were filed under the wrong patient, so that they show nothing of that
 /// patient's: no reference to the Patient, a visit or an order, no number of these, and no name.

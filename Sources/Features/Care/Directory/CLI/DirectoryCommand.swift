@@ -1,7 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import FHIR
-import RecordStore
+package import CairnKit
 
 extension DirectoryFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,10 +1,4 @@
-import Contracts
-import FHIR
-import LedgerCore
-import LedgerRuntime
-import RecordStore
-import SearchIndex
-import Vault
+import CairnKit
 
 /// People and care teams, of whom a consent can name one.
 extension CareDirectory {

@@ -1,11 +1,4 @@
-import FHIR
-package import FHIRSearch
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Synchronization
+package import CairnKit
 
 extension CareDirectory {
     /// An entry with what it is found by.

@@ -1,9 +1,4 @@
-package import AccessPolicy
-import FHIR
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 /// Whom records can be given to, as FHIR has them: members, their nodes, people and care teams.
 ///

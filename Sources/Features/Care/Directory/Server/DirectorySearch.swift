@@ -1,7 +1,4 @@
-import FHIR
-import FHIRSearch
-import NodeSupport
-import SearchIndex
+import CairnKit
 
 /// Evaluates clauses and includes on the directory's entries, which are in memory.
 struct DirectorySearch {

@@ -1,7 +1,4 @@
-import AccessAudit
-import LedgerCore
-import NodeSupport
-import Synchronization
+import CairnKit
 
 /// Since when the directory's entries say what they say.
 ///

@@ -1,10 +1,4 @@
-import Contracts
-package import FeatureKit
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Synchronization
+package import CairnKit
 
 /// What members call their people and care teams, and where their FHIR services are: of each what
 /// its node signed last (docs/design/access-control.md).

@@ -1,10 +1,4 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import CivilTime
-import FHIR
-import FeatureKit
-import NodeSupport
+import CairnKit
 
 struct InboxCommand: RouteCommand {
     static let configuration = CommandConfiguration(

@@ -1,15 +1,5 @@
-package import AccessAudit
-package import AccessPolicy
-import CivilTime
+package import CairnKit
 import Consent
-import Contracts
-package import FeatureKit
-import Identity
-import LedgerCore
-import Notifications
-import RecordStore
-import Vault
-import VaultSharing
 
 /// What other members let somebody read by name: the result of what they ordered, and a patient who
 /// consents to it, or whom they are to treat.

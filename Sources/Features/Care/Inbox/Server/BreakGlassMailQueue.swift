@@ -1,9 +1,4 @@
-import AccessAudit
-import FeatureKit
-import LedgerCore
-import NodeSupport
-import Synchronization
-import Vault
+import CairnKit
 
 /// Patient records that were opened by break-glass access and whose mail address has not been
 /// looked up yet. After the lookup the mail waits as a one-time subscription.

@@ -1,14 +1,5 @@
-import AccessAudit
-import AccessPolicy
+import CairnKit
 import Consent
-import Contracts
-import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Notifications
-import RecordStore
-import Vault
 
 /// What others say in somebody's name about who may see the records.
 extension AccessControl {

@@ -1,14 +1,4 @@
-import AccessAudit
-package import AccessPolicy
-import Contracts
-import FeatureKit
-import Identity
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-package import Notifications
-import OfflineWrites
-import RecordStore
+package import CairnKit
 
 extension AccessControl {
     /// Blocks that are looked through at once.

@@ -1,4 +1,4 @@
-import Localization
+import CairnKit
 
 /// The text of every notification mail, in the current language. It says nothing of its cause.
 package enum NoticeMail {

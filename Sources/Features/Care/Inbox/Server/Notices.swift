@@ -1,15 +1,6 @@
-package import AccessAudit
-package import AccessPolicy
 import BreakGlass
-import CivilTime
+package import CairnKit
 import Consent
-import Contracts
-package import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Notifications
-import RecordStore
 
 extension AccessControl {
     /// Of one answer, beside what awaits somebody, and of each patient's reads.

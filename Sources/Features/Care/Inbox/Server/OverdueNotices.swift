@@ -1,11 +1,5 @@
-import AccessPolicy
 import BreakGlass
-import Contracts
-import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Notifications
+import CairnKit
 
 /// Emergencies that nobody has reviewed in time: whoever can do it is told once more, and then
 /// somebody above them.

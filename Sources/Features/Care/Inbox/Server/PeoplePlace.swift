@@ -1,7 +1,4 @@
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 
 /// How far the node has looked for people to write to. Backups have it, or nobody would hear of a
 /// key that came between backup and restore.

@@ -1,5 +1,4 @@
-import FHIR
-import NodeSupport
+import CairnKit
 
 /// The `backport-filter-criteria` of the records topic: one patient, and optionally one resource
 /// type.

@@ -1,8 +1,4 @@
-import CivilTime
-import FHIR
-import LedgerCore
-package import NodeSupport
-import RecordStore
+package import CairnKit
 
 /// A subscription as FHIR R4 has it, by HL7's backport of R5's topics, and what receivers get.
 package enum SubscriptionDocument {

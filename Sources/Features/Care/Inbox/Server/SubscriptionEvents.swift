@@ -1,15 +1,6 @@
-import AccessAudit
-package import AccessPolicy
 import BreakGlass
-import Contracts
+package import CairnKit
 import Erasure
-import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Notifications
-import RecordStore
 
 /// What a subscription has to tell.
 extension Subscriptions {

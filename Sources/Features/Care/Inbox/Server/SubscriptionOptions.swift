@@ -1,7 +1,5 @@
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import NodeSupport
 
 /// The settings of a subscription beyond those in `WireSubscription`.
 struct SubscriptionOptions: Codable, Equatable, Sendable {

@@ -1,12 +1,5 @@
-import AccessPolicy
-import Contracts
+import CairnKit
 import Erasure
-import FHIRSearch
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
 
 /// Subscriptions end with their patient.
 extension Subscriptions {

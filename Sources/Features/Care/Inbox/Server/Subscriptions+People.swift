@@ -1,13 +1,4 @@
-import AccessPolicy
-import CivilTime
-import FHIR
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Notifications
-import RecordStore
-import Vault
+import CairnKit
 
 /// Mails to people who never asked for any, when their keys, roles or trustees change, or shall:
 /// who has lost all keys cannot ask, and whoever pretends to be them would not tell them. So it is

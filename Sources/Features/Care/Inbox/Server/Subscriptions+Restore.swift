@@ -1,7 +1,4 @@
-import AccessPolicy
-import LedgerCore
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// Subscriptions that come back from a backup.
 ///

@@ -1,14 +1,4 @@
-import AccessPolicy
-import CivilTime
-import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-import Notifications
-import RecordStore
-import Synchronization
+import CairnKit
 
 /// Brings notices to those who asked for them, in order, until they are confirmed.
 extension Subscriptions {

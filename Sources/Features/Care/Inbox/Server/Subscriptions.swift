@@ -1,14 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FeatureKit
-package import Identity
-package import LedgerCore
-package import NodeSupport
-import Notifications
-import OfflineWrites
-import RecordStore
-import Synchronization
+package import CairnKit
 
 /// People who are told outside of this node that something concerns them.
 ///

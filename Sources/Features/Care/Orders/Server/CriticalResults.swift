@@ -1,14 +1,4 @@
-import AccessPolicy
-import CivilTime
-import ConsoleKit
-import FHIR
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Synchronization
+import CairnKit
 
 /// A doctor has seen one version of a critical result that has no order at this member.
 struct ResultAcknowledgement: PatientRecordValue {

@@ -1,6 +1,4 @@
-import FHIR
-import LedgerCore
-import RecordStore
+import CairnKit
 
 /// A ServiceRequest, whichever software wrote it.
 struct Order {

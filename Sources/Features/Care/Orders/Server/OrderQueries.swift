@@ -1,6 +1,4 @@
-import CivilTime
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// The conditions by which orders and results are found in the index.
 extension IndexClause {

@@ -1,11 +1,4 @@
-package import AccessPolicy
-import Contracts
-import FHIR
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-package import RecordStore
-import SearchIndex
+package import CairnKit
 
 /// Reads orders and their results as the caller sees them.
 package struct OrderReader: Sendable {

@@ -1,7 +1,4 @@
-import ConsoleKit
-import FHIR
-import LedgerCore
-import RecordStore
+import CairnKit
 
 /// A DiagnosticReport or an Observation.
 struct ResultPart {

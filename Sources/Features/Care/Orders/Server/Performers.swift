@@ -1,5 +1,4 @@
-package import LedgerCore
-package import LedgerRuntime
+package import CairnKit
 
 /// What members can be asked to do, judged by the roles of their staff on the ledger.
 package struct Performers {

@@ -1,8 +1,4 @@
-import AccessPolicy
-import FHIR
-import FHIRSearch
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// What somebody is about to order.
 struct RequestedTest {

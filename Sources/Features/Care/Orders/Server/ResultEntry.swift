@@ -1,8 +1,4 @@
-import CivilTime
-import ConsoleKit
-import FHIR
-import FHIRAPI
-import RecordStore
+import CairnKit
 
 /// The form in which a department enters the result of an order, and the resources that it gives.
 struct ResultEntry {

@@ -1,14 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
-import Contracts
-import FeatureKit
-import Identity
-import LedgerCore
-import NodeSupport
-import Notifications
-import RecordStore
-import Synchronization
+import CairnKit
 
 extension Notice.Kind {
     /// A result of one's order awaits acknowledgement: the ServiceRequest's id.

@@ -1,7 +1,4 @@
-import AccessPolicy
-import FHIR
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// Interprets stored results. It reads age and sex as the node, so that a flag does not depend on
 /// who looks.

@@ -1,11 +1,4 @@
-import AccessPolicy
-import FHIR
-import FeatureKit
-import LedgerCore
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Synchronization
+import CairnKit
 
 /// An order with results that nobody has acknowledged.
 struct PendingResult: Sendable {

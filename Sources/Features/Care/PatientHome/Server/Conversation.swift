@@ -1,9 +1,4 @@
-import CivilTime
-import Contracts
-import FeatureKit
-import LedgerCore
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// The messages between one patient or guardian and the care team about one topic.
 struct Conversation: PatientRecordValue {

@@ -1,15 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import ConsoleKit
-import Contracts
-import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-import Notifications
-import RecordStore
+import CairnKit
 
 /// Stores conversations and decides who reads them. They are private records, because the ledger
 /// takes FHIR resources only from staff.

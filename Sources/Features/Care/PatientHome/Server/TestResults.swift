@@ -1,13 +1,5 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import FeatureKit
-import HTTPKit
-import LedgerCore
-import Localization
-import NodeSupport
+import CairnKit
 import Portal
-import RecordStore
 
 /// A value or a report, in a patient's words.
 struct TestResult {

@@ -1,7 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import FHIR
-import NodeSupport
+package import CairnKit
 
 extension PatientIdentityFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

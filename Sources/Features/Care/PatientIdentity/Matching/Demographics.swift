@@ -1,5 +1,4 @@
-import FHIR
-import SearchIndex
+import CairnKit
 
 /// What matching reads of a Patient: folded, without punctuation and without placeholders.
 struct Demographics: Codable, Hashable, Sendable {

@@ -1,4 +1,4 @@
-import LedgerCore
+import CairnKit
 
 /// Two Patients by their ledger ids, in no order.
 struct PatientPair: Hashable, Comparable, Sendable {

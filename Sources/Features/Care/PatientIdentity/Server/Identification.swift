@@ -1,9 +1,4 @@
-package import AccessPolicy
-package import FHIR
-package import LedgerCore
-import NodeSupport
-package import RecordStore
-import SearchIndex
+package import CairnKit
 
 /// Which of this member's Patients a description from another system means.
 package enum Identification: Sendable {

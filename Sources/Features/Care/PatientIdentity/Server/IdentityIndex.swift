@@ -1,11 +1,5 @@
-import FHIR
-import FHIRSearch
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
 
 /// What the index keeps of a Patient for matching.
 struct Registration: Codable, Sendable {

@@ -1,7 +1,4 @@
-import FHIR
-import HTTPKit
-import LedgerCore
-import RecordStore
+import CairnKit
 
 /// What staff decided about Patients: a Linkage, filed with one of them.
 ///

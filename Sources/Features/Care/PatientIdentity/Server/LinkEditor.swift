@@ -1,11 +1,4 @@
-import AccessAudit
-package import AccessPolicy
-import Contracts
-import FHIR
-import LedgerCore
-import NodeSupport
-import RecordStore
-import SearchIndex
+package import CairnKit
 
 /// What staff can decide about two Patients.
 enum LinkAction: String, CaseIterable, Codable, Sendable {

@@ -1,5 +1,4 @@
-import LedgerCore
-import Synchronization
+import CairnKit
 
 /// Spares a search that counts every Patient the look-ups for those that have no link.
 ///

@@ -1,15 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
-import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// Whether another member may learn that a person is a patient here.
 struct Disclosure: Sendable {

@@ -1,11 +1,5 @@
-import AccessPolicy
+import CairnKit
 import Consent
-import Contracts
-import LedgerCore
-import NodeSupport
-import RecordStore
-import Synchronization
-import Vault
 
 /// The Patients around one, as far as links of any kind reach.
 struct Neighbourhood: Sendable {

@@ -1,15 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FeatureKit
-import HTTPKit
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import Ordering
-import RecordStore
-import Synchronization
+import CairnKit
 
 /// What one member asks another: no address, no contact and no local identifier.
 struct MatchQuestion: Codable, Sendable {

@@ -1,11 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
-import LedgerCore
-import NodeSupport
-package import RecordStore
-import SearchIndex
+package import CairnKit
 
 /// A Patient that may be the person asked for.
 package struct PatientMatch: Sendable {

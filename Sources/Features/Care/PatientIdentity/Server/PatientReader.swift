@@ -1,9 +1,4 @@
-import AccessAudit
-package import AccessPolicy
-package import FHIR
-import LedgerCore
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 /// Shows Patients, their links and their likely duplicates. Hidden ones are left out, and each that
 /// is returned was audited.

@@ -1,11 +1,4 @@
-import AccessPolicy
-import Contracts
-import FeatureKit
-import LedgerCore
-import NodeSupport
-import Ordering
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// Two Patients that may be one person, and that nobody has decided about.
 struct QueuedPair: Sendable {

@@ -1,10 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import FHIR
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// A Patient that was opened for a caller, as people read it.
 struct ShownPatient: Sendable {

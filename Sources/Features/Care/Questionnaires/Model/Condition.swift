@@ -1,5 +1,4 @@
-import ConsoleKit
-import FHIR
+import CairnKit
 
 /// An `enableWhen`, in terms of what the form's fields hold. `questionnaire.js` decides alike.
 struct Condition {

@@ -1,6 +1,4 @@
-import ConsoleKit
-import FHIR
-import NodeSupport
+import CairnKit
 
 /// What SDC's observation-based extraction makes of one item's answers.
 struct ExtractionRule {

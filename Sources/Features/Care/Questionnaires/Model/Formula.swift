@@ -1,5 +1,4 @@
-import FHIR
-import FHIRPath
+import CairnKit
 
 /// SDC's `calculatedExpression`: FHIRPath over the response, such as the sum of a score.
 struct Formula {

@@ -1,6 +1,4 @@
-import ConsoleKit
-import FHIR
-import Localization
+import CairnKit
 
 /// A question, group or text of a Questionnaire.
 struct Item {

@@ -1,7 +1,4 @@
-import AccessPolicy
-import FHIR
-import NodeSupport
-import RecordStore
+import CairnKit
 import Terminology
 
 /// A Questionnaire of which every rule can be honoured in a form.

@@ -1,5 +1,4 @@
-import ConsoleKit
-import FHIR
+import CairnKit
 
 /// Between a form's values and a QuestionnaireResponse's items.
 extension Sheet {

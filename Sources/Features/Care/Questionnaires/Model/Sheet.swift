@@ -1,7 +1,4 @@
-import ConsoleKit
-import FHIR
-import Localization
-import NodeSupport
+import CairnKit
 
 /// A Questionnaire's items laid out for what was typed: how often each repeats, which are enabled,
 /// what is wrong, and the answers.

@@ -1,12 +1,5 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import FHIRAPI
-import HTTPKit
-import LedgerCore
-import NodeSupport
+import CairnKit
 import Orders
-import RecordStore
 import Terminology
 
 /// `QuestionnaireResponse/$extract`. It stores nothing, and answers with a transaction Bundle.

@@ -1,16 +1,5 @@
-import AccessPolicy
-import CivilTime
-import ConsoleKit
-import FHIR
-import FHIRSearch
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerCore
-import Localization
-import NodeSupport
+import CairnKit
 import Orders
-import RecordStore
 
 /// One questionnaire's form for one patient.
 struct Filling {

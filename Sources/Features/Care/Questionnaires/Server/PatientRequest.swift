@@ -1,16 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import ConsoleKit
-import Contracts
-import FHIR
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// A Task that asks a patient to fill in a questionnaire.
 ///

@@ -1,17 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import FHIRSearch
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
-import NodeSupport
+import CairnKit
 import Orders
-import RecordStore
-import SearchIndex
 import Terminology
 
 /// The pages on which staff choose and fill in a questionnaire, and anybody reads the answers.

@@ -1,13 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
-import FHIR
-import FHIRSearch
-import FeatureKit
-import Identity
-import LedgerCore
-import Notifications
-import RecordStore
+import CairnKit
 
 /// Tells patients that they were asked, and clinicians what came of it. `about` is `Task/id`.
 struct RequestNotices: UrgentNoticeSource {

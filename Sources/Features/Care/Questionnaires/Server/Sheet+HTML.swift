@@ -1,6 +1,4 @@
-import ConsoleKit
-import FHIR
-import Localization
+import CairnKit
 
 extension Sheet.Part {
     /// - Parameters:

@@ -1,7 +1,5 @@
+package import CairnKit
 package import ClinicalDocumentsParser
-import FHIR
-import LedgerCore
-package import RecordStore
 
 extension ClinicalDocument {
     /// 128 bits of a hash, as a FHIR id.

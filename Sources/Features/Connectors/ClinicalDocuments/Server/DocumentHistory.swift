@@ -1,12 +1,5 @@
-package import AccessPolicy
+package import CairnKit
 package import ClinicalDocumentsParser
-import FHIR
-import Identity
-import Intake
-import LedgerCore
-import NodeSupport
-import RecordStore
-import SearchIndex
 
 /// Decides which entries a patient's documents still state, and has `Reconciliation` end the rest.
 ///

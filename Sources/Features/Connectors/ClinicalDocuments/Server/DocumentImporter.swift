@@ -1,11 +1,5 @@
-import AccessPolicy
+import CairnKit
 import ClinicalDocumentsParser
-import Contracts
-import FHIR
-import Intake
-import LedgerCore
-import NodeSupport
-import RecordStore
 
 /// Stores a document's entries beside a DocumentReference to its original.
 struct DocumentImporter: Importer {

@@ -1,17 +1,5 @@
-import AccessAudit
-import AccessPolicy
+package import CairnKit
 import ClinicalDocumentsParser
-package import ConsoleAssets
-package import ConsoleKit
-import FHIR
-package import HTTPKit
-import Hummingbird
-import Intake
-import LedgerCore
-import Localization
-import NodeSupport
-import RecordStore
-import SearchIndex
 
 extension ClinicalDocumentsFeature: EndpointProvider {
     package static let endpoints = [

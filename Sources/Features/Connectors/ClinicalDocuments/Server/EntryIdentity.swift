@@ -1,5 +1,4 @@
-import FHIR
-import Intake
+import CairnKit
 
 /// What stays the same when a sender changes an entry. Its id alone will not do: many senders give
 /// one id to all entries.

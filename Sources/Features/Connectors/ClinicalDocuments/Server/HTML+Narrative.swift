@@ -1,5 +1,5 @@
+import CairnKit
 import ClinicalDocumentsParser
-import ConsoleKit
 
 extension HTML {
     /// Writes narrative. Its text is escaped, and no name or attribute comes from the document.

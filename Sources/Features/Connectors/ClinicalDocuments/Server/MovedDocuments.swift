@@ -1,12 +1,5 @@
-import AccessAudit
-import AccessPolicy
+import CairnKit
 import ClinicalDocumentsParser
-import FHIR
-import Identity
-import Intake
-import LedgerCore
-import NodeSupport
-import RecordStore
 
 /// Undoes what a misfiled document has ended in its former patient's record, and tells staff of
 /// entries that did not move with it.

@@ -1,7 +1,4 @@
-import FHIR
-import LedgerCore
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// Follows the `relatesTo` links between documents, to undo what a misfiled one superseded.
 struct ReplacementChain {

@@ -1,7 +1,4 @@
-package import AccessPolicy
-import Intake
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 /// A queue item that only names a stored document, since staff who read the queue may not be
 /// allowed to read the document.

@@ -1,9 +1,5 @@
-import CivilTime
+import CairnKit
 import ClinicalDocumentsParser
-import FHIR
-import Intake
-import NodeSupport
-import RecordStore
 
 /// A document whose entries are in the record.
 struct StoredDocument {

@@ -1,11 +1,7 @@
-package import FeatureKit
+package import CairnKit
 import Glibc
-package import Logging
 import NIOSSL
-import NodeSupport
-import RecordStore
 import ServiceLifecycle
-import Synchronization
 
 /// Takes DICOM associations, and answers the requests of each in order.
 package final class DICOMListener: Service {

@@ -1,6 +1,5 @@
-package import LedgerCore
+package import CairnKit
 import NIOSSL
-package import PeerAPI
 
 /// Where a node takes DICOM associations, and the application entities that it knows.
 package struct DICOMSettings: Sendable {

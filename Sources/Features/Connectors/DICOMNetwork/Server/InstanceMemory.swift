@@ -1,5 +1,5 @@
+import CairnKit
 import ImagingParser
-import Synchronization
 
 /// Bounds the instances that all associations together hold in memory.
 final class InstanceMemory: Sendable {

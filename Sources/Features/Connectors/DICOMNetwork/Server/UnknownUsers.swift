@@ -1,7 +1,4 @@
-import FeatureKit
-import LedgerRuntime
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 /// Reports `user` settings that name nobody. They do not stop the node: the person may have left,
 /// or be enrolled in a block that it has yet to receive.

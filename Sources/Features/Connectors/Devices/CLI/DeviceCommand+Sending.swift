@@ -1,10 +1,5 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
+import CairnKit
 import DevicesParser
-import FHIR
-import Identity
-import NodeSupport
 
 /// The commands of the device's side. They need its key, and no wallet.
 extension DeviceCommand {

@@ -1,15 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
-import Contracts
-package import FeatureKit
-import Identity
-import LedgerCore
-import NodeSupport
-import Notifications
-import RecordStore
-import SearchIndex
-import Synchronization
+package import CairnKit
 
 extension Notice.Kind {
     /// A device raised an alert that nobody has acknowledged: the Task's id.

@@ -1,6 +1,5 @@
+import CairnKit
 import DevicesParser
-import FHIR
-import RecordStore
 
 /// Why an alert is raised.
 struct AlertCause {

@@ -1,8 +1,5 @@
+import CairnKit
 import DevicesParser
-import FHIR
-import LedgerCore
-import NodeSupport
-import RecordStore
 
 /// A message is not stored as readings, and sending it again will not help.
 struct PackRefusal: Error {

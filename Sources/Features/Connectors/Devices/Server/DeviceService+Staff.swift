@@ -1,11 +1,5 @@
-import AccessPolicy
-import Contracts
+import CairnKit
 import DevicesParser
-import FHIR
-import Intake
-import NodeSupport
-import RecordStore
-import SearchIndex
 
 /// What people do with devices, through their own reader.
 extension DeviceService {

@@ -1,15 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
-import HTTPKit
-import Identity
-import Intake
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// Takes what devices send. A device is no caller: it reaches nothing but `take`.
 final class DeviceService: Sendable {

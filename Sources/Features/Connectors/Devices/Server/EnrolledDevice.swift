@@ -1,8 +1,5 @@
+import CairnKit
 import DevicesParser
-import FHIR
-import Identity
-import LedgerCore
-import RecordStore
 
 /// A version of a FHIR Device that names its patient, its public key and its policy.
 struct EnrolledDevice: Sendable {

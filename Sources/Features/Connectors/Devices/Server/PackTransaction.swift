@@ -1,7 +1,5 @@
+import CairnKit
 import DevicesParser
-import FHIR
-import LedgerCore
-import RecordStore
 
 /// What became of a pack's readings. Each counts in one of the first four.
 struct PackOutcome: Codable {

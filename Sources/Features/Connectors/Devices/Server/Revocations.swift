@@ -1,7 +1,4 @@
-import FHIR
-import LedgerCore
-import RecordStore
-import Synchronization
+import CairnKit
 
 /// Makes a revocation final. A Device can be edited through FHIR, but its history cannot: a key is
 /// revoked once any version was deleted, not active, or another patient's.

@@ -1,6 +1,5 @@
+import CairnKit
 import DevicesParser
-import FHIR
-import RecordStore
 
 /// The readings of one name and unit, and how they look as Observations.
 struct Series {

@@ -1,10 +1,5 @@
-import CivilTime
+import CairnKit
 import DevicesParser
-import FeatureKit
-import LedgerCore
-import NodeSupport
-import RecordStore
-import SearchIndex
 
 /// Raises an alert, once, for each device that has sent nothing for as long as its policy allows.
 struct SilenceWatch: PrimaryWorker {

@@ -1,13 +1,5 @@
-import AccessPolicy
+import CairnKit
 import DocumentExchangeParser
-import FHIR
-import FHIRAPI
-import FeatureKit
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import NodeSupport
-import RecordStore
 
 extension Call {
     /// The base URL for MHD systems.

@@ -1,13 +1,5 @@
-import AccessPolicy
+import CairnKit
 import DocumentExchangeParser
-import FHIR
-import FHIRAPI
-import FHIRPath
-import FHIRSearch
-import HTTPKit
-import Hummingbird
-import NodeSupport
-import RecordStore
 
 /// A search of ITI-66 or ITI-67. The index answers R4's parameters. Those that MHD adds, and the
 /// names of contained authors, are tested on its matches.

@@ -1,6 +1,5 @@
+import CairnKit
 import DocumentExchangeParser
-import FHIR
-import NodeSupport
 
 /// The body of a Provide Document Bundle request (ITI-65).
 enum ProvideBundle {

@@ -1,13 +1,5 @@
-import AccessAudit
-import AccessPolicy
+import CairnKit
 import DocumentExchangeParser
-import FHIR
-import FeatureKit
-import HTTPKit
-import Identity
-import Intake
-import NodeSupport
-import RecordStore
 
 /// Answers MHD and XDS.b requests. A submission goes into the records, or into the intake queue.
 struct ExchangeHandler: RouteHandler {

@@ -1,6 +1,5 @@
+import CairnKit
 import DocumentExchangeParser
-import FHIR
-import LedgerCore
 
 /// Canonical URLs of MHD.
 enum MHD {

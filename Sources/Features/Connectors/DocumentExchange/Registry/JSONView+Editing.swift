@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 extension JSONView {
     /// The JSON with another text in each `reference` and `url` for which `change` returns one.

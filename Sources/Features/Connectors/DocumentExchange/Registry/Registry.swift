@@ -1,10 +1,5 @@
-import AccessPolicy
+import CairnKit
 import DocumentExchangeParser
-import FHIR
-import FHIRSearch
-import Intake
-import LedgerCore
-import RecordStore
 
 /// A stored resource that the caller may read.
 struct Registered {

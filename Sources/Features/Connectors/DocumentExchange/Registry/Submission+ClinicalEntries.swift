@@ -1,15 +1,8 @@
-import AccessAudit
-import AccessPolicy
+import CairnKit
 import ClinicalDocuments
 import ClinicalDocumentsParser
 import DocumentExchangeParser
-import FHIR
-import Identity
-import Intake
-import LedgerCore
-import NodeSupport
 import PatientIdentity
-import RecordStore
 
 /// The problems, medications and other entries of provided C-CDA and IPS documents.
 extension Submission {

@@ -1,9 +1,5 @@
-import AccessPolicy
-import Crypto
+import CairnKit
 import DocumentExchangeParser
-import FHIR
-import LedgerCore
-import RecordStore
 
 /// The content of documents, and what was stored before.
 extension Submission {

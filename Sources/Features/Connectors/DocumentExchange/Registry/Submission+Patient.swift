@@ -1,8 +1,6 @@
-import AccessPolicy
+import CairnKit
 import DocumentExchangeParser
-import FHIR
 import PatientIdentity
-import RecordStore
 
 /// Whom a submission is about.
 extension Submission {

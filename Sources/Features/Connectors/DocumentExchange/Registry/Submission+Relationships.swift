@@ -1,6 +1,5 @@
+import CairnKit
 import DocumentExchangeParser
-import FHIR
-import RecordStore
 
 /// References from a submission to registered documents.
 extension Submission {

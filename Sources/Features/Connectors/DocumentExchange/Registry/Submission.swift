@@ -1,13 +1,5 @@
-import AccessAudit
-import AccessPolicy
+import CairnKit
 import DocumentExchangeParser
-import FHIR
-import FHIRAPI
-import Identity
-import Intake
-import LedgerCore
-import NodeSupport
-import RecordStore
 
 /// Checks the entries of a Provide Document Bundle, and stores them in one transaction. An XDS.b
 /// submission is translated into such entries first.

@@ -1,10 +1,5 @@
-import AccessPolicy
+import CairnKit
 import DocumentExchangeParser
-import FHIR
-import Intake
-import LedgerCore
-import NodeSupport
-import RecordStore
 
 /// Reads a submission that waits in the intake queue, so that staff can choose its patient.
 struct SubmissionImporter: Importer {

@@ -1,5 +1,5 @@
+import CairnKit
 import DocumentExchangeParser
-import FHIR
 
 /// Between the HL7 v2 data types and FHIR's.
 extension HL7Values {

@@ -1,8 +1,5 @@
+import CairnKit
 import DocumentExchangeParser
-import FHIR
-import FHIRAPI
-import FHIRXML
-import LedgerCore
 
 /// A Provide and Register Document Set-b request (ITI-41), as the entries of an MHD bundle.
 struct ProvideRequest {

@@ -1,6 +1,6 @@
+import CairnKit
 import DocumentExchangeParser
-import FHIR
-import LedgerCore
+import struct DocumentExchangeParser.Slot
 
 /// XDS metadata as the resources of MHD (ITI TF-3, 4.5).
 extension RegistryObject {

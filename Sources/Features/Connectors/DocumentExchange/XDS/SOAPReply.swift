@@ -1,8 +1,5 @@
+import CairnKit
 import DocumentExchangeParser
-import FHIRAPI
-import HTTPKit
-import HTTPTypes
-import Hummingbird
 import ImagingParser
 
 /// A SOAP 1.2 response, plain or packaged by MTOM/XOP.

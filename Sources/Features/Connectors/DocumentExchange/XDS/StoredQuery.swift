@@ -1,7 +1,5 @@
+import CairnKit
 import DocumentExchangeParser
-import FHIR
-import FHIRXML
-import RecordStore
 
 /// One Registry Stored Query (ITI-18).
 struct StoredQuery {

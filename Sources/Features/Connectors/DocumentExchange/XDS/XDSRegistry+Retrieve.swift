@@ -1,7 +1,5 @@
+import CairnKit
 import DocumentExchangeParser
-import FHIR
-import FHIRXML
-import NodeSupport
 
 extension XDSRegistry {
     /// Retrieve Document Set (ITI-43). A document that is hidden looks absent.

@@ -1,7 +1,6 @@
+import CairnKit
 import DocumentExchangeParser
-import FHIR
-import LedgerCore
-import RecordStore
+import struct DocumentExchangeParser.Slot
 
 /// The registry in the terms of XDS: stored resources as ebRIM objects.
 struct XDSRegistry {

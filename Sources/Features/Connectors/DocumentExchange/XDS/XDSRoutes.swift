@@ -1,15 +1,5 @@
-import AccessPolicy
+import CairnKit
 import DocumentExchangeParser
-import FHIR
-import FHIRXML
-import FeatureKit
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
-import LedgerCore
-import NodeSupport
-import RecordStore
 
 /// The transactions of XDS.b, by their WS-Addressing action.
 enum XDSTransaction: String {

@@ -1,11 +1,5 @@
-import AccessPolicy
-import Contracts
-import FHIR
+import CairnKit
 import HL7v2Parser
-import Intake
-import LedgerCore
-import RecordStore
-import SearchIndex
 
 extension HL7Importer: FeedImporter {
     /// A patient's latest imports that are searched for a reused control id.

@@ -1,7 +1,5 @@
+import CairnKit
 import HL7v2Parser
-import Intake
-import LedgerCore
-import NodeSupport
 
 /// Reads HL7 v2 messages for the intake.
 struct HL7Importer: Importer {

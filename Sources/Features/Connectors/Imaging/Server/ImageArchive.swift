@@ -1,9 +1,5 @@
-package import AccessPolicy
-import FHIR
+package import CairnKit
 package import ImagingParser
-import Intake
-import NodeSupport
-import RecordStore
 
 /// Storage, query and retrieval for DICOM networking, by the same code as DICOMweb. Its caller
 /// settles the reader's audit trail.

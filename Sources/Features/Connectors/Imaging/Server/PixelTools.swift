@@ -1,7 +1,6 @@
+import CairnKit
 import ChildProcess
 import ImagingParser
-import LedgerCore
-import NodeSupport
 
 /// Decodes and renders pixels with GDCM and DCMTK. They run in child processes, so a malformed
 /// image can end only the request that asks for it.

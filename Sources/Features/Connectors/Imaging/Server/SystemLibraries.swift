@@ -1,8 +1,8 @@
 import CZlib
+import CairnKit
 import FoundationEssentials
 import Glibc
 import ImagingParser
-import NodeSupport
 
 /// DCMTK's data dictionary, zlib and glibc's iconv, for the DICOM reader.
 struct SystemLibraries: DICOMEnvironment {

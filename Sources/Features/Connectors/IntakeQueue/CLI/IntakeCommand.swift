@@ -1,8 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import Intake
-import LedgerCore
+package import CairnKit
 
 extension IntakeQueueFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

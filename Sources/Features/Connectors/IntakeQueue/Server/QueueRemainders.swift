@@ -1,11 +1,5 @@
-import AccessPolicy
+import CairnKit
 import Erasure
-import FHIR
-import FeatureKit
-import Intake
-import LedgerCore
-import NodeSupport
-import RecordStore
 
 /// Names, after a patient's erasure, the queue items that match no single patient and may be about
 /// the erased one. They are not erased, because they may be somebody else's only copy of a result.

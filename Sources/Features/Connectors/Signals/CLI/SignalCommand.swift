@@ -1,6 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
+package import CairnKit
 
 extension SignalsFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,5 +1,4 @@
-import FHIR
-import Intake
+import CairnKit
 import SignalsParser
 
 /// Files an EDF or BDF recording as a DocumentReference, with the heart rate if it has an ECG.

@@ -1,7 +1,5 @@
-import CivilTime
-import FHIR
+import CairnKit
 import Glibc
-import LedgerCore
 import SignalsParser
 
 extension Double {

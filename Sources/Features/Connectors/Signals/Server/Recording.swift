@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 import SignalsParser
 
 /// An EDF or BDF file, of which only the data records that are asked for are read.

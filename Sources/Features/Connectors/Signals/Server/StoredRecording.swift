@@ -1,8 +1,4 @@
-import AccessPolicy
-import FHIR
-import Intake
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// A DocumentReference that names a file of this node.
 struct RecordingDocument: Sendable {

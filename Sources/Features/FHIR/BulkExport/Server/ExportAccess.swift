@@ -1,10 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import Identity
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+import CairnKit
 
 extension AccessControl {
     /// The records as the requester of an export sees them now, with the roles they hold now.

@@ -1,11 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import FeatureKit
-import Identity
-import LedgerCore
-import NodeSupport
-import RecordStore
-import Synchronization
+import CairnKit
 
 /// One export: its request, its progress, and the lists of the versions in its files.
 final class ExportJob: Sendable {

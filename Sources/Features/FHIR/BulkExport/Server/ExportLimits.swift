@@ -1,4 +1,4 @@
-import CivilTime
+import CairnKit
 
 /// The bounds of bulk exports.
 enum ExportLimits {

@@ -1,6 +1,4 @@
-import FHIR
-import FHIRAPI
-import RecordStore
+import CairnKit
 
 /// Makes the lines of an export's files: once to measure them, and again for each download.
 struct ExportLines {

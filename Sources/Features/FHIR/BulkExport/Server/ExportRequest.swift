@@ -1,6 +1,4 @@
-import FHIR
-import Identity
-import NodeSupport
+import CairnKit
 
 /// What a kick-off request asks for.
 struct ExportRequest: Sendable, Codable {

@@ -1,13 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import FHIR
-import FHIRSearch
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// Lists the files of one job. Blocking.
 final class ExportRun {

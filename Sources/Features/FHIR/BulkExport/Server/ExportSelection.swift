@@ -1,11 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import FHIR
-import FHIRSearch
-import Identity
-import LedgerCore
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// The candidates for an export: all records, those of all patients, or what some patients'
 /// combined records and compartments hold.

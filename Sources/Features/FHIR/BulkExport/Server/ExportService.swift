@@ -1,12 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import FeatureKit
-import Identity
-import LedgerCore
-import NodeSupport
-import Ordering
-import RecordStore
-import Vault
+import CairnKit
 
 /// The export jobs of a node: queues them, runs them, and removes them.
 ///

@@ -1,11 +1,4 @@
-import AccessAudit
-import Contracts
-import FeatureKit
-import HTTPKit
-import Identity
-import LedgerCore
-import NodeSupport
-import Vault
+import CairnKit
 
 /// One NDJSON file of an export. Its content stays in the vault until it is downloaded.
 struct ExportFile: Sendable, Codable {

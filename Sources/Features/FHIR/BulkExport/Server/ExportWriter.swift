@@ -1,4 +1,4 @@
-import RecordStore
+import CairnKit
 
 /// Lists versions of one resource type in as many files of a job as they need.
 struct ExportWriter {

@@ -1,7 +1,4 @@
-import FHIR
-import FHIRSearch
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// One search of `_typeFilter`, such as `Condition?clinical-status=active`.
 struct TypeFilter: Sendable, Codable {

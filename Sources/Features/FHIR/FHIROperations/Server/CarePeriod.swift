@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// The `start` and `end` of `$everything`.
 struct CarePeriod {

@@ -1,11 +1,4 @@
-import AccessPolicy
-import Contracts
-import FHIR
-import FHIRAPI
-import HTTPKit
-import LedgerCore
-import NodeSupport
-import RecordStore
+import CairnKit
 
 extension OperationHandler {
     /// `Composition/$document`: the Composition, all that it refers to, and what those resources

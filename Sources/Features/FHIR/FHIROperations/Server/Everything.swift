@@ -1,12 +1,4 @@
-import AccessPolicy
-import FHIR
-import FHIRAPI
-import FHIRSearch
-package import HTTPKit
-import LedgerCore
-import NodeSupport
-import RecordStore
-import SearchIndex
+package import CairnKit
 
 /// One page of `Patient/{id}/$everything`: the Patient, the records about them or in their
 /// compartment with their Provenances, and then the resources about no patient that those refer to.

@@ -1,10 +1,4 @@
-import AccessPolicy
-import FHIR
-import FHIRAPI
-import FHIRSearch
-import HTTPKit
-import NodeSupport
-import RecordStore
+import CairnKit
 
 extension OperationHandler {
     /// `Observation/$lastn`. Every parameter but `max` is a search parameter of Observation.

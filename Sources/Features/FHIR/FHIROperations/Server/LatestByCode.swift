@@ -1,5 +1,4 @@
-import FHIR
-import RecordStore
+import CairnKit
 
 /// Picks the most recent records of each code. Records that share a coding, directly or through
 /// others, have the same code; those without any are grouped by their text.

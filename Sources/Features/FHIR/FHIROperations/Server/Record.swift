@@ -1,9 +1,4 @@
-import AccessPolicy
-import FHIR
-import FHIRAPI
-import LedgerCore
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// A stored resource as it is served.
 struct Record {

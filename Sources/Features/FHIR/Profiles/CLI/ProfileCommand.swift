@@ -1,7 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import NodeSupport
+package import CairnKit
 
 extension ProfilesFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,8 +1,4 @@
-import CLIKit
-import CairnClient
-import FHIR
-import FHIRXML
-import NodeSupport
+import CairnKit
 
 /// The files that `cairn validate` reads.
 enum ResourceFiles {

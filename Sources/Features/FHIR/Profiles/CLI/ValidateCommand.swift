@@ -1,8 +1,4 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import FHIR
-import NodeSupport
+import CairnKit
 
 struct ValidateCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

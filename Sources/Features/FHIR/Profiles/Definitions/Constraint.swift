@@ -1,5 +1,4 @@
-import FHIR
-import FHIRPath
+import CairnKit
 
 /// An invariant that a profile adds.
 struct Constraint: Sendable {

@@ -1,5 +1,4 @@
-import FHIR
-import FHIRPath
+import CairnKit
 
 /// What a profile demands of one element or slice. A slice's items obey their element's rule too.
 final class ElementRule: Sendable {

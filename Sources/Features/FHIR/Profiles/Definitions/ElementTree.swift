@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// The ElementDefinitions of a profile and its bases, arranged by element and slice.
 struct ElementTree: Sendable {

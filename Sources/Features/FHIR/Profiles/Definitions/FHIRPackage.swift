@@ -1,6 +1,4 @@
-import FHIR
-import HTTPKit
-import NodeSupport
+import CairnKit
 
 /// A FHIR package (https://hl7.org/fhir/packages.html): a gzipped tar file.
 package struct FHIRPackage: Sendable {

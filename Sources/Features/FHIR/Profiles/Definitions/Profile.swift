@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 import Terminology
 
 /// A compiled StructureDefinition: what it adds to the rules of its base type.

@@ -1,8 +1,5 @@
 import CFHIRTables
-import FHIR
-import FHIRPath
-import NodeSupport
-import Synchronization
+import CairnKit
 package import Terminology
 
 /// The definitions that validation can use. Each is compiled at its first use.

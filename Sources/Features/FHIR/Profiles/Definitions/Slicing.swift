@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// How the items of an element are assigned to its slices.
 struct Slicing: Sendable {

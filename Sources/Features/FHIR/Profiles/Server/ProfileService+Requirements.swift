@@ -1,6 +1,4 @@
-import FHIR
-import NodeSupport
-import RecordStore
+import CairnKit
 import Terminology
 
 extension ProfileService: WriteRuleSource {

@@ -1,16 +1,5 @@
-import Contracts
-import FHIR
-import FHIRAPI
-import FeatureKit
-import HTTPKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Synchronization
+import CairnKit
 import Terminology
-import Threads
 
 /// Keeps the installed packages, and the library of those and of stored definitions.
 final class ProfileService: CanonicalSource, ProfileSource {

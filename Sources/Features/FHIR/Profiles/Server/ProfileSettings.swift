@@ -1,4 +1,4 @@
-import LedgerCore
+import CairnKit
 
 /// A member's installed packages and required profiles.
 struct ProfileSettings: Codable, Sendable {

@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// Rules for Bundles that R4 states in prose and not as invariants.
 enum BundleRules {

@@ -1,5 +1,4 @@
-import FHIR
-import FHIRPath
+import CairnKit
 
 /// Issues without repeats, and at most `Invariants.issuesMax` errors and as many others.
 struct Findings {

@@ -1,5 +1,4 @@
-import FHIR
-import FHIRPath
+import CairnKit
 
 extension ProfilePass {
     /// Checks an extension against its definition, whether or not a profile mentions it.

@@ -1,5 +1,4 @@
-import FHIR
-import FHIRPath
+import CairnKit
 
 extension ProfilePass {
     /// Checks the target's type, and its profile if it is contained or in the same Bundle.

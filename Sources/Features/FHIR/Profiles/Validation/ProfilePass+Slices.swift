@@ -1,5 +1,4 @@
-import FHIR
-import FHIRPath
+import CairnKit
 
 /// Slicing (https://hl7.org/fhir/R4/profiling.html#slicing).
 extension ProfilePass {

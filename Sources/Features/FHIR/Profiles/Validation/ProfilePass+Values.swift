@@ -1,5 +1,4 @@
-import FHIR
-import FHIRPath
+import CairnKit
 import Terminology
 
 /// Fixed values, patterns, bounds, bindings and invariants.

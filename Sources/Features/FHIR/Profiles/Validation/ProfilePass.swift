@@ -1,6 +1,4 @@
-import CivilTime
-import FHIR
-import FHIRPath
+import CairnKit
 import Terminology
 
 /// One walk of a resource along the rules of profiles. Messages quote no patient data.

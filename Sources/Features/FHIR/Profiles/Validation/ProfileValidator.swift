@@ -1,5 +1,4 @@
-package import FHIR
-import FHIRPath
+package import CairnKit
 
 /// Bounds on what one validation may cost.
 enum ValidationLimits {

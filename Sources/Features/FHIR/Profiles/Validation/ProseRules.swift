@@ -1,5 +1,4 @@
-import FHIR
-import FHIRPath
+import CairnKit
 
 /// Rules that R4 states in prose and not as invariants.
 struct ProseRules {

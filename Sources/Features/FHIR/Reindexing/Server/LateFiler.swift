@@ -1,10 +1,4 @@
-import AccessPolicy
-import Contracts
-import FeatureKit
-import LedgerCore
-import NodeSupport
-import RecordStore
-import Synchronization
+import CairnKit
 
 /// Works off `UnfiledRecords`, so that a record has its patient in whatever order it was written.
 final class LateFiler: PrimaryWorker, BlockObserver, HealthSource {

@@ -1,7 +1,4 @@
-import FHIR
-package import FeatureKit
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 /// How far reindexing is, for administrators and the log.
 package struct ReindexStatus: Sendable {

@@ -1,13 +1,4 @@
-import CivilTime
-import Contracts
-import FHIR
-import FeatureKit
-import LedgerCore
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Synchronization
-import Vault
+import CairnKit
 
 /// Works off the jobs of `ReindexState`: reads records from the vault and replaces their entries.
 final class Reindexer: BackgroundWorker, BlockObserver {

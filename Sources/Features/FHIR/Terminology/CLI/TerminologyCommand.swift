@@ -1,8 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import HTTPKit
-import NodeSupport
+package import CairnKit
 
 extension TerminologyFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 import SQLite
 
 extension TermIndex {

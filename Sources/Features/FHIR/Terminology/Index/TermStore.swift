@@ -1,8 +1,6 @@
-package import FeatureKit
+package import CairnKit
 import Glibc
-import NodeSupport
 import SQLite
-import Synchronization
 
 /// The terminologies imported at this node. They are reference data: not encrypted, and not on
 /// the ledger.

@@ -1,4 +1,4 @@
-import SearchIndex
+import CairnKit
 
 /// Splits names into words, and compares words.
 enum Words {

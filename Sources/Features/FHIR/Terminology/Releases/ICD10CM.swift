@@ -1,4 +1,4 @@
-import FHIRXML
+import CairnKit
 
 /// Reads the ICD-10-CM tabular list.
 enum ICD10CM {

@@ -1,7 +1,6 @@
-import CLIKit
+import CairnKit
 import FoundationEssentials
 import Glibc
-import NodeSupport
 
 /// A file of a downloaded release, on disk or in a zip archive. It is read in pieces.
 struct ReleaseFile {

@@ -1,4 +1,4 @@
-import CLIKit
+import CairnKit
 
 /// Reads the concepts, descriptions and is-a relationships of SNOMED CT in RF2. An edition may be
 /// in several packages, such as the International Edition and a national extension.

@@ -1,5 +1,4 @@
-import CLIKit
-import NodeSupport
+import CairnKit
 
 /// One release of a terminology, read from its publisher's files.
 struct TermRelease {

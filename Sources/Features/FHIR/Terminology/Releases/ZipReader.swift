@@ -1,5 +1,5 @@
-import CLIKit
 import CZlib
+import CairnKit
 import FoundationEssentials
 
 /// Reads the stored and deflated members of a zip or Zip64 archive (PKWARE's APPNOTE).

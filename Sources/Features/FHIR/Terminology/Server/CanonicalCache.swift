@@ -1,7 +1,4 @@
-package import FHIR
-import LedgerCore
-import RecordStore
-import Synchronization
+package import CairnKit
 
 /// The canonical URL and business version of a terminology resource.
 package struct Canonical: Hashable, Sendable, CustomStringConvertible {

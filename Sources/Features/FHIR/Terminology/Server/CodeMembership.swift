@@ -1,4 +1,4 @@
-package import FHIR
+package import CairnKit
 
 /// A value set compiled for membership tests. Unlike an expansion, it decides the codes that it can
 /// when some of its code systems are missing.

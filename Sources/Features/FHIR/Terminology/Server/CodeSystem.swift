@@ -1,5 +1,4 @@
-import FHIR
-import NodeSupport
+import CairnKit
 
 /// One concept, as a CodeSystem defines it or a ValueSet lists it.
 struct Concept {

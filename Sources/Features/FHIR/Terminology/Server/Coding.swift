@@ -1,6 +1,4 @@
-import FHIR
-import FHIRAPI
-import NodeSupport
+import CairnKit
 
 /// A code that a caller asks about.
 struct Coding {

@@ -1,5 +1,4 @@
-package import AccessPolicy
-package import FHIR
+package import CairnKit
 
 /// Resolves the definitions that a resource names, among those that the caller may read.
 package struct DefinitionResolver: Sendable {

@@ -1,5 +1,4 @@
-import FHIR
-import NodeSupport
+import CairnKit
 
 /// A code of a value set.
 struct Member {

@@ -1,8 +1,4 @@
-import AccessPolicy
-import FHIR
-import FHIRSearch
-import NodeSupport
-import SearchIndex
+import CairnKit
 
 /// The codes behind `:in`, `:not-in`, `:above` and `:below`, from stored terminology.
 struct StoredCodeSets: CodeSetSource {

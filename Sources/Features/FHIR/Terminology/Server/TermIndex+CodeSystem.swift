@@ -1,5 +1,4 @@
-import FHIR
-import NodeSupport
+import CairnKit
 
 extension TermIndex {
     /// Concepts that one request may load below a code.

@@ -1,7 +1,4 @@
-import AccessPolicy
-import FHIR
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// The terminology resources that one request may read, by their canonicals.
 final class TerminologyLibrary {

@@ -1,6 +1,4 @@
-import FHIR
-import FHIRAPI
-import NodeSupport
+import CairnKit
 
 /// The operations that ask about single codes.
 extension TerminologyRequest {

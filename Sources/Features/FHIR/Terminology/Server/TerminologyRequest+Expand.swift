@@ -1,8 +1,4 @@
-import FHIR
-import FHIRAPI
-import FHIRSearch
-import NodeSupport
-import RecordStore
+import CairnKit
 
 extension TerminologyRequest {
     /// Codes in one response, about 1.5 MB; `count` and `offset` page through more.

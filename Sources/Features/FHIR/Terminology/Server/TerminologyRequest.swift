@@ -1,9 +1,4 @@
-import AccessPolicy
-import FHIR
-import FHIRAPI
-import HTTPKit
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// One call of a terminology operation, with the resources that its caller may read.
 final class TerminologyRequest {

@@ -1,6 +1,4 @@
-import FHIR
-import FHIRAPI
-import NodeSupport
+import CairnKit
 
 extension TerminologyRequest {
     /// `ConceptMap/$translate`, by the map that is named, or else by all that fit.

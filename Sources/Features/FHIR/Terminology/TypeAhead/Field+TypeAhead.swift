@@ -1,4 +1,4 @@
-package import ConsoleKit
+package import CairnKit
 
 extension Field {
     /// This text field with suggestions, and the hidden fields by which `typeahead.js` finds it

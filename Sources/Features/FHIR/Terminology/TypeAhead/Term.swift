@@ -1,4 +1,4 @@
-package import FHIR
+package import CairnKit
 
 /// What a type-ahead field asks for.
 package enum TermKind: String, Codable, CaseIterable, Sendable {

@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// Lists of codes for searches. In a list, `E11*` stands for E11 and the codes below it.
 extension TermStore {

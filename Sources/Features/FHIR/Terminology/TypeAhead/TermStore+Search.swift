@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 extension TermStore {
     typealias Candidate = (term: Term, names: [String])

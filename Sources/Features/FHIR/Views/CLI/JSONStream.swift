@@ -1,5 +1,4 @@
-import CLIKit
-import FHIR
+import CairnKit
 
 #if canImport(Glibc)
     import Glibc

@@ -1,7 +1,4 @@
-import FHIR
-import FHIRPath
-import Synchronization
-import Threads
+import CairnKit
 
 #if canImport(Glibc)
     import Glibc

@@ -1,6 +1,4 @@
-import CLIKit
-package import FHIR
-package import FHIRPath
+package import CairnKit
 
 /// A file of FHIR JSON: resources and Bundles one after the other, as in NDJSON, or in an array.
 package struct ResourceFile {

@@ -1,8 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import FHIR
-import FHIRPath
+package import CairnKit
 import FoundationEssentials
 
 extension ViewsFeature: CommandProvider {

@@ -1,5 +1,4 @@
-import FHIR
-import FHIRPath
+import CairnKit
 
 /// Compiles the parts of a ViewDefinition. `place` is an element's path with a trailing dot.
 struct DefinitionReader {

@@ -1,5 +1,4 @@
-import FHIR
-import FHIRPath
+import CairnKit
 
 /// The formats of a table.
 package enum TableFormat: String, Sendable, CaseIterable {

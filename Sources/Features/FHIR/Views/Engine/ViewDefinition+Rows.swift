@@ -1,5 +1,4 @@
-package import FHIR
-package import FHIRPath
+package import CairnKit
 
 /// One cell of a table. An element keeps its FHIR type, and a decimal its digits.
 package enum ViewCell: Sendable {

@@ -1,5 +1,4 @@
-package import FHIR
-import FHIRPath
+package import CairnKit
 
 /// A compiled ViewDefinition of SQL on FHIR v2: how resources of one type become rows of a table.
 ///

@@ -1,8 +1,4 @@
-import FHIR
-import FHIRAPI
-import HTTPKit
-import HTTPTypes
-import NodeSupport
+import CairnKit
 
 /// The parameters of `ViewDefinition/$run`, from the query and the body. `OperationInput` does not
 /// fit: here `_format` names a table's format, and `resource` may repeat thousands of times.

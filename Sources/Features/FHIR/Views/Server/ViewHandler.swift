@@ -1,14 +1,4 @@
-import AccessPolicy
-import FHIR
-import FHIRAPI
-import FHIRPath
-import FHIRSearch
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerCore
-import NodeSupport
-import RecordStore
+import CairnKit
 
 struct ViewHandler: RouteHandler {
     let context: RouteContext

@@ -1,9 +1,4 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import FHIR
-import HTTPKit
-import NodeSupport
+import CairnKit
 
 struct ClaimCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import FHIR
-import HTTPKit
-import LedgerCore
+package import CairnKit
 
 extension InsuranceFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,11 +1,5 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import Contracts
-import FHIR
+import CairnKit
 import InsuranceContract
-import LedgerCore
-import NodeSupport
 
 struct PolicyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,4 +1,4 @@
-package import FHIR
+package import CairnKit
 
 /// What a policy has used of one calendar year's deductible and limit.
 package struct BenefitUse: Sendable, Equatable, Codable {

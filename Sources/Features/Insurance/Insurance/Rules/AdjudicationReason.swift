@@ -1,4 +1,4 @@
-import Localization
+import CairnKit
 
 /// Why a claim or a line was not simply paid as billed.
 package enum AdjudicationReason: String, Sendable, Codable, CaseIterable {

@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 extension InsurancePlan {
     /// Applies the plan line by line. With a review, the result is never pending.

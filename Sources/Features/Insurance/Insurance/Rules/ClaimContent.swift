@@ -1,4 +1,4 @@
-package import FHIR
+package import CairnKit
 
 /// One item of a claim. Amounts are in the minor unit of the claim's currency.
 package struct ClaimLine: Sendable {

@@ -1,4 +1,4 @@
-package import FHIR
+package import CairnKit
 
 /// Writes an adjudication as FHIR R4 resources.
 package struct ClaimResources {

@@ -1,5 +1,4 @@
-import CivilTime
-import FHIR
+import CairnKit
 
 /// Signs that an officer should look at a claim. None of them changes an amount.
 struct FraudIndicators {

@@ -1,4 +1,4 @@
-package import FHIR
+package import CairnKit
 
 extension InsurancePlan {
     /// The answer to a CoverageEligibilityRequest: whether the policy is in force on the day asked

@@ -1,4 +1,4 @@
-package import FHIR
+package import CairnKit
 
 extension InsurancePlan {
     /// Room for some thousand tariffs. A policy carries its plan.

@@ -1,4 +1,4 @@
-import Localization
+import CairnKit
 
 /// What a policy covers and how costs are shared: docs/reference/insurance-plans.md.
 /// Amounts are in the minor unit of `currency`.

@@ -1,4 +1,4 @@
-package import FHIR
+package import CairnKit
 
 /// Why a claim, a plan or an amount cannot be read. It names the element, never a patient's data.
 package struct RuleError: Error, Equatable, CustomStringConvertible {

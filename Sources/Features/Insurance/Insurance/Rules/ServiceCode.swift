@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// A coding, normalised for comparison.
 struct ServiceCode: Sendable, Hashable {

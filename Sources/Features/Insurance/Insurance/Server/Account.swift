@@ -1,7 +1,5 @@
+import CairnKit
 import InsuranceContract
-import LedgerCore
-import LedgerRuntime
-import Synchronization
 
 /// What the claims on one policy have used, or those of one patient who has none.
 ///

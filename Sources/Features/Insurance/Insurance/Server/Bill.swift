@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// The bill is the part of a Claim that the insurer keeps: parties, lines and amounts.
 ///

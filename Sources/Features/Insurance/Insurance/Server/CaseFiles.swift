@@ -1,7 +1,5 @@
-import FHIR
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import RecordStore
 
 /// What an insurer learns of a patient.
 struct Insured: Codable, Sendable {

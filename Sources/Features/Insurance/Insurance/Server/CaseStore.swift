@@ -1,14 +1,5 @@
-import Crypto
-import FHIR
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Vault
-
-import struct LedgerCore.Digest
 
 /// A member's secret for tokens, derived ids and case files.
 struct InsuranceKey: Sendable {

@@ -1,12 +1,6 @@
-import Contracts
-package import FeatureKit
+package import CairnKit
 import FoundationEssentials
-import Identity
 import InsuranceContract
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 
 /// A service that holds a claim's money until the insurer's signed payment releases it.
 package protocol ClaimEscrow: Sendable {

@@ -1,10 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import FHIR
-import LedgerCore
-import NodeSupport
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// Reads the body of `$submit`, and makes of each Claim in it one that this member can store.
 ///

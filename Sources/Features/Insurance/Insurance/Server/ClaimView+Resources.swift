@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 extension ClaimView {
     /// Writes the decision as FHIR resources.

@@ -1,14 +1,6 @@
-import AccessAudit
-package import AccessPolicy
-import FHIR
+package import CairnKit
 import FoundationEssentials
 import InsuranceContract
-import Identity
-package import LedgerCore
-import LedgerRuntime
-package import NodeSupport
-package import RecordStore
-import SearchIndex
 
 /// What a pharmacy outside the network asks for a dispense.
 package struct ForwardedBill: Codable, Sendable {

@@ -1,12 +1,6 @@
-import CivilTime
-import Contracts
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 import Sharing
-import Synchronization
 
 /// Submissions on their way to insurers, by claim.
 struct Outbox: Sendable {

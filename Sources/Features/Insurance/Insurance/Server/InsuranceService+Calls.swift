@@ -1,11 +1,7 @@
+import CairnKit
 import FoundationEssentials
 import InsuranceContract
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import Proofs
 import Sharing
-import Synchronization
 
 /// A question from another member, or from this one where it is provider and insurer.
 protocol InsuranceQuestion: Sendable {

@@ -1,14 +1,6 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
+import CairnKit
 import FoundationEssentials
-import Identity
 import InsuranceContract
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 
 /// What each role sees of claims, and the steps of providers and patients.
 extension InsuranceService {

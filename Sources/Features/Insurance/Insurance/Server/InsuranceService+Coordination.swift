@@ -1,9 +1,5 @@
-import FHIR
+import CairnKit
 import InsuranceContract
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 
 /// Coordination of benefits. Only the provider knows both claims for a service, so its node tells
 /// each insurer what the other has granted.

@@ -1,15 +1,7 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
+import CairnKit
 import FoundationEssentials
 import InsuranceContract
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 import Sharing
-import Vault
 
 /// The insurer's side of the records that a claim cites. It has them only as shared copies, which
 /// were checked against the ledger when they arrived.

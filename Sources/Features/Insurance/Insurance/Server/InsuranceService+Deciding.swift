@@ -1,13 +1,6 @@
-import Contracts
-import FHIR
+import CairnKit
 import FoundationEssentials
-import Identity
 import InsuranceContract
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Synchronization
 
 /// The insurer's side of a claim.
 extension InsuranceService {

@@ -1,16 +1,7 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
+import CairnKit
 import FoundationEssentials
-import Identity
 import InsuranceContract
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 import Sharing
-import Synchronization
 
 /// What of a claim may go to its insurer at one moment.
 struct Selection {

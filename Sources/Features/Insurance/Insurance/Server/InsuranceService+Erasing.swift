@@ -1,15 +1,7 @@
-import AccessPolicy
-import CLIKit
-import Contracts
+import CairnKit
 import Erasure
-import FHIR
 import FoundationEssentials
 import InsuranceContract
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Synchronization
 
 /// Following an erasure, at the provider and at the insurer.
 extension InsuranceService {

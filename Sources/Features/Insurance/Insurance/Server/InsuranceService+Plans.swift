@@ -1,11 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import NodeSupport
-import RecordStore
 
 /// An insurer's plans, and what they say about a patient.
 extension InsuranceService {

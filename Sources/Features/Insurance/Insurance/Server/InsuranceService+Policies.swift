@@ -1,16 +1,6 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import Identity
 import InsuranceContract
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Synchronization
 
 /// A policy whose terms are those on the ledger.
 struct Policy: Sendable {

@@ -1,11 +1,6 @@
-import AccessPolicy
-import CLIKit
+import CairnKit
 import Erasure
 import InsuranceContract
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 
 /// Migrates the insurer's files of release 0.5.0, every version of which holds the cited records.
 ///

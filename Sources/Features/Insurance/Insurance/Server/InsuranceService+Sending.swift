@@ -1,12 +1,6 @@
-import AccessPolicy
-import FHIR
+import CairnKit
 import FoundationEssentials
 import InsuranceContract
-import LedgerCore
-import NodeSupport
-import RecordStore
-import Synchronization
-import Vault
 
 /// What a provider sends in its call to the insurer: the bill, and who the patient is.
 extension InsuranceService {

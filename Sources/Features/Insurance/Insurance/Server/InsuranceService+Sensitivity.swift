@@ -1,7 +1,4 @@
-import Contracts
-import FHIR
-import LedgerCore
-import RecordStore
+import CairnKit
 import Sharing
 
 /// How sensitive a bill is. The Claim's own label does not say: it includes diagnoses that the bill

@@ -1,10 +1,6 @@
-import AccessAudit
-import AccessPolicy
+import CairnKit
 import FoundationEssentials
-import Identity
 import InsuranceContract
-import LedgerCore
-import NodeSupport
 
 /// What follows the rules' decision, at the insurer.
 extension InsuranceService {

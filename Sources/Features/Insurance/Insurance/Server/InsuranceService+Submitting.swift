@@ -1,16 +1,7 @@
-import AccessAudit
-import AccessPolicy
-import FHIR
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import Identity
 import InsuranceContract
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 import Sharing
-import Synchronization
 
 /// The provider's side of a claim.
 extension InsuranceService {

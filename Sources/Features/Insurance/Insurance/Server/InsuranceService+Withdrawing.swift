@@ -1,10 +1,6 @@
-import AccessPolicy
-import FHIR
+import CairnKit
 import FoundationEssentials
 import InsuranceContract
-import LedgerCore
-import NodeSupport
-import RecordStore
 import Sharing
 
 /// Keeps a bill's services from the insurer's officers once the patient no longer permits them.

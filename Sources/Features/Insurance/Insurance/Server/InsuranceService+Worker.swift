@@ -1,12 +1,7 @@
-import Contracts
+import CairnKit
 import Erasure
-import FeatureKit
 import FoundationEssentials
 import InsuranceContract
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Synchronization
 
 /// What the worker has yet to do.
 enum InsuranceJob: Hashable, Sendable {

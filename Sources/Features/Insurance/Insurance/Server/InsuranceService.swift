@@ -1,21 +1,7 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
-import Contracts
-import FHIR
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import HTTPKit
-import Identity
 import InsuranceContract
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import Proofs
-import RecordStore
 import Sharing
-import Synchronization
 
 /// A member's side of insurance: as a provider, as a patient's member and as an insurer.
 ///

@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// A value whose references are replaced; one without a target becomes a logical reference.
 struct Rewritten: JSONWritable {

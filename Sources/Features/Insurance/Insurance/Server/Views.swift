@@ -1,8 +1,6 @@
-import FHIR
+import CairnKit
 import FoundationEssentials
 import InsuranceContract
-import LedgerCore
-import Localization
 
 /// Where a claim stands.
 enum ClaimStatus: String, Codable, Sendable, CaseIterable {

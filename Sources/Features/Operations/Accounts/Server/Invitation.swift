@@ -1,9 +1,5 @@
-import CivilTime
-import FeatureKit
+import CairnKit
 import Governance
-import HTTPKit
-import LedgerCore
-import Localization
 
 /// A person's latest invitation. That of a patient or guardian is erased with the patient.
 struct Invitation: PatientRecordValue {

@@ -1,10 +1,4 @@
-import CairnClient
-import ConsoleKit
-import FHIR
-import LedgerCore
-import Localization
-import NodeSupport
-import Vault
+import CairnKit
 
 /// An invitation by mail. It names no person, since it may reach a stranger.
 struct InvitationMail {

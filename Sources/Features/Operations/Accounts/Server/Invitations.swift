@@ -1,13 +1,5 @@
-import AccessPolicy
-import CairnClient
-import Contracts
-import FeatureKit
+import CairnKit
 import Governance
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Synchronization
 
 /// The member's invitations.
 final class Invitations: IntentValidator {

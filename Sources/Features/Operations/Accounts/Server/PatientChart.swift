@@ -1,9 +1,4 @@
-import Contracts
-import FHIR
-import LedgerCore
-import Localization
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// One of this member's Patients, and the writes that give or end online access to it.
 struct PatientChart {

@@ -1,9 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import FHIR
-import Identity
-import NodeSupport
+package import CairnKit
 
 struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,5 @@
-import Crypto
+package import CairnKit
 import Glibc
-package import LedgerCore
-package import NodeSupport
-import Vault
-package import struct LedgerCore.Digest
 
 /// Where a backup lies: `TARGET/backup`, its list of files, and `TARGET/objects`, their contents by
 /// digest. The list is replaced last, in one step: a backup that was cut off leaves the one before

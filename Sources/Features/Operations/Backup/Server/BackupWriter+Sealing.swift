@@ -1,7 +1,4 @@
-package import Identity
-import LedgerCore
-import NodeSupport
-import Vault
+package import CairnKit
 
 /// Backups whose keys no person at the machine can open.
 extension BackupWriter {

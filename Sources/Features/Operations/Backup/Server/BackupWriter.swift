@@ -1,10 +1,5 @@
-import FeatureKit
+package import CairnKit
 import Glibc
-package import Identity
-import KeyValue
-package import LedgerCore
-package import NodeSupport
-import Vault
 
 /// A copy of a node's folder while the node takes writes: the data in one place, the keys in
 /// another. See docs/operations/backup.md.

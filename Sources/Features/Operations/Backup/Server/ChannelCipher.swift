@@ -1,8 +1,4 @@
-import AccessAudit
-import Crypto
-import LedgerCore
-import NodeSupport
-import struct LedgerCore.Digest
+import CairnKit
 
 /// Encrypts a private channel's file under the storage root key, which only the backup of the keys
 /// has. Each part is bound to the file's path and to its own position.

@@ -1,6 +1,5 @@
+package import CairnKit
 import Glibc
-package import LedgerCore
-import NodeSupport
 
 /// Patients of whom something was erased, while others may have older emergency sets of theirs: a
 /// file for each in `DIR/keys/sets.owed`.

@@ -1,15 +1,7 @@
-import Contracts
+package import CairnKit
 import FoundationEssentials
 import Glibc
-import Identity
-package import LedgerCore
-import LedgerRuntime
-package import NodeSupport
-import RecordStore
 import SwiftProtobuf
-import Vault
-import VaultSharing
-package import struct LedgerCore.Digest
 
 /// Who keeps this member's keys for it. `DIR/keys/escrow.plan` is the operator's, and commands
 /// write it; `DIR/keys/escrow.state` is the node's, which does what the plan says and notes how far

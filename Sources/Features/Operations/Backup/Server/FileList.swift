@@ -1,7 +1,4 @@
-import FeatureKit
-import LedgerCore
-import NodeSupport
-import Vault
+import CairnKit
 
 /// The files of a backup, gathered one after the other.
 struct FileList {

@@ -1,11 +1,6 @@
-import Crypto
+package import CairnKit
 import FoundationEssentials
 import Glibc
-import Identity
-package import LedgerCore
-package import NodeSupport
-import Vault
-package import struct LedgerCore.Digest
 
 /// The keys of a node in one file, sealed under a passphrase: node keys, wallets, how the member
 /// entered, keyrings and slots.

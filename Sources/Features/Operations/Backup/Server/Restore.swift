@@ -1,14 +1,5 @@
-import AccessAudit
-import Crypto
-import FeatureKit
+package import CairnKit
 import Glibc
-package import Identity
-import KeyValue
-package import LedgerCore
-package import NodeSupport
-import Replication
-import Vault
-package import struct LedgerCore.Digest
 
 /// Makes a node's folder from a backup: whole, or not at all.
 package struct Restore: Sendable {

@@ -1,6 +1,4 @@
-import AccessAudit
-import FeatureKit
-import NodeSupport
+import CairnKit
 
 /// A site file that may hold a password is backed up under the storage root key, which only the
 /// backup of the keys has.

@@ -1,12 +1,6 @@
-package import ArgumentParser
 import BridgesContract
-package import CLIKit
-import CairnClient
+package import CairnKit
 import ChannelsContract
-import Contracts
-import Identity
-import LedgerCore
-import NodeSupport
 
 extension BridgesFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,14 +1,7 @@
 import BridgesContract
+package import CairnKit
 import ChannelsContract
-import CivilTime
-import Crypto
-import FeatureKit
 import FoundationEssentials
-import Identity
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-package import struct LedgerCore.Digest
 
 /// A request from a bridged network. Its signature proves the member, and no person there.
 package struct BridgeCall: Sendable {

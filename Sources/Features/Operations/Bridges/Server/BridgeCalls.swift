@@ -1,13 +1,6 @@
 import BridgesContract
-import Crypto
-import FeatureKit
+package import CairnKit
 import FoundationEssentials
-package import LedgerCore
-import LedgerRuntime
-package import MemberCalls
-import NodeSupport
-import Synchronization
-package import struct LedgerCore.Digest
 
 /// Asks members of bridged networks, and answers them, off the ledger.
 ///

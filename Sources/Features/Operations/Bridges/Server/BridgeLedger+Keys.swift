@@ -1,11 +1,5 @@
-import AccessPolicy
 import BridgesContract
-import Contracts
-import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 
 /// What this member's checkpoint key signs when it is given up.
 extension BridgeLedger: IntentValidator {

@@ -1,12 +1,7 @@
 import BridgesContract
+import CairnKit
 import Channels
 import ChannelsContract
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Replication
 import StandardContracts
 
 /// Proves this ledger's entries to a bridged network, and submits that network's proofs.

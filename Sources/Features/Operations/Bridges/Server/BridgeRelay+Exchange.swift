@@ -1,8 +1,6 @@
 import BridgesContract
+import CairnKit
 import ChannelsContract
-import Contracts
-import LedgerCore
-import NodeSupport
 
 /// Requests and responses both carry messages and receipts. A proof must extend the last accepted
 /// one, so relays race; this way the winner does the loser's work too.

@@ -1,13 +1,7 @@
 import BridgesContract
+import CairnKit
 import Channels
 import ChannelsContract
-import CivilTime
-import Contracts
-import FeatureKit
-import LedgerCore
-import NodeSupport
-import Ordering
-import Synchronization
 
 /// Decides when to exchange proofs with bridged networks, in one task for each.
 /// What is left to do stands on the ledger, so any member's relay can take over at any point.

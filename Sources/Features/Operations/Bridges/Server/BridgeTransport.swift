@@ -1,9 +1,6 @@
 import BridgesContract
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import NodeSupport
-import Ordering
-import Synchronization
 
 /// Posts to the nodes of a bridged network, none of which is trusted.
 final class BridgeTransport: Sendable {

@@ -1,11 +1,5 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
+package import CairnKit
 import ChannelsContract
-import Contracts
-import FHIR
-import LedgerCore
-import NodeSupport
 
 extension ChannelsFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,10 +1,5 @@
+import CairnKit
 import ChannelsContract
-import CivilTime
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 
 /// Anchors a channel some time after it has changed. An idle channel costs main nothing.
 struct AnchorWorker: ChannelWorker {

@@ -1,12 +1,5 @@
-import ChainStore
+package import CairnKit
 package import ChannelsContract
-package import Contracts
-package import FeatureKit
-package import LedgerCore
-package import LedgerRuntime
-import NodeSupport
-import Proofs
-import Replication
 
 /// The parts of proofs between ledgers.
 extension ChannelLedger {

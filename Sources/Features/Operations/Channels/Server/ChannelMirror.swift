@@ -1,11 +1,5 @@
+package import CairnKit
 import ChannelsContract
-import CivilTime
-package import Contracts
-package import FeatureKit
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Synchronization
 
 /// Relays main's members, nodes, staff and settings to each channel, by proof.
 package final class ChannelMirror: Sendable {

@@ -1,11 +1,5 @@
+package import CairnKit
 package import ChannelsContract
-package import Contracts
-package import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-package import Proofs
-import Replication
 
 /// Anchors channels on main, and proves entries of one ledger to the contracts of another.
 package struct ChannelProofs: Sendable {

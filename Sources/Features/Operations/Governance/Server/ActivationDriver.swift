@@ -1,8 +1,4 @@
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import Ordering
+import CairnKit
 
 /// Adds blocks to an idle ledger while an activation is pending. Blocks are made only for
 /// transactions, so its height would otherwise never come.

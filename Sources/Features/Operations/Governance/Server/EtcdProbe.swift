@@ -1,6 +1,5 @@
+import CairnKit
 import Etcd
-import LedgerCore
-import NodeSupport
 
 /// Checks that this node could order on an etcd cluster: it writes a key at the first endpoint and
 /// reads it at each, with the node's own certificates.

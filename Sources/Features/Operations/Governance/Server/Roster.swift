@@ -1,6 +1,4 @@
-import CivilTime
-import FeatureKit
-package import LedgerCore
+package import CairnKit
 
 /// What administrators know of their member's people beside the ledger. It grants nothing.
 package final class Roster: Sendable {

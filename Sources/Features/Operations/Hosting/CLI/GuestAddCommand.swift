@@ -1,13 +1,5 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import Contracts
-import FHIR
+import CairnKit
 import Glibc
-import HTTPKit
-import LedgerCore
-import NodeSupport
-import Replication
 
 struct GuestAddCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

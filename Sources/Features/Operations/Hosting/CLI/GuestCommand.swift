@@ -1,10 +1,5 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import FHIR
+package import CairnKit
 import Glibc
-import Identity
-import NodeSupport
 
 extension HostingFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

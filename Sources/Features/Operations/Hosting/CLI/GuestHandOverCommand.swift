@@ -1,10 +1,5 @@
-import ArgumentParser
 import Backup
-import CLIKit
-import CairnClient
-import FHIR
-import Identity
-import NodeSupport
+import CairnKit
 
 struct GuestHandOverCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,4 @@
-import FHIR
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 /// `DIR/guests/NAME`: all that a host keeps of a guest.
 ///

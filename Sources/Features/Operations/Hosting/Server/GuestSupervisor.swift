@@ -1,8 +1,6 @@
+import CairnKit
 import ChildProcess
-import FeatureKit
 import Glibc
-import NodeSupport
-import Synchronization
 
 /// Keeps a `cairn serve` running for each guest that should run.
 final class GuestSupervisor: BackgroundWorker {

@@ -1,9 +1,5 @@
-package import ArgumentParser
 import Backup
-package import CLIKit
-import CairnClient
-import FHIR
-import LedgerCore
+package import CairnKit
 
 /// `cairn escrow`
 struct EscrowCommand: ParsableCommand {

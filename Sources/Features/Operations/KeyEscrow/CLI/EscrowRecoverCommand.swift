@@ -1,11 +1,6 @@
-import ArgumentParser
 import Backup
-import CLIKit
-import CairnClient
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import NodeSupport
 
 struct EscrowRecoverCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,4 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import Identity
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 struct EscrowReleaseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,11 +1,5 @@
-import CLIKit
-import CairnClient
-package import FeatureKit
+package import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerRuntime
-import NodeSupport
-import Synchronization
 
 /// Ties what members keep for each other to the client that speaks to their nodes.
 package enum EscrowWiring {

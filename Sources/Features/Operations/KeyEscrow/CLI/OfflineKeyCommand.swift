@@ -1,6 +1,4 @@
-import ArgumentParser
-import CLIKit
-import Identity
+import CairnKit
 
 struct OfflineKeyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,12 +1,8 @@
 import Backup
 package import BreakGlass
-package import FeatureKit
+package import CairnKit
 import FoundationEssentials
-import LedgerCore
-package import LedgerRuntime
-import NodeSupport
 import Sharing
-import Synchronization
 
 extension BreakGlassService {
     /// Gives another member's node, where the glass was broken, this node's part of an emergency

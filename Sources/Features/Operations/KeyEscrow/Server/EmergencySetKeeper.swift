@@ -1,15 +1,7 @@
 import Backup
-import Contracts
-import Crypto
-package import FeatureKit
+package import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 import Sharing
-import Vault
-import struct LedgerCore.Digest
 
 /// Has the holders of this member's keys keep its patients' emergency sets, too, where its operator
 /// wants that: for the day on which its node is away.

@@ -1,14 +1,8 @@
 import Backup
 import BreakGlass
-import Crypto
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Ordering
 import Sharing
-import struct LedgerCore.Digest
 
 /// Opens the emergency set of a patient whose custodian's node does not answer: what other members'
 /// nodes keep of it, put together out of as many parts as that takes.

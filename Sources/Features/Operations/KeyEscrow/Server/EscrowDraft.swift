@@ -1,13 +1,6 @@
 import Backup
-import Crypto
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Vault
-import VaultSharing
-import struct LedgerCore.Digest
 
 /// This member's keys as they are now, made ready for those who shall keep them: one file, sealed
 /// under a secret that nobody keeps, and for each holder a part of that secret, sealed to its node.

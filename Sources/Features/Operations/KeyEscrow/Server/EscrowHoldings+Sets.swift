@@ -1,12 +1,7 @@
 import Backup
-import AccessPolicy
-import Crypto
+package import CairnKit
 import FoundationEssentials
 import Glibc
-package import LedgerCore
-import NodeSupport
-import Synchronization
-package import struct LedgerCore.Digest
 
 /// Emergency sets of other members' patients: `DIR/keys/sets/MEMBER/ID.set`, which no part opens
 /// alone, `ID.part`, this node's part of what does, and for each identifier of the patient a file

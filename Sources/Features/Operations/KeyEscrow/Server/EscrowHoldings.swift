@@ -1,15 +1,7 @@
 import Backup
-import Crypto
-package import FeatureKit
+package import CairnKit
 import FoundationEssentials
 import Glibc
-import Identity
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Synchronization
-package import struct LedgerCore.Digest
 
 /// What this node keeps of other members' keys: for each deposit `DIR/escrow/MEMBER/ID.keys`, a
 /// file that no part opens alone, and `DIR/keys/escrow/MEMBER/ID.part`, its part of what does.

@@ -1,15 +1,8 @@
 package import Backup
-import Contracts
+package import CairnKit
 import FoundationEssentials
 import Glibc
-import Identity
-import LedgerCore
-package import LedgerRuntime
-import NodeSupport
-import RecordStore
 import SwiftProtobuf
-import Vault
-import struct LedgerCore.Digest
 
 /// Keeps this member's keys with other members as its operator wants it.
 ///

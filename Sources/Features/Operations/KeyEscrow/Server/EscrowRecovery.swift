@@ -1,13 +1,7 @@
 package import Backup
-import Crypto
+package import CairnKit
 import FoundationEssentials
 import Glibc
-package import Identity
-package import LedgerCore
-package import NodeSupport
-import Vault
-import VaultSharing
-package import struct LedgerCore.Digest
 
 /// Puts a member's keys together again out of what their holders let go.
 ///

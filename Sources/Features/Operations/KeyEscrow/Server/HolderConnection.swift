@@ -1,5 +1,4 @@
-package import LedgerCore
-package import LedgerRuntime
+package import CairnKit
 
 /// A connection to another member's node that keeps keys for this one. The transport itself is
 /// handed in: this target knows no network.

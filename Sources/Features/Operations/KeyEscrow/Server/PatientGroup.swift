@@ -1,7 +1,5 @@
 import Backup
-import LedgerCore
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// Patients in groups, by the first 13 bits of their pseudonyms, which are drawn at random: of two
 /// million some 250 are in each.

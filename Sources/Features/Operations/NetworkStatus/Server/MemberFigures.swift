@@ -1,8 +1,4 @@
-import Contracts
-package import FeatureKit
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
+package import CairnKit
 
 /// Another member's status and usage, for other features.
 package struct MemberFigures: Codable, Sendable {

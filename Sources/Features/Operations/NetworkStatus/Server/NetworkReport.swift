@@ -1,11 +1,5 @@
-import CLIKit
-import Contracts
+import CairnKit
 import EtcdOrdering
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Replication
 
 /// The network as this node sees it: the response of `GET /api/v1/network/status`, and the source
 /// of the page's sections.

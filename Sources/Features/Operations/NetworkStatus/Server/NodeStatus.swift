@@ -1,5 +1,5 @@
+import CairnKit
 import FoundationEssentials
-import NodeSupport
 
 /// What a node reports about itself. It is neither signed nor checked, and decides nothing.
 struct NodeStatus: Codable, Equatable, Sendable {

@@ -1,7 +1,6 @@
+import CairnKit
 import CoreFoundation
 import Glibc
-import NodeSupport
-import Synchronization
 
 /// Measures this process's CPU time and the size of its data directory.
 final class ResourceMeter: Sendable {

@@ -1,15 +1,5 @@
-import AccessPolicy
-import CLIKit
-import Contracts
+import CairnKit
 import EtcdOrdering
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Ordering
-import RecordStore
-import Replication
-import Synchronization
 
 /// Swaps statuses with every node whose address is known. Those relay the statuses of the others,
 /// which on `local` ordering is how followers learn of each other.

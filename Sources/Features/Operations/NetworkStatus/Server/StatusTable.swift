@@ -1,5 +1,4 @@
-import CivilTime
-import LedgerCore
+import CairnKit
 
 /// The newest status of each other node.
 struct StatusTable: Sendable {

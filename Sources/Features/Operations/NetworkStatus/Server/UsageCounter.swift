@@ -1,9 +1,5 @@
-import FHIR
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Synchronization
 
 /// What a member's nodes have added to the ledger.
 struct Usage: Codable, Equatable, Sendable {

@@ -1,6 +1,4 @@
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 
 /// The response of `GET /api/v1/network/usage`.
 struct UsageReport: Codable, Sendable {

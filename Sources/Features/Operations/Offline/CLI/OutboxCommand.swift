@@ -1,10 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import FHIR
-import Identity
-import LedgerCore
-import NodeSupport
+package import CairnKit
 
 extension OfflineFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,15 +1,6 @@
-import CivilTime
-import AccessPolicy
+import CairnKit
 import Consent
-import Contracts
-import FeatureKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import OfflineWrites
-import RecordStore
-import Synchronization
 
 /// Keys, roles and attributes that were revoked while the site was offline.
 ///

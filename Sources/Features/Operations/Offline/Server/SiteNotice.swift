@@ -1,15 +1,5 @@
-import AccessPolicy
+package import CairnKit
 import Consent
-package import ConsoleKit
-import FeatureKit
-package import HTTPKit
-package import HTTPTypes
-package import Identity
-import LedgerCore
-import Localization
-import NodeSupport
-import OfflineWrites
-import SignIn
 
 extension OfflineFeature: SiteNoticeContributor, LogInPageContributor {
     package static func logInSection(for head: HTTPRequest, _ handlers: Handlers) -> PageSection? {

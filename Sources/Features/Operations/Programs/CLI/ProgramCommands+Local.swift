@@ -1,9 +1,5 @@
-import ArgumentParser
-import CLIKit
-import Contracts
-import FHIR
+import CairnKit
 import FoundationEssentials
-import LedgerCore
 import ProgramsContract
 
 /// The commands that need no node.

@@ -1,10 +1,4 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import Contracts
-import FHIR
-import LedgerCore
-import NodeSupport
+import CairnKit
 import ProgramsContract
 
 /// The commands that call and read a deployed program.

@@ -1,10 +1,5 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import NodeSupport
 import ProgramsContract
 
 /// The commands that need a majority of the channel's members.

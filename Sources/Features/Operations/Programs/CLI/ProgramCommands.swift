@@ -1,8 +1,5 @@
-package import ArgumentParser
-package import CLIKit
-import Contracts
+package import CairnKit
 import FoundationEssentials
-import LedgerCore
 import ProgramsContract
 
 extension ProgramsFeature: CommandProvider {

@@ -1,5 +1,5 @@
-import ArgumentParser
 import CFeatureFiles
+import CairnKit
 
 /// The project that `cairn program new` writes: the same counter in each language. The files are in
 /// the feature's `Embedded` folder.

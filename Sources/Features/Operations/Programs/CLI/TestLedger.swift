@@ -1,5 +1,4 @@
-import Contracts
-import LedgerCore
+import CairnKit
 import ProgramsContract
 import StandardContracts
 import SwiftProtobuf

@@ -1,6 +1,4 @@
-import CLIKit
-import FHIR
-import LedgerCore
+import CairnKit
 
 /// One element of a program's `tests.json`. See docs/guides/programs.md.
 struct TestStep {

@@ -1,10 +1,4 @@
-import AccessPolicy
-import CivilTime
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 import ProgramsContract
 
 /// Keeps a node from submitting what would halt it: it compiles a module before it uploads or votes

@@ -1,13 +1,6 @@
-import ChainStore
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 import ProgramsContract
 import StandardContracts
-import Synchronization
-import Threads
 
 /// Compiles and queries programs outside blocks, so that the ledger need not wait for it.
 final class ProgramRunner: BackgroundWorker, ChannelWorker {

@@ -1,8 +1,4 @@
-import CLIKit
-import CairnClient
-import FHIR
-import LedgerCore
-import NodeSupport
+import CairnKit
 import StandardContracts
 
 extension PublicAnchorFeature: PublicAnchorVerifier {

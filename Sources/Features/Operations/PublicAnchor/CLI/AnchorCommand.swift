@@ -1,16 +1,6 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import Contracts
-import Crypto
+package import CairnKit
 import FoundationEssentials
-import HTTPKit
-import Identity
-import LedgerCore
-import NodeSupport
 import StudiesContract
-
-import struct LedgerCore.Digest
 
 extension PublicAnchorFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

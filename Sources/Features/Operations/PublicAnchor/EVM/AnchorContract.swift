@@ -1,7 +1,5 @@
 import CFeatureFiles
-import FHIR
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 /// A deployment of Deploy/evm/anchor.vy, as of one block.
 struct AnchorContract: Sendable {

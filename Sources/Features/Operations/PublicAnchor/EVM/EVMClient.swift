@@ -1,8 +1,4 @@
-import CairnClient
-import FHIR
-import LedgerCore
-import NodeSupport
-import Ordering
+import CairnKit
 
 /// Ethereum's JSON-RPC. Every failure is a `NodeError` in fixed words, since those of the endpoint
 /// and of the HTTP client may repeat the URL.

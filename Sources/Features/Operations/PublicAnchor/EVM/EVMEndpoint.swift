@@ -1,7 +1,4 @@
-import CLIKit
-import CairnClient
-import FHIR
-import LedgerCore
+import CairnKit
 
 /// Where a chain is reached. The URL often contains an API key, so no message repeats any of it.
 package struct EVMEndpoint: Sendable {

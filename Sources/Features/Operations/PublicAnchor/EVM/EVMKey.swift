@@ -1,5 +1,5 @@
 import CEthereum
-import NodeSupport
+import CairnKit
 
 /// What a transaction does.
 struct EVMCall: Sendable {

@@ -1,6 +1,5 @@
 import CEthereum
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 /// The Keccak-256 hash that Ethereum uses, which differs from SHA3-256.
 func keccak256(_ message: some Collection<UInt8>) -> [UInt8] {

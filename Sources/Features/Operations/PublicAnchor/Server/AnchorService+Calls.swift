@@ -1,7 +1,4 @@
-import FeatureKit
-import LedgerCore
-import MemberCalls
-import NodeSupport
+import CairnKit
 
 /// What a payer tells the payee, first before the hash is public.
 struct Announcement: Codable, Sendable {

@@ -1,9 +1,4 @@
-import CivilTime
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Synchronization
+import CairnKit
 
 extension AnchorService {
     /// The time allowed for getting a transaction onto the chain.

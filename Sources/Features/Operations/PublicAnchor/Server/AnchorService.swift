@@ -1,15 +1,4 @@
-import CairnClient
-import Contracts
-import FHIR
-import FeatureKit
-import LedgerAPI
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import RecordStore
-import Replication
-import Synchronization
+import CairnKit
 
 /// Brings the chain in line with the ledger and the stored payments. No write waits for it.
 ///

@@ -1,8 +1,4 @@
-import FeatureKit
-import HTTPKit
-import LedgerCore
-import NodeSupport
-import Synchronization
+import CairnKit
 
 final class AnchorStores: Sendable {
     /// One value, named by the member's id.

@@ -1,8 +1,5 @@
-import CairnClient
-import FeatureKit
+import CairnKit
 import Insurance
-import LedgerCore
-import NodeSupport
 
 /// Ties `cairn claim pay` and `confirm` to the locks, also on a node that now has no endpoint.
 struct ClaimLocks: ClaimEscrow {

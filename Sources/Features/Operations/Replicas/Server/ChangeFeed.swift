@@ -1,8 +1,4 @@
-import Ordering
-import HTTPKit
-import LedgerCore
-import NodeSupport
-import Synchronization
+import CairnKit
 
 /// The primary's changes that replicas have yet to fetch, and how far each replica is.
 ///

@@ -1,13 +1,4 @@
-import AccessPolicy
-import ChainStore
-import KeyValue
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Synchronization
-import Vault
-import VaultSharing
+import CairnKit
 
 /// Keeps a replica's index and access rules in step with the copies that other members share. No
 /// block brings those: they are found by their rows in the keystore.

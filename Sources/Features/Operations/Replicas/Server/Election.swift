@@ -1,6 +1,6 @@
+import CairnKit
 import Etcd
 import FoundationEssentials
-import LedgerCore
 
 /// One process's time as the primary, and the nodes that have the keys of all its writes. Only
 /// these may take over.

@@ -1,10 +1,4 @@
-import CivilTime
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Synchronization
+import CairnKit
 
 /// People whose newest break-glass access was at another node of the member. What it opens stands
 /// in that node's journal alone, so a replica forwards their reads while it lasts.

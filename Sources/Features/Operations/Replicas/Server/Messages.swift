@@ -1,6 +1,5 @@
+import CairnKit
 import FoundationEssentials
-import KeyValue
-import LedgerCore
 
 /// What a replica copies from the primary, as rows in the order of their keys.
 enum Table: String, Codable, Sendable {

@@ -1,11 +1,5 @@
-import CLIKit
-import CairnClient
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Synchronization
 
 /// The connections to a primary. Forwarded requests have their own, since they wait for the feed.
 struct PrimaryLink: Sendable {

@@ -1,16 +1,6 @@
-import Ordering
-import CLIKit
-import ChainStore
-import Contracts
+import CairnKit
 import Erasure
 import Etcd
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Synchronization
-import Threads
-import Vault
 
 /// How a node finds its role when it starts.
 extension ReplicaGroup {

@@ -1,18 +1,7 @@
-import Ordering
-import Contracts
+import CairnKit
 import Etcd
 import EtcdOrdering
-import FeatureKit
 import FoundationEssentials
-import KeyValue
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Replication
-import Synchronization
-import Threads
-import Vault
 
 /// What the primary does: it holds the lease, keeps the list of replicas, and waits for them.
 extension ReplicaGroup {

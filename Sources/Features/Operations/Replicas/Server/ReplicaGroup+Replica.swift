@@ -1,16 +1,6 @@
-import AccessAudit
+import CairnKit
 import Erasure
 import FoundationEssentials
-import KeyValue
-import LedgerCore
-import LedgerRuntime
-import Logging
-import NodeSupport
-import Ordering
-import RecordStore
-import Synchronization
-import Threads
-import Vault
 
 /// What a replica does until it takes over or stops.
 extension ReplicaGroup {

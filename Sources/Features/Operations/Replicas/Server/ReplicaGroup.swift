@@ -1,19 +1,6 @@
-import Ordering
-import AccessPolicy
-import CairnClient
-import Contracts
+import CairnKit
 import Erasure
 import Etcd
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import Logging
-import NodeSupport
-import RecordStore
-import Replication
-import Synchronization
-import Threads
-import Vault
 
 /// This node among those of its member.
 ///

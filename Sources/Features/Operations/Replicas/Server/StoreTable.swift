@@ -1,7 +1,4 @@
-import FeatureKit
-import KeyValue
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 /// The files of the replicated feature stores, as rows. They travel encrypted as they are, since
 /// the nodes of a member have the same storage root key.

@@ -1,9 +1,6 @@
+import CairnKit
 import CoreFoundation
 import Glibc
-import KeyValue
-import LedgerCore
-import NodeSupport
-import Vault
 
 /// Reads what a replica copies, page by page.
 struct Tables: Sendable {

@@ -1,13 +1,5 @@
-import AccessAudit
+import CairnKit
 import FoundationEssentials
-import Identity
-import KeyValue
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Synchronization
-import Threads
-import Vault
 
 /// Keeps a replica's keystore, catalogue and feature stores like the primary's.
 ///

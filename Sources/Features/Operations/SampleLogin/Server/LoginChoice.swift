@@ -1,5 +1,5 @@
+import CairnKit
 import FoundationEssentials
-import NodeSupport
 
 /// A sample person whom the login page offers. `cairn demo` writes the list into each node's data
 /// directory.

@@ -1,5 +1,5 @@
+import CairnKit
 import FoundationEssentials
-import NodeSupport
 
 /// The switch for the clinic's network link, as a file in each node's data directory. The clinic's
 /// page sets it, and `cairn demo`, which carries that traffic, follows it.

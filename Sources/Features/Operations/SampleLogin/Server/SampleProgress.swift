@@ -1,5 +1,5 @@
+import CairnKit
 import FoundationEssentials
-import NodeSupport
 
 /// How far `cairn demo` is with its set-up, as a file in the first member's data directory.
 package struct SampleProgress: Codable, Sendable {

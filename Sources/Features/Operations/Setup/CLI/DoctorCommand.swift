@@ -1,7 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import NodeSupport
+package import CairnKit
 
 extension SetupFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,14 +1,4 @@
-import CLIKit
-import ConsoleKit
-import Contracts
-import FeatureKit
-import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
+import CairnKit
 import Terminology
 
 /// The steps from a new node to a working clinic.

@@ -1,13 +1,6 @@
 import Backup
-import CivilTime
+import CairnKit
 import Erasure
-import FHIR
-import FeatureKit
-import HTTPKit
-import LedgerCore
-import NodeSupport
-import RecordStore
-import Vault
 
 /// Whether the records would survive the loss of a disk.
 extension Doctor {

@@ -1,16 +1,6 @@
+import CairnKit
 import ChildProcess
-import CivilTime
-import ConsoleKit
 import EtcdOrdering
-import FHIR
-import FeatureKit
-import HTTPKit
-import Identity
-import LedgerRuntime
-import NodeSupport
-import OfflineWrites
-import Replication
-import SignIn
 
 /// The checks of `cairn doctor`. The node makes them, since its view of the machine is what counts.
 struct Doctor: RouteHandler {

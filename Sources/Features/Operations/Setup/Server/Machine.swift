@@ -1,6 +1,6 @@
 import CTimex
+import CairnKit
 import Glibc
-import NodeSupport
 
 /// What the operating system says about disks, files and the clock.
 enum Machine {

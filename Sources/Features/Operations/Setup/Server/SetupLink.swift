@@ -1,9 +1,4 @@
-import FeatureKit
-package import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-package import NodeSupport
+package import CairnKit
 
 extension SetupFeature {
     /// The command that prints a login link for the first administrator.

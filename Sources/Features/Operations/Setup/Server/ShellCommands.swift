@@ -1,7 +1,4 @@
-import FeatureKit
-import HTTPKit
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 
 /// Command lines for this node that work from any folder on its machine.
 struct ShellCommands: RouteHandler {

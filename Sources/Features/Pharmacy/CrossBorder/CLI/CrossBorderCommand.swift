@@ -1,11 +1,6 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
+package import CairnKit
 import Insurance
-import LedgerCore
-import NodeSupport
 import Prescriptions
-import Vault
 
 extension CrossBorderFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,12 +1,6 @@
 import BridgesContract
-import CivilTime
-import Contracts
+import CairnKit
 import CrossBorderContract
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Ordering
-import RecordStore
 import SupplyChainContract
 
 /// This member's requests, or its locks.

@@ -1,23 +1,11 @@
-import AccessAudit
-import AccessPolicy
 import Bridges
 import BridgesContract
-import CivilTime
-import Contracts
+import CairnKit
 import CrossBorderContract
-import FHIR
-import FeatureKit
 import FoundationEssentials
-import HTTPKit
-import Identity
 import Insurance
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 import Prescriptions
 import PrescriptionsContract
-import RecordStore
-import SearchIndex
 
 /// At home: answers pharmacies abroad, and keeps each MedicationDispense in step with its lock.
 final class IssuerService: BridgeCallHandler {

@@ -1,6 +1,5 @@
-import HTTPKit
+import CairnKit
 import Insurance
-import LedgerCore
 import Prescriptions
 
 /// What a pharmacy asks in a prescription's home network.

@@ -1,18 +1,8 @@
-import AccessAudit
-import AccessPolicy
 import Bridges
 import BridgesContract
-import Contracts
+import CairnKit
 import CrossBorderContract
-import FHIR
-import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Notifications
 import Prescriptions
-import RecordStore
 import SupplyChainContract
 
 extension Notice.Kind {

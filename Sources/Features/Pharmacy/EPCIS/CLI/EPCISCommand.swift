@@ -1,8 +1,5 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
+package import CairnKit
 import FoundationEssentials
-import HTTPKit
 
 extension EPCISFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

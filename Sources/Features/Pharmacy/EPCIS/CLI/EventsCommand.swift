@@ -1,7 +1,4 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import FHIR
+import CairnKit
 
 struct EventsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

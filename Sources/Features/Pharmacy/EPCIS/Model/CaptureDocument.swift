@@ -1,6 +1,4 @@
-import FHIR
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 /// What a client sent for capture, checked event by event.
 struct CaptureDocument {

@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// What a capture does when some of its events are invalid or refused.
 package enum CaptureErrorBehaviour: String, CaseIterable, Codable, Sendable {

@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// An identifier in an event, whether it was written as an EPC URN or as a GS1 Digital Link.
 package enum EPC: Hashable, Sendable {

@@ -1,5 +1,4 @@
-import Contracts
-package import FHIR
+package import CairnKit
 
 /// A valid EPCIS event. Each property reads the JSON anew.
 package struct EPCISEvent: Sendable {

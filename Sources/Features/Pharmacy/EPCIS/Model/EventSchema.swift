@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// The rules of the JSON schema of EPCIS 2.0. What passes them can be returned in a valid response.
 enum EventSchema {

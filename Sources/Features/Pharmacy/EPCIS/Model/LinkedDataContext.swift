@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// A JSON-LD `@context`, which gives the prefixes of extensions their meaning. Remote contexts are
 /// passed on and never fetched.

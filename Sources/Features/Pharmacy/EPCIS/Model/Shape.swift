@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// What is wrong with a document, and where. It names fields and never quotes values.
 struct Violation: Error, CustomStringConvertible {

@@ -1,7 +1,5 @@
-import FHIR
+import CairnKit
 import FoundationEssentials
-import NodeSupport
-import SearchIndex
 
 /// Compares JSON values with a query's: as decimals or times where both are, else as text.
 struct Comparison: Sendable {

@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// A standard field that queries compare with a list of values.
 struct EventField: Sendable {

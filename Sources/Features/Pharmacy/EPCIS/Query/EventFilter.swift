@@ -1,6 +1,4 @@
-import FHIR
-import NodeSupport
-import SearchIndex
+import CairnKit
 
 /// One parameter of a SimpleEventQuery.
 struct EventFilter: Sendable {

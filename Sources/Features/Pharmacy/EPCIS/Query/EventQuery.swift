@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// A SimpleEventQuery with its order and page.
 struct EventQuery: Sendable {

@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// A sender's own field, as a query parameter names it: `INNER_ILMD_example:grade`.
 struct ExtensionField: Sendable {

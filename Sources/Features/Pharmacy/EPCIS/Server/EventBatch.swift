@@ -1,6 +1,4 @@
-import FHIR
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// The content of the repository's records.
 ///

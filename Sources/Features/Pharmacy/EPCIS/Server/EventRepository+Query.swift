@@ -1,7 +1,4 @@
-import FHIR
-import NodeSupport
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// Events that a query found.
 struct EventPage: Sendable {

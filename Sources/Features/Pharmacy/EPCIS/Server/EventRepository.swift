@@ -1,14 +1,4 @@
-import Contracts
-import FHIR
-import HTTPKit
-import Hummingbird
-package import Identity
-import LedgerCore
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Synchronization
-import Threads
+package import CairnKit
 
 /// One member's EPCIS events and capture jobs. It checks no roles: its callers do.
 package final class EventRepository: Sendable {

@@ -1,6 +1,4 @@
-import CivilTime
-import FHIR
-import LedgerCore
+import CairnKit
 
 /// Compares directions with the limits of one ingredient.
 struct DoseCheck {

@@ -1,4 +1,4 @@
-package import LedgerCore
+package import CairnKit
 
 /// What the check knows of a patient: what one caller may read, at all members.
 package struct MedicationProfile: Sendable {

@@ -1,5 +1,4 @@
-import ConsoleKit
-package import FHIR
+package import CairnKit
 import Terminology
 
 /// A medicine or an allergen, as it was entered or recorded.

@@ -1,4 +1,4 @@
-package import FHIR
+package import CairnKit
 
 extension SafetyAlert {
     private static let actCodes = "http://terminology.hl7.org/CodeSystem/v3-ActCode"

@@ -1,4 +1,4 @@
-package import LedgerCore
+package import CairnKit
 
 /// Something that a prescriber or pharmacist should know.
 package struct SafetyAlert: Codable, Hashable, Sendable {

@@ -1,14 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
+import CairnKit
 import Foundation
-import HTTPKit
-import Identity
-import LedgerCore
-import NodeSupport
-import RecordStore
-import Replication
 
 /// One call of the site's CDS Hooks service. It sends no name or identifier, and no record that is
 /// sensitive or that the caller may not export.

@@ -1,5 +1,4 @@
-import FHIR
-import Identity
+import CairnKit
 
 /// The site's CDS Hooks service for `order-sign`, as `cds-hooks.json` names it.
 struct CDSService: Sendable {

@@ -1,5 +1,4 @@
-package import ConsoleKit
-import Localization
+package import CairnKit
 
 extension HTML {
     /// The alerts, what was not checked, and whose formulary it is.

@@ -1,16 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
-import ConsoleKit
-import Contracts
-import FHIR
-import FHIRSearch
-import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+import CairnKit
 
 extension MedicationProfile {
     private static let subjects: KeyValuePairs = [

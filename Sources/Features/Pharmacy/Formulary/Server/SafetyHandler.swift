@@ -1,8 +1,4 @@
-import FHIR
-package import HTTPKit
-package import LedgerCore
-package import NodeSupport
-package import RecordStore
+package import CairnKit
 import Terminology
 
 /// The safety check for one request's caller, which other features' handlers use.

@@ -1,5 +1,5 @@
+import CairnKit
 import Foundation
-import Synchronization
 
 /// The lower-case words, numbers and signs of a text, from which patterns are taken one by one.
 /// What no pattern takes is what was not understood.

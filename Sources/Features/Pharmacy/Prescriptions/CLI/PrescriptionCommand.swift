@@ -1,11 +1,6 @@
+package import CairnKit
 import Formulary
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import LedgerCore
-import NodeSupport
 import PrescriptionsContract
-import Vault
 
 extension PrescriptionsFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

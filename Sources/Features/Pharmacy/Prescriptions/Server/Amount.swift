@@ -1,7 +1,4 @@
-import ConsoleKit
-import FHIR
-import HTTPKit
-import Localization
+import CairnKit
 import PrescriptionsContract
 
 /// A quantity of a medicine, exact to three decimal places.

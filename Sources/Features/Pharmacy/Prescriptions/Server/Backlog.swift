@@ -1,13 +1,6 @@
-import CivilTime
-import Contracts
+import CairnKit
 import Erasure
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 import PrescriptionsContract
-import RecordStore
-import Synchronization
 
 /// What the background worker has to look at. It is kept in memory, and found again after a start.
 final class Backlog: Sendable {

@@ -1,14 +1,6 @@
-import AccessPolicy
-import CivilTime
-import Contracts
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Ordering
 import PrescriptionsContract
-import RecordStore
 import SupplyChain
 import SupplyChainContract
 import SwiftProtobuf

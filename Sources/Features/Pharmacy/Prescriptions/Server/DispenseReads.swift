@@ -1,11 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FeatureKit
-import LedgerCore
+import CairnKit
 import PrescriptionsContract
-import RecordStore
-import Synchronization
 
 /// Has a pharmacy's reads of its own dispenses reported to the prescriber's member, like reads of
 /// copies. The patient has no account at the pharmacy, and sees her access log there.

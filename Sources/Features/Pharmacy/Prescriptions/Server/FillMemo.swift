@@ -1,10 +1,6 @@
-import Crypto
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import LedgerRuntime
 import PrescriptionsContract
-import RecordStore
 import SupplyChainContract
 
 /// Encrypts what a pharmacy keeps on a ledger about one fill or pack.

@@ -1,22 +1,7 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import Crypto
-import FHIR
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import OfflineWrites
 import PrescriptionsContract
-import RecordStore
-import SearchIndex
 import Sharing
-import Vault
-
-import struct LedgerCore.Digest
 
 /// What a pharmacy's node asks the prescriber's.
 struct PrescriptionQuestion: Codable, Sendable {

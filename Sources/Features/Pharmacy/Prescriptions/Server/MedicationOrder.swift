@@ -1,8 +1,5 @@
-import ConsoleKit
+import CairnKit
 import Formulary
-import FHIR
-import LedgerCore
-import NodeSupport
 import PrescriptionsContract
 
 /// A MedicationRequest, whole or as far as a pharmacy sees it.

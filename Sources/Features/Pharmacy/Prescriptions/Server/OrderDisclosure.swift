@@ -1,6 +1,4 @@
-import FHIR
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 /// The elements of a MedicationRequest that a pharmacy may see, with the hashes that tie them to
 /// the prescriber's signature (docs/reference/proof-format.md, "Disclosures").

@@ -1,13 +1,6 @@
-import CLIKit
-import Contracts
+import CairnKit
 import Erasure
-import FHIR
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 import PrescriptionsContract
-import RecordStore
-import SearchIndex
 import Sharing
 
 extension Pharmacy {

@@ -1,12 +1,5 @@
-import Contracts
-import FeatureKit
-import FHIR
-import Identity
-import LedgerCore
-import LedgerRuntime
+import CairnKit
 import PrescriptionsContract
-import RecordStore
-import SearchIndex
 import Sharing
 import SupplyChainContract
 

@@ -1,21 +1,9 @@
-import FeatureKit
+import CairnKit
 import Formulary
-import SupplyChain
-import AccessPolicy
-import Contracts
-import Crypto
-import FHIR
-import Identity
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
 import PrescriptionsContract
-import RecordStore
 import Sharing
+import SupplyChain
 import SupplyChainContract
-
-import struct LedgerCore.Digest
 
 /// The dispensing side: redeems tokens, wherever they were issued.
 ///

@@ -1,15 +1,6 @@
+import CairnKit
 import Formulary
-import AccessAudit
-import AccessPolicy
-import FHIR
-import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 import PrescriptionsContract
-import RecordStore
-import SearchIndex
 
 /// One request about prescriptions, with the caller's view of the records.
 struct PrescriptionHandler: RouteHandler {

@@ -1,13 +1,5 @@
-import AccessPolicy
-import ChainStore
-import CivilTime
-import Contracts
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Ordering
+import CairnKit
 import PrescriptionsContract
-import RecordStore
 
 /// This node's reads of the contract's state, and its commands.
 struct PrescriptionLedger: Sendable {

@@ -1,9 +1,5 @@
-import Crypto
-import LedgerCore
-import NodeSupport
+import CairnKit
 import PrescriptionsContract
-
-import struct LedgerCore.Digest
 
 /// What the patient shows at a pharmacy: the id of the MedicationRequest's record, and a secret.
 struct PrescriptionToken: Equatable, Sendable {

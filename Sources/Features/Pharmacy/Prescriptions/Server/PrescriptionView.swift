@@ -1,7 +1,4 @@
-import FHIR
-import LedgerCore
-import Localization
-import NodeSupport
+import CairnKit
 import PrescriptionsContract
 
 /// A prescription with its state on the ledger, for the API and the console.

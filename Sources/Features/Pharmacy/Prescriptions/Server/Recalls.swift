@@ -1,15 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
-import Contracts
-import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import Notifications
-import RecordStore
-import SearchIndex
+import CairnKit
 import SupplyChainContract
 
 extension Notice.Kind {

@@ -1,6 +1,4 @@
-import ArgumentParser
-import CLIKit
-import LedgerCore
+import CairnKit
 import SupplyChainContract
 
 extension PackCommand {

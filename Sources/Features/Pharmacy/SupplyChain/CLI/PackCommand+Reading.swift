@@ -1,7 +1,4 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import FHIR
+import CairnKit
 import SupplyChainContract
 
 extension PackCommand {

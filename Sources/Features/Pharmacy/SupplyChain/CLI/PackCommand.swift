@@ -1,8 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import FHIR
-import NodeSupport
+package import CairnKit
 
 extension SupplyChainFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,15 +1,7 @@
+import CairnKit
 import ChannelsContract
-import FHIR
-import FeatureKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import RecordStore
 import SupplyChainContract
-import Synchronization
 
 /// Finds the content behind tokens: in this member's records, else at the member that wrote it.
 ///

@@ -1,5 +1,4 @@
-package import FHIR
-import LedgerCore
+package import CairnKit
 import SupplyChainContract
 
 /// What the ledger knows only by a token. The member that wrote it keeps it as a FHIR record.

@@ -1,8 +1,6 @@
+import CairnKit
 import EPCIS
-import FHIR
 import FoundationEssentials
-import LedgerCore
-import NodeSupport
 import SupplyChainContract
 import SwiftProtobuf
 

@@ -1,11 +1,6 @@
-import Contracts
+import CairnKit
 import EPCIS
-import FHIR
-import FeatureKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import RecordStore
 import SupplyChainContract
 import SwiftProtobuf
 

@@ -1,10 +1,5 @@
-import Contracts
+import CairnKit
 import EPCIS
-import FHIR
-import FeatureKit
-import LedgerCore
-import MemberCalls
-import NodeSupport
 import SupplyChainContract
 
 /// Where a pack has been, from the events of all members that held it.

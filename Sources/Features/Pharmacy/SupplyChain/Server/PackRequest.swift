@@ -1,7 +1,5 @@
-import FHIR
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import NodeSupport
 import SupplyChainContract
 
 /// What a person can do with packs. The raw value names its route, its form and its command.

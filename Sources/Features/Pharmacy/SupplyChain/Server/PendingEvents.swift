@@ -1,14 +1,7 @@
-import Contracts
+package import CairnKit
 import EPCIS
-import FHIR
-package import FeatureKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import NodeSupport
-import RecordStore
 import SupplyChainContract
-import Synchronization
 
 /// The events of this node's own commands, from before their ledger step until they are stored.
 /// Without them a crash in between would lose the event, and with it new serial numbers.

@@ -1,12 +1,5 @@
-import CLIKit
+import CairnKit
 import EPCIS
-import FHIR
-import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 import SupplyChainContract
 import SwiftProtobuf
 

@@ -1,9 +1,4 @@
-import Contracts
-import FHIR
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import RecordStore
+import CairnKit
 import SupplyChainContract
 import SwiftProtobuf
 

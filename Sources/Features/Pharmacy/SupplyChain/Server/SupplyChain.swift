@@ -1,12 +1,5 @@
-package import Contracts
+package import CairnKit
 package import EPCIS
-package import FeatureKit
-package import Identity
-package import LedgerCore
-import LedgerRuntime
-package import MemberCalls
-import NodeSupport
-import RecordStore
 import SupplyChainContract
 import SwiftProtobuf
 

@@ -1,10 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import Contracts
-import FHIR
-import LedgerCore
-import NodeSupport
+package import CairnKit
 
 struct AccessLogCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,11 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FeatureKit
-import Identity
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
+package import CairnKit
 
 /// Whose audit events somebody looks at, and how much of them they see.
 struct AccessTrace {

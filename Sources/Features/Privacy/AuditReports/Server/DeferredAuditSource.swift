@@ -1,4 +1,4 @@
-package import LedgerCore
+package import CairnKit
 
 /// A service that reads all patients at once, and keeps a log of its own about that. Writing an
 /// audit event for each of them would take longer than the read.

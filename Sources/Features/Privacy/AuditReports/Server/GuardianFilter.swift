@@ -1,11 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FeatureKit
-import Identity
-import LedgerCore
-import RecordStore
-import Synchronization
+import CairnKit
 
 /// Keeps records that a guardian may not read, such as private ones, out of a ward's audit events.
 final class GuardianFilter: Sendable {

@@ -1,14 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
+package import CairnKit
 import Consent
-import Contracts
-import FHIR
-package import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 import ReleasesContract
 
 extension CairnNode {

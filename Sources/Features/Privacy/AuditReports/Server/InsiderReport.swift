@@ -1,7 +1,4 @@
-import AccessAudit
-import CivilTime
-import Contracts
-package import LedgerCore
+package import CairnKit
 
 /// Reads that a privacy officer should look at, each with its reasons. Pure: knows no clock and no
 /// store, and grows with readers and patients, not with receipts. docs/reference/access-rules.md

@@ -1,9 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import FHIR
-import LedgerCore
-import NodeSupport
+package import CairnKit
 
 /// `cairn emergency`
 struct EmergencyCommand: ParsableCommand {

@@ -1,9 +1,4 @@
-package import Contracts
-package import FeatureKit
-package import Identity
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
+package import CairnKit
 
 extension BreakGlassService: NoticeSource {
     package var contract: Contracts.Name { .emergency }

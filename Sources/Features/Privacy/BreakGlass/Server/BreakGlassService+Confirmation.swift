@@ -1,9 +1,4 @@
-import Identity
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Synchronization
+package import CairnKit
 
 extension BreakGlassService {
     /// By what whoever broke the glass showed that it was them.

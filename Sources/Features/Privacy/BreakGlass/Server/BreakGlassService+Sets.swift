@@ -1,9 +1,5 @@
-import FeatureKit
+package import CairnKit
 import FoundationEssentials
-package import LedgerCore
-import NodeSupport
-import RecordStore
-import Synchronization
 
 /// Emergencies while the node is away that keeps the records.
 extension BreakGlassService {

@@ -1,14 +1,4 @@
-import CivilTime
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Ordering
-import RecordStore
-import Replication
-import SearchIndex
-import Synchronization
-import Vault
-import VaultSharing
+package import CairnKit
 
 /// What an emergency waits for, and how long at most. Somebody may be dying meanwhile.
 extension BreakGlassService {

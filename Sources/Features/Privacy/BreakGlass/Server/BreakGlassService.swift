@@ -1,18 +1,4 @@
-package import AccessAudit
-import AccessPolicy
-import ChainStore
-import CivilTime
-package import Contracts
-import FHIR
-import FeatureKit
-import Identity
-package import LedgerCore
-import LedgerRuntime
-package import NodeSupport
-import RecordStore
-import Replication
-import SearchIndex
-package import Synchronization
+package import CairnKit
 
 /// Opens records in emergencies, whatever consents, objections and the ledger's state say, and
 /// keeps account of it.

@@ -1,11 +1,5 @@
-import CivilTime
-import Contracts
-import Crypto
+package import CairnKit
 import FoundationEssentials
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-package import struct LedgerCore.Digest
 
 /// An emergency: who opened whose records, and why.
 ///

@@ -1,16 +1,6 @@
-import AccessPolicy
-import Contracts
-import FeatureKit
+package import CairnKit
 import FoundationEssentials
 import Glibc
-package import LedgerCore
-package import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Synchronization
-import Vault
-import VaultSharing
 
 /// Emergencies on their way: to the ledger, and to the member whose records are wanted.
 extension BreakGlassService {

@@ -1,9 +1,4 @@
-import ChainStore
-import Crypto
-import LedgerCore
-import NodeSupport
-import Synchronization
-import struct LedgerCore.Digest
+import CairnKit
 
 /// What was opened in emergencies, on a disk of this node before anybody sees it: the ledger may
 /// not answer just then.

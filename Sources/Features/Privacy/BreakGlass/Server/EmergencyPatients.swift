@@ -1,8 +1,4 @@
-import AccessAudit
-package import AccessPolicy
-package import LedgerCore
-import LedgerRuntime
-import Synchronization
+package import CairnKit
 
 /// Finds whom a break-glass access was about, which only the audit log says.
 package final class EmergencyPatients: Sendable {

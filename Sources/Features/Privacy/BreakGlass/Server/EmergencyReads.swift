@@ -1,7 +1,4 @@
-import AccessAudit
-import Contracts
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 /// What this node's audit log has under one break-glass access.
 struct EmergencyReads: Sendable {

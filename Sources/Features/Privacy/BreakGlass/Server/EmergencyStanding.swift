@@ -1,4 +1,4 @@
-package import LedgerCore
+package import CairnKit
 
 extension WireEmergencyState {
     /// How its review stands: what it came to, or else `awaited`, then `overdue`, as soon as the

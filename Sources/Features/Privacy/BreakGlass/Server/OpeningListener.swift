@@ -1,4 +1,4 @@
-package import LedgerCore
+package import CairnKit
 
 /// Is told when a patient's records are opened in an emergency. A struct for the same reason as
 /// `Addressee`.

@@ -1,6 +1,4 @@
-import FeatureKit
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 /// What reviewers wrote about break-glass accesses. Free text stays off the ledger.
 struct ReviewNotes: Sendable {

@@ -1,8 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import Contracts
-import LedgerCore
+package import CairnKit
 
 /// `cairn consent`
 struct ConsentCommand: ParsableCommand {

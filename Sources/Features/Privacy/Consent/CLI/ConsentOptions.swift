@@ -1,9 +1,4 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import Contracts
-import FHIR
-import LedgerCore
+import CairnKit
 
 /// What somebody permits or forbids, to whom, and for how long.
 struct ConsentOptions: ParsableArguments {

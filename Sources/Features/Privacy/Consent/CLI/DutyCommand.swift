@@ -1,9 +1,4 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import Contracts
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 struct DutyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,4 @@
-import Contracts
-import FHIR
-package import LedgerCore
-import RecordStore
+package import CairnKit
 
 /// A consent as a FHIR R4 Consent, as IHE's Privacy Consent on FHIR (PCF) writes it. Whatever would
 /// narrow it and is not understood is refused: it would permit more than its author meant.

@@ -1,9 +1,5 @@
-import AccessPolicy
-import Contracts
+package import CairnKit
 import FoundationEssentials
-package import LedgerCore
-import NodeSupport
-import RecordStore
 
 /// What somebody wants to permit or forbid, before it is stamped.
 package struct ConsentDraft: Hashable, Sendable {

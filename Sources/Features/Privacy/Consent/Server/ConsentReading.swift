@@ -1,8 +1,4 @@
-import Contracts
-package import FHIR
-import LedgerCore
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 extension ConsentDocument {
     /// Exceptions and records of one consent: each decision about the patient looks at all of them.

@@ -1,6 +1,4 @@
-import Contracts
-import FHIR
-import LedgerCore
+import CairnKit
 
 /// What a FHIR Consent says of itself: when it was said, by whom and to whom, where that is signed,
 /// and which rules hold. It is kept as it came, beside what the ledger says, and decides nothing.

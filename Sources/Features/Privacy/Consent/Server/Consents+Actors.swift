@@ -1,8 +1,4 @@
-package import AccessPolicy
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 extension Consents {
     /// Whom a record of this member means in a consent: a Practitioner or their role, a CareTeam,

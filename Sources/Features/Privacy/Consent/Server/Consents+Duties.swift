@@ -1,9 +1,4 @@
-import AccessPolicy
-import Contracts
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 /// What laws demand, such as to report an infection: a privacy officer opens it with its statute,
 /// and it stands above what the patient says.

@@ -1,7 +1,4 @@
-import AccessPolicy
-import Contracts
-import LedgerCore
-import RecordStore
+import CairnKit
 
 /// What a consent is about, where that is a part of a patient's records.
 extension Consents {

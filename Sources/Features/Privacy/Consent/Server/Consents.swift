@@ -1,14 +1,5 @@
-package import AccessPolicy
-package import Contracts
-import FeatureKit
+package import CairnKit
 import FoundationEssentials
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-package import RecordStore
-import Synchronization
-package import Vault
-import VaultSharing
 
 /// What patients of this member permit and forbid. It keeps the terms before anybody stamps them,
 /// and holds this node to what the ledger has.

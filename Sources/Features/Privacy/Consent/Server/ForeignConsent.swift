@@ -1,12 +1,4 @@
-package import AccessPolicy
-package import ConsoleKit
-package import Contracts
-import FHIR
-import FeatureKit
-package import LedgerCore
-import Localization
-import NodeSupport
-package import RecordStore
+package import CairnKit
 
 /// A travel pass, as it is listed among a patient's consents. The ledger does not have it, since
 /// its grantee belongs to another network.

@@ -1,13 +1,5 @@
-package import AccessPolicy
-package import Contracts
-package import FeatureKit
+package import CairnKit
 import FoundationEssentials
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import OfflineWrites
-import RecordStore
-import Synchronization
 
 /// Permission that patients withdrew while the site was offline, by ending a consent or objecting.
 ///

@@ -1,9 +1,5 @@
-package import AccessPolicy
-import Contracts
+package import CairnKit
 import FoundationEssentials
-package import LedgerCore
-import LedgerRuntime
-import RecordStore
 
 /// The consent by which patients read one member's records in their account at another, their
 /// *home member*. It names their person there and nobody else.

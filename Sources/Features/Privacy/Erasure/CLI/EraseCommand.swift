@@ -1,9 +1,5 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import Contracts
+import CairnKit
 import Glibc
-import LedgerCore
 
 /// `cairn erase RECORD --ground GROUND --out CERTIFICATE`
 struct EraseCommand: AsyncParsableCommand {

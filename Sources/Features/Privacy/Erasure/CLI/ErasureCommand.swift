@@ -1,10 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import HTTPKit
-import Hummingbird
-import LedgerCore
-import NodeSupport
+package import CairnKit
 
 /// `cairn erasure`
 struct ErasureCommand: ParsableCommand {

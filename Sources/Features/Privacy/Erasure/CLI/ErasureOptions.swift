@@ -1,8 +1,4 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import Identity
-import LedgerCore
+import CairnKit
 
 extension SigningOptions {
     /// Stamps a command of the contract erasure and hands it in; gives the transaction's id.

@@ -1,8 +1,4 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 struct ErasureShowCommand: RouteCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,4 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import LedgerCore
+import CairnKit
 
 struct ErasureHoldCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

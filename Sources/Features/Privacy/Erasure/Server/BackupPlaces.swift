@@ -1,10 +1,6 @@
+package import CairnKit
 import FoundationEssentials
 import Glibc
-import Identity
-import LedgerCore
-package import NodeSupport
-import RecordStore
-import Vault
 
 /// `DIR/backups`: where backups of this node lie, a path a line. What is erased is told there, so
 /// that a restore of an older copy does not bring it back.

@@ -1,12 +1,4 @@
-import AccessPolicy
-import FHIR
-import FHIRSearch
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// What led from an erasure's Patients to other records at this member. It is saved before their
 /// index rows go, and consists of random ids alone.

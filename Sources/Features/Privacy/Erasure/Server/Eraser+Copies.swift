@@ -1,13 +1,5 @@
-import AccessPolicy
-import Contracts
+package import CairnKit
 package import FoundationEssentials
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Vault
-import VaultSharing
 
 /// Destroying copies of other members' records: those of an erased record, and all of a share that
 /// is over. Each ends with a signed receipt, also where there was nothing.

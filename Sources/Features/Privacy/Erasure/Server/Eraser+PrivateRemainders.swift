@@ -1,10 +1,4 @@
-import CLIKit
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// Names the private records that follow erased ones, and that this node cannot erase yet.
 extension Eraser: RemainderSource {

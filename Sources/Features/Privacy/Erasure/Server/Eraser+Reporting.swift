@@ -1,10 +1,5 @@
-package import Contracts
+package import CairnKit
 import FoundationEssentials
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Vault
 
 /// What a node says on the ledger about an erasure, under its own stamp.
 extension Eraser {

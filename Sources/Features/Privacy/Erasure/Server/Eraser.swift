@@ -1,15 +1,4 @@
-import OfflineWrites
-package import AccessPolicy
-package import Contracts
-import FeatureKit
-package import LedgerCore
-package import LedgerRuntime
-package import NodeSupport
-import Ordering
-package import RecordStore
-import SearchIndex
-import Synchronization
-package import Vault
+package import CairnKit
 
 /// Carries out what was decided on the ledger: destroys this member's erased records and reports it
 /// there.

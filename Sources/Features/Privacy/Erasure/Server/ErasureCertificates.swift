@@ -1,15 +1,5 @@
-import Contracts
-package import FeatureKit
+package import CairnKit
 import FoundationEssentials
-import Identity
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Proofs
-import RecordStore
-import Replication
-import Synchronization
-import Vault
 
 /// Certificates of erasures, and answers to those who check one.
 package struct ErasureCertificates: Sendable {

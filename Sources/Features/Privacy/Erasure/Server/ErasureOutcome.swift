@@ -1,6 +1,5 @@
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import Localization
 
 /// Who has signed for an erasure, and what remains with whom. It is the API's JSON.
 struct ErasureOutcome: Codable, Sendable {

@@ -1,14 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import CLIKit
-import Contracts
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Vault
 
 /// What this member itself knows to remain of erased patients.
 extension ErasureOutcomes {

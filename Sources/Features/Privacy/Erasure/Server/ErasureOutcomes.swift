@@ -1,13 +1,5 @@
-import AccessPolicy
-import CLIKit
-import Contracts
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import RecordStore
 
 /// Works out an erasure's outcome whenever it is asked, from the ledger and from every member.
 ///

@@ -1,11 +1,4 @@
-import OfflineWrites
-import AccessPolicy
-import Contracts
-import FHIR
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-package import RecordStore
+package import CairnKit
 
 /// What the custodian's node checks before records are erased. The contract checks roles and holds
 /// on the records named; only the node knows how old a record is, and whose.

@@ -1,10 +1,5 @@
-import Contracts
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import RecordStore
 
 /// The receipt for a follow-up, on its way to a member that wants the certificate. It names random
 /// ids, fragments and times.

@@ -1,4 +1,4 @@
-package import LedgerCore
+package import CairnKit
 
 /// A service that gives records to another network, whose members cannot report on this ledger.
 package protocol ForeignCopySource: Sendable {

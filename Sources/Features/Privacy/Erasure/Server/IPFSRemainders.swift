@@ -1,5 +1,4 @@
-import LedgerCore
-import Vault
+import CairnKit
 
 /// Names the ciphertext that a holder of erased records may have left on IPFS.
 struct IPFSRemainders: RemainderSource {

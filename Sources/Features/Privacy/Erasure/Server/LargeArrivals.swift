@@ -1,8 +1,5 @@
+package import CairnKit
 import FoundationEssentials
-package import LedgerCore
-import Synchronization
-package import Vault
-package import VaultSharing
 
 /// A version that comes in several segments. A file goes on into the vault; anything else is held
 /// until it is whole, since it is indexed.

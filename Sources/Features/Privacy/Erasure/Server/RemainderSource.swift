@@ -1,4 +1,4 @@
-package import LedgerCore
+package import CairnKit
 
 /// A service that may still keep something after an erasure, its own member's or another's.
 ///

@@ -1,11 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import Contracts
-import FHIR
-import Identity
-import LedgerCore
-import NodeSupport
+package import CairnKit
 
 extension PortalFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,6 +1,4 @@
-import Crypto
-import Identity
-import LedgerCore
+import CairnKit
 
 extension Wallet {
     /// The Ed25519 key for another member: HKDF-SHA-256 of the default key, with the network as

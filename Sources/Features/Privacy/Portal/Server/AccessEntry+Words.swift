@@ -1,7 +1,6 @@
 import AuditReports
+import CairnKit
 import Consent
-import ConsoleKit
-import Localization
 
 /// An entry as a sentence in a patient's words.
 extension AccessEntry {

@@ -1,18 +1,6 @@
-package import AccessPolicy
+package import CairnKit
 import Consent
-import Contracts
 import Directory
-import FHIR
-package import FeatureKit
-package import HTTPKit
-package import Identity
-package import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-package import RecordStore
-import Vault
-import VaultSharing
 
 /// A local Patient whom the caller is, or is guardian of.
 package struct Account: Sendable {

@@ -1,21 +1,7 @@
-import AccessAudit
-import AccessPolicy
 import AuditReports
-import CairnClient
+package import CairnKit
 import Consent
-import Contracts
-import FHIR
-import FeatureKit
 import FoundationEssentials
-import HTTPKit
-import Identity
-package import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import RecordStore
-import Synchronization
-import Vault
 
 /// Answers the home members of this member's patients.
 ///

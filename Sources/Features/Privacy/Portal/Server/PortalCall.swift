@@ -1,7 +1,6 @@
 import AuditReports
+import CairnKit
 import FoundationEssentials
-import HTTPKit
-import LedgerCore
 
 /// What a patient's home member asks another member, the custodian of some of their records.
 enum PortalCall: String {

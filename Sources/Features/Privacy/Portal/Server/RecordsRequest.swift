@@ -1,6 +1,4 @@
-import FeatureKit
-import HTTPKit
-import LedgerCore
+import CairnKit
 
 /// A clinician's request to see a patient's records at another member.
 ///

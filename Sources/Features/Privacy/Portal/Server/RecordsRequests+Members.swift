@@ -1,13 +1,4 @@
-import AccessPolicy
-import Contracts
-import FeatureKit
-import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import RecordStore
+import CairnKit
 import Sharing
 
 /// Requests and answers between members. Each shares its own record, and then calls the other.

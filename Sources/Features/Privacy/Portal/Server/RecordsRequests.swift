@@ -1,18 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
+import CairnKit
 import Consent
-import Contracts
-import FeatureKit
-import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Notifications
-import RecordStore
-import Synchronization
-import Vault
 
 /// Keeps access requests, and delivers them and their answers.
 final class RecordsRequests: Sendable {

@@ -1,11 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import CivilTime
-import Contracts
-import Identity
-import LedgerCore
-import NodeSupport
+package import CairnKit
 
 /// `cairn release`
 struct ReleaseCommand: ParsableCommand {

@@ -1,7 +1,5 @@
-import Contracts
+package import CairnKit
 import FoundationEssentials
-package import LedgerCore
-package import LedgerRuntime
 package import ReleasesContract
 
 extension LedgerState {

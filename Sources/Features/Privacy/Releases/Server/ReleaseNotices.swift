@@ -1,8 +1,4 @@
-import AccessPolicy
-package import Contracts
-package import FeatureKit
-package import Identity
-package import LedgerCore
+package import CairnKit
 import ReleasesContract
 
 extension ReleaseService: NoticeSource {

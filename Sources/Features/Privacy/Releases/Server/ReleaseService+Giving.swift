@@ -1,14 +1,5 @@
-package import AccessAudit
-import AccessPolicy
-import Contracts
-package import Identity
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+package import CairnKit
 import ReleasesContract
-import Synchronization
-import Vault
 
 extension ReleaseService {
     private static let turns = KeyedMutex()

@@ -1,15 +1,5 @@
-import AccessAudit
-package import AccessPolicy
-package import Contracts
-import Identity
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+package import CairnKit
 package import ReleasesContract
-import Synchronization
-import Vault
-import VaultSharing
 
 /// Files that this member hands out once all whom its policy asks have agreed, and then to who
 /// asked alone (docs/design/access-control.md).

@@ -1,14 +1,6 @@
-import AccessPolicy
-import ChainStore
+import CairnKit
 import Erasure
-import FHIR
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Vault
-import VaultSharing
 
 /// A copy that was opened and checked, and is to be kept.
 struct ArrivedCopy: Sendable {

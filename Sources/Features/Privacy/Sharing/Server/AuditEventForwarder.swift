@@ -1,14 +1,6 @@
-import AccessAudit
-import AccessPolicy
 import BreakGlass
-import Contracts
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Synchronization
 
 /// Carries reads of copies back to the member that keeps the records, so that its patients see them
 /// beside its own.

@@ -1,9 +1,4 @@
-import AccessPolicy
-import Contracts
-package import LedgerCore
-import NodeSupport
-import Ordering
-import Synchronization
+package import CairnKit
 
 /// Shares whose copies a request is waiting for.
 ///

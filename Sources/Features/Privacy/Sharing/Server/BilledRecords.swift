@@ -1,8 +1,4 @@
-import Contracts
-package import FHIR
-import LedgerCore
-package import RecordStore
-import SearchIndex
+package import CairnKit
 
 /// Finds the sensitive records that a claim would reveal.
 package struct BilledRecords: Sendable {

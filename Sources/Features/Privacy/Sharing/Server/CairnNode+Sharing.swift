@@ -1,9 +1,5 @@
 import BreakGlass
-package import FeatureKit
-package import LedgerRuntime
-package import NodeSupport
-import Vault
-import VaultSharing
+package import CairnKit
 
 extension CairnNode {
     /// What members share.

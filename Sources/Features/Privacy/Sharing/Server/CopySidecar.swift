@@ -1,11 +1,4 @@
-import AccessPolicy
-import Contracts
-import FHIR
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Vault
+import CairnKit
 
 /// What this node keeps beside the content of a copy, so that it reads as a resource of this
 /// server: under its id on the ledger, marked with its custodian, with references that mean the

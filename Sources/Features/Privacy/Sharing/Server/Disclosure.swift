@@ -1,7 +1,5 @@
-package import Contracts
+package import CairnKit
 import FoundationEssentials
-package import LedgerCore
-import Vault
 
 /// Some of one patient's records, which a feature gives to some people at another member.
 ///

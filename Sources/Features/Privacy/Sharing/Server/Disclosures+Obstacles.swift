@@ -1,14 +1,6 @@
-import AccessPolicy
+package import CairnKit
 import Consent
-package import Contracts
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-package import RecordStore
-import Synchronization
-import Vault
-import VaultSharing
 
 /// What a patient's labels, objections and consents say about a disclosure.
 extension Disclosures {

@@ -1,14 +1,6 @@
-import AccessPolicy
-import Contracts
+package import CairnKit
 import Erasure
 import FoundationEssentials
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Synchronization
-import Vault
-import VaultSharing
 
 /// Opens and ends the disclosures of this member's features.
 ///

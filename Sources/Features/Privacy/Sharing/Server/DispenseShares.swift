@@ -1,13 +1,5 @@
-import AccessPolicy
-import Contracts
+package import CairnKit
 import Erasure
-import FHIR
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Vault
-import VaultSharing
 
 /// Dispenses made from a prescription token. The pharmacy has no copy of the prescription, so they
 /// cannot go back as the results of other orders do.

@@ -1,13 +1,7 @@
-import AccessPolicy
+import CairnKit
 import Consent
-import Contracts
 import Erasure
 import FoundationEssentials
-import LedgerCore
-import NodeSupport
-import RecordStore
-import Vault
-import VaultSharing
 
 /// To what of a share its patient objects.
 struct ForbiddenParts {

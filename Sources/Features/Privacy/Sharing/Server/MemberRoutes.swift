@@ -1,10 +1,4 @@
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Replication
-import Synchronization
+import CairnKit
 
 /// Reaches other members at the addresses that are known at the moment.
 ///

@@ -1,16 +1,6 @@
-import AccessPolicy
-import CivilTime
-import Contracts
+import CairnKit
 import Erasure
-import FHIR
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Synchronization
-import Vault
 
 /// Lets an order reach the member that is to carry it out, for as long as it stands, and what
 /// follows from it whoever ordered it: nobody else there, and without a consent on file.

@@ -1,8 +1,4 @@
-import Contracts
-import LedgerCore
-import LedgerRuntime
-import RecordStore
-import Synchronization
+import CairnKit
 
 /// Receipts that other members' nodes signed for what they destroyed of this member's records. The
 /// ledger names each by its digest; the receipt itself comes from node to node.

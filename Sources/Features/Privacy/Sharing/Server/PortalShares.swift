@@ -1,13 +1,6 @@
-import AccessPolicy
+import CairnKit
 import Consent
-import Contracts
 import Erasure
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Vault
-import VaultSharing
 
 // The ledger lets no node end a patient's `PortalConsent`. So each of the two members suspends it
 // while its own records do not say that the signer is that patient or their guardian.

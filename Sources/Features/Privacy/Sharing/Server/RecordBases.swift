@@ -1,14 +1,6 @@
-import AccessPolicy
-import Contracts
+import CairnKit
 import Erasure
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Synchronization
-import Vault
-import VaultSharing
 
 /// What this member's node opens to others since its records say so: orders, what follows from
 /// them, and relationships.

@@ -1,16 +1,7 @@
-import AccessPolicy
-import CivilTime
+import CairnKit
 import Consent
-import Contracts
 import Erasure
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Synchronization
-import Vault
 
 /// Lets those read a patient's records who treat them at another member: whom visits, appointments,
 /// episodes, care teams and orders of this one name there. Only in networks where whoever treats a

@@ -1,11 +1,5 @@
-import AccessPolicy
-import Contracts
+package import CairnKit
 package import FoundationEssentials
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Vault
-import VaultSharing
 
 /// Hands over many new shares at once, for a feature that opens them by the hundred and carries the
 /// messages in its own calls.

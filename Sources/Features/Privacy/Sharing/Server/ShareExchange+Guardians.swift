@@ -1,10 +1,6 @@
-import AccessPolicy
+import CairnKit
 import Consent
-import Contracts
 import Erasure
-import LedgerCore
-import LedgerRuntime
-import RecordStore
 
 extension ShareExchange {
     /// Ends what guardians said who are none any more, will be for a shorter time, or may not say

@@ -1,19 +1,9 @@
-package import AccessPolicy
 import BreakGlass
+package import CairnKit
 import Consent
-package import Contracts
 import Directory
 import Erasure
-import FeatureKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Ordering
-import RecordStore
-import Replication
-import Synchronization
-import Vault
 
 /// Carries what members share between this node and others, and ends what is over.
 ///

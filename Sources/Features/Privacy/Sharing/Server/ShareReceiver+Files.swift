@@ -1,14 +1,6 @@
-import AccessPolicy
-import Contracts
+import CairnKit
 import Erasure
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Synchronization
-import Vault
-import VaultSharing
 
 /// Files that their custodian has replaced or deleted. Nobody hands a new version over unasked: a
 /// file comes because a shared record names it, and that need not change with it.

@@ -1,15 +1,7 @@
-import AccessPolicy
 package import BreakGlass
-import Contracts
+package import CairnKit
 import Erasure
-import FHIR
 import FoundationEssentials
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Vault
-import VaultSharing
 
 /// Copies that do not come from their custodian's node, for that is away.
 extension ShareReceiver {

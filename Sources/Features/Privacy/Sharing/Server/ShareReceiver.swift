@@ -1,19 +1,7 @@
-import AccessPolicy
 import BreakGlass
-import ChainStore
-import Contracts
+package import CairnKit
 import Erasure
-import FeatureKit
 import FoundationEssentials
-import Identity
-package import LedgerCore
-package import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Synchronization
-import Vault
-import VaultSharing
 
 /// What this member has of others' records: copies, sealed anew under keys of its own, and indexed
 /// beside its own records.

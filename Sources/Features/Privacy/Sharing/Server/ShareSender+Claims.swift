@@ -1,10 +1,5 @@
-import ChainStore
-import Contracts
-import FHIR
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import RecordStore
 
 /// In the share of a whole patient, a claim is as sensitive as the records that it reveals.
 extension ShareSender {

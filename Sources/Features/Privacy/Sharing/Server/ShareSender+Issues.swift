@@ -1,11 +1,5 @@
-import AccessPolicy
-import ChainStore
-import Contracts
-import FHIR
+package import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-package import RecordStore
 
 extension VersionRow {
     /// The records that a DetectedIssue may quote; `nil` for one that is gone.

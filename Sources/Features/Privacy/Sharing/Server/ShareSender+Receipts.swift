@@ -1,14 +1,6 @@
-import AccessAudit
-import AccessPolicy
 import BreakGlass
-import Contracts
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Vault
-import VaultSharing
 
 /// What goes to another member leaves a receipt, as what is read here does.
 extension ShareSender {

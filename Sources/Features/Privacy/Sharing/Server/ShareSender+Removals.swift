@@ -1,7 +1,5 @@
-import FHIR
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import RecordStore
 
 extension ShareSender {
     /// The records that a Provenance says were removed from a patient, as far as the grantee may

@@ -1,10 +1,5 @@
+package import CairnKit
 import FoundationEssentials
-package import LedgerCore
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Vault
-import VaultSharing
 
 /// What whoever helps a patient needs first, as other members keep it for the day on which this
 /// member's node is away.

@@ -1,10 +1,5 @@
-import AccessPolicy
+package import CairnKit
 import FoundationEssentials
-package import LedgerCore
-import LedgerRuntime
-import RecordStore
-import Vault
-import VaultSharing
 
 /// What a share is about, before the ledger knows of it.
 extension ShareSender {

@@ -1,15 +1,5 @@
-import ChainStore
-import Contracts
-import FHIR
+package import CairnKit
 import FoundationEssentials
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Synchronization
-import Vault
-import VaultSharing
 
 /// Versions on their way to a grantee's node.
 extension ShareSender {

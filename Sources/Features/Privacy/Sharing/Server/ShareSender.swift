@@ -1,15 +1,6 @@
-import AccessPolicy
 import BreakGlass
-import Contracts
-import FeatureKit
+package import CairnKit
 import FoundationEssentials
-import LedgerCore
-package import LedgerRuntime
-import NodeSupport
-package import RecordStore
-import Synchronization
-package import Vault
-import VaultSharing
 
 /// What this member gives to others: keyrings, and sealed versions as they lie here.
 ///

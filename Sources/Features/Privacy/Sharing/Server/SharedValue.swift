@@ -1,13 +1,5 @@
-import AccessAudit
-package import AccessPolicy
-package import Contracts
-package import FeatureKit
+package import CairnKit
 import FoundationEssentials
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-package import RecordStore
-import Vault
 
 /// Points at a value of a `PatientRecordStore` that is shared with another member.
 ///

@@ -1,6 +1,5 @@
-import Crypto
+import CairnKit
 import FoundationEssentials
-import NodeSupport
 
 /// The pairwise masks of Bonawitz et al., "Practical Secure Aggregation for Privacy-Preserving
 /// Machine Learning" (2017), without their recovery from dropouts.

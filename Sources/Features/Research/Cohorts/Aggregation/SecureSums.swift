@@ -1,9 +1,4 @@
-import FeatureKit
-package import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import RecordStore
+package import CairnKit
 package import Studies
 
 /// The members of a study that are ready for one sum.

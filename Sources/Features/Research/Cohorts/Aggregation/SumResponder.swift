@@ -1,22 +1,8 @@
-import Contracts
-import Crypto
-import FHIRSearch
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import RecordStore
-import SearchIndex
 import Studies
 import StudiesContract
 import SwiftProtobuf
-import Synchronization
-import Threads
-
-import struct LedgerCore.Digest
 
 /// Secure aggregation at a member that holds patients.
 final class SumResponder: MemberCallHandler {

@@ -1,8 +1,6 @@
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import NodeSupport
 package import Studies
-import Threads
 
 /// A member's part of a sum.
 package struct Summand: Codable, Sendable {

@@ -1,5 +1,4 @@
-package import ArgumentParser
-package import CLIKit
+package import CairnKit
 
 extension CohortsFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// An attribute by which a cohort is divided. Each patient falls into exactly one of its groups,
 /// and no patient's record decides which groups there are.

@@ -1,5 +1,4 @@
-import FHIRSearch
-import NodeSupport
+import CairnKit
 import Terminology
 
 /// A resource type whose `code` the terminologies can suggest.

@@ -1,5 +1,4 @@
-import FHIRSearch
-import NodeSupport
+import CairnKit
 
 /// The patients who meet all criteria and none of the exclusions, in canonical form.
 package struct Cohort: Hashable, Codable, Sendable {

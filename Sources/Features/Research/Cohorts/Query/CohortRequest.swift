@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// The body of POST /api/v1/cohorts/count.
 struct CohortRequest: Codable, Sendable {

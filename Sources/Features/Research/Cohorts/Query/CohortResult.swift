@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// The answer to a `CohortRequest`. Every interval holds the true value 19 times in 20, or more.
 struct CohortResult: Codable, Sendable {

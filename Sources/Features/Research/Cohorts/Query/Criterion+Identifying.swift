@@ -1,7 +1,4 @@
-import CivilTime
-import FHIRSearch
-import NodeSupport
-import SearchIndex
+import CairnKit
 
 /// Refuses criteria that name a person. It reads what the index would be asked, so that no spelling
 /// gets around it. Patients who can be singled out by other facts are protected by the noise.

@@ -1,5 +1,4 @@
-import FHIR
-import FHIRSearch
+import CairnKit
 
 /// One spelling for the values that mean the same whatever the data.
 extension Criterion.Parameter {

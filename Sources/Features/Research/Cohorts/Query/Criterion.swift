@@ -1,7 +1,4 @@
-import FHIR
-import FHIRSearch
-import NodeSupport
-package import SearchIndex
+package import CairnKit
 
 /// A FHIR search in canonical form. A patient meets it by having a resource that matches.
 ///

@@ -1,7 +1,4 @@
-package import AccessPolicy
-package import LedgerCore
-import RecordStore
-import SearchIndex
+package import CairnKit
 package import Studies
 
 /// A cohort's criteria, for a clinician who looks for the patients themselves.

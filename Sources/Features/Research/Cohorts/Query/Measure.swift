@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// A numeric observation. Each patient gives their latest value, clamped to a range that is chosen
 /// without looking at the data.

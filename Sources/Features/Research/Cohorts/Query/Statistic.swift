@@ -1,5 +1,5 @@
+import CairnKit
 import Foundation
-import NodeSupport
 
 /// One vector that members compute, add noise to and are paid for. Equal statistics on unchanged
 /// data share one answer, whichever query needs them.

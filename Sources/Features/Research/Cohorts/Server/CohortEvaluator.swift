@@ -1,6 +1,4 @@
-import LedgerCore
-import RecordStore
-import SearchIndex
+import CairnKit
 import Studies
 
 /// Computes exact statistics on this member's index. One patient changes one group or bin at most.

@@ -1,12 +1,5 @@
-import Contracts
-import FHIR
-import FeatureKit
-import Identity
-import LedgerCore
-import NodeSupport
-import RecordStore
+import CairnKit
 import Studies
-import Synchronization
 import Terminology
 
 /// Answers a researcher's queries, and computes this member's part of anybody's.

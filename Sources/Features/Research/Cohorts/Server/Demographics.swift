@@ -1,7 +1,4 @@
-import FHIR
-package import LedgerCore
-package import RecordStore
-import SearchIndex
+package import CairnKit
 
 /// What breakdowns need of a Patient. It is one search entry, so that a single pass over the index
 /// gives it for all patients, and no record is decrypted.

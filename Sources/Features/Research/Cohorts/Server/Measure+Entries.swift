@@ -1,5 +1,4 @@
-import FHIRPath
-package import SearchIndex
+package import CairnKit
 
 extension Measure {
     /// Its value among an Observation's search entries; `nil` if there is none in a unit that

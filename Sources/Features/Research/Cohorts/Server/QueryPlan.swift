@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 import Studies
 
 /// The statistics that answer a request.

@@ -1,11 +1,7 @@
-package import ArgumentParser
-import CLIKit
-import CairnClient
-import FHIR
+package import CairnKit
 import FoundationEssentials
 import NIOCore
 import Studies
-import Synchronization
 import Views
 
 extension ExtractsFeature: StudyCommandProvider {

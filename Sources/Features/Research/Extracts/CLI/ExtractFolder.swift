@@ -1,6 +1,5 @@
-import CLIKit
+import CairnKit
 import FoundationEssentials
-import LedgerCore
 
 /// An extract on disk.
 struct ExtractFolder {

@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 extension Deidentifier {
     /// The extension that stands for the age, also where no year of birth is given.

@@ -1,5 +1,4 @@
-import FHIR
-import FHIRPath
+import CairnKit
 
 /// Rewrites one patient's resources from an allow-list of FHIR types. An element of any other type
 /// is left out: strings, URIs, names, identifiers, attachments, annotations, extensions and `meta`.

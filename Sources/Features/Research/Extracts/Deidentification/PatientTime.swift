@@ -1,5 +1,4 @@
-import CivilTime
-import FHIR
+import CairnKit
 
 /// One patient's age, and their dates as an extract shows them.
 struct PatientTime {

@@ -1,5 +1,4 @@
-import Crypto
-import LedgerCore
+import CairnKit
 
 /// One member's secret for one study, from which pseudonyms and date shifts follow by HMAC-SHA256.
 struct PseudonymKey: Sendable {

@@ -1,4 +1,4 @@
-import FHIRPath
+import CairnKit
 
 /// The codes that may leave a member. A local code, or text in the place of a code, may say
 /// anything, so only public code systems pass, and only with codes of their own form.

@@ -1,7 +1,4 @@
-import Contracts
-import FHIR
-import LedgerCore
-import RecordStore
+import CairnKit
 import Studies
 
 /// Opens the records that a study may use, and de-identifies them.

@@ -1,14 +1,6 @@
-import FHIR
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import RecordStore
 import Studies
-import Threads
 import Views
 
 /// Makes extracts, at the researcher's node. It keeps nothing.

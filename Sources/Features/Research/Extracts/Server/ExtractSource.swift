@@ -1,15 +1,6 @@
-import FHIR
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import RecordStore
 import Studies
-import Synchronization
-import Threads
 
 /// Asks a member whether it would contribute to an extract now. It answers `true`, or refuses.
 struct PermitQuestion: Codable, Sendable {

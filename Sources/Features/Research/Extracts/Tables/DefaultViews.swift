@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// The tables of an extract for which no views are given.
 enum DefaultViews {

@@ -1,5 +1,4 @@
-import FHIR
-import NodeSupport
+import CairnKit
 import Studies
 import Views
 

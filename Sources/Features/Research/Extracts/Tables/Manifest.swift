@@ -1,5 +1,5 @@
+import CairnKit
 import FoundationEssentials
-import LedgerCore
 
 /// What an extract consists of, and how it was made. `manifest.sig` holds the signature of the
 /// researcher's node over `signaturePrefix` and the bytes of `manifest.json`.

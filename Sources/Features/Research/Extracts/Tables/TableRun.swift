@@ -1,8 +1,4 @@
-import FHIR
-import FHIRPath
-import LedgerCore
-import NodeSupport
-import Synchronization
+import CairnKit
 import Views
 
 /// The views of one extract, which run on de-identified resources within common limits.

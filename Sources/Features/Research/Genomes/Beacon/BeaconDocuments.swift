@@ -1,9 +1,4 @@
-import FHIR
-import FeatureKit
-import HTTPKit
-import HTTPTypes
-import LedgerCore
-import NodeSupport
+import CairnKit
 import Studies
 
 /// Response bodies of the GA4GH Beacon v2 framework.

@@ -1,11 +1,4 @@
-import ConsoleKit
-import FHIR
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
-import LedgerCore
-import NodeSupport
+import CairnKit
 import Studies
 import StudiesContract
 

@@ -1,5 +1,4 @@
-import FHIR
-import NodeSupport
+import CairnKit
 import Studies
 
 /// A request to `g_variants`, from a query string or from a Beacon request body.

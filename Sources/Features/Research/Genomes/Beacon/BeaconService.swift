@@ -1,14 +1,6 @@
+import CairnKit
 import Cohorts
-import Contracts
-import FeatureKit
-import Identity
-import LedgerCore
-import NodeSupport
-import RecordStore
-import SearchIndex
 package import Studies
-import Synchronization
-import Threads
 
 /// A noisy count of carriers. The interval holds the true count 19 times in 20, or more.
 struct CarrierCount: Codable, Sendable {

@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// A query as people write it, with VCF's 1-based positions.
 enum CarrierSearch {

@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// Which variants a Beacon query means. Every spelling of a query gives the same value, so that it
 /// gets the same answer.

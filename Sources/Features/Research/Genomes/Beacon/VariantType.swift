@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// The values of Beacon's `variantType`.
 enum VariantType {

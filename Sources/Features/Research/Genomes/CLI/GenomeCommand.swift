@@ -1,8 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import HTTPKit
-import NodeSupport
+package import CairnKit
 import Studies
 
 extension GenomesFeature: CommandProvider {

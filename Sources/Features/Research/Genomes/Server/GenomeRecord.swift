@@ -1,8 +1,4 @@
-import FHIR
-import HTTPKit
-import LedgerCore
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// A stored genome: a DocumentReference of the genetic class. It names the VCF file, and Binary
 /// resources with the variants in blocks, so that a search opens only those of its region.

@@ -1,11 +1,4 @@
-package import AccessPolicy
-import FHIR
-import FHIRSearch
-import Intake
-import LedgerCore
-import NodeSupport
-package import RecordStore
-import Threads
+package import CairnKit
 
 /// A genome in the API.
 struct GenomeSummary: Codable, Sendable {

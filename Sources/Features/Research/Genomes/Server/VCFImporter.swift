@@ -1,9 +1,5 @@
-import AccessPolicy
 import CZlib
-import FHIR
-import Intake
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// VCF files for `cairn load`. All staff can read the import queue, so nothing here sends a file
 /// there: the sender names the patient, and the sample's name is not matched.

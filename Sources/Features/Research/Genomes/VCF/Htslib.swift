@@ -1,5 +1,5 @@
+import CairnKit
 import ChildProcess
-import NodeSupport
 
 /// Reads the calls of a VCF file with htslib, through `bcftools query` in a child process.
 enum Htslib {

@@ -1,5 +1,4 @@
-import HTTPKit
-import NodeSupport
+import CairnKit
 
 /// A VCF file that passed the checks, cut down to one sample for htslib.
 struct VCFFile: Sendable {

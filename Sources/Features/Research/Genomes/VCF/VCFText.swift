@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// A part of a line. Files have millions of them, so they stay bytes.
 typealias Bytes = ArraySlice<UInt8>

@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// A human reference genome. Positions mean nothing without one.
 enum Assembly: String, CaseIterable, Codable, Sendable {

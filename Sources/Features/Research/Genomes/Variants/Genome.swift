@@ -1,6 +1,4 @@
-import LedgerCore
-import NodeSupport
-import Threads
+import CairnKit
 
 /// One sample's variants from a VCF file.
 struct Genome: Sendable {

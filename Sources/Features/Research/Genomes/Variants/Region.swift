@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// Positions on a contig: 1-based, with both ends, as in samtools.
 struct Region: CustomStringConvertible, Sendable {

@@ -1,5 +1,4 @@
-package import ArgumentParser
-import CLIKit
+package import CairnKit
 import Studies
 
 extension ModelsFeature: StudyCommandProvider {

@@ -1,5 +1,5 @@
+import CairnKit
 import Cohorts
-import NodeSupport
 import Studies
 
 /// The body of POST /api/v1/models.

@@ -1,5 +1,5 @@
+import CairnKit
 import Cohorts
-import NodeSupport
 import Studies
 
 /// What a model regresses on what, and over which patients.

@@ -1,5 +1,5 @@
+import CairnKit
 import Cohorts
-import NodeSupport
 
 /// An outcome or a covariate. Its range is chosen without looking at the data.
 struct Variable: Hashable, Codable, Sendable {

@@ -1,14 +1,6 @@
+import CairnKit
 import Cohorts
-import FHIR
-import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 import Studies
-import Synchronization
-import Threads
 
 /// Fits a researcher's models, and computes this member's part of anybody's.
 final class FitService: Sendable {

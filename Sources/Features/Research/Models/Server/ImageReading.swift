@@ -1,8 +1,4 @@
-import AccessPolicy
-import FHIR
-import LedgerCore
-import NodeSupport
-import RecordStore
+import CairnKit
 import Studies
 
 /// The body of POST /api/v1/image-readings: what an outside program says about an image.

@@ -1,10 +1,5 @@
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import HTTPKit
-import Identity
-import LedgerCore
-import MemberCalls
-import NodeSupport
 import Studies
 
 /// The models that this node fitted, and copies of those of studies that its member approved.

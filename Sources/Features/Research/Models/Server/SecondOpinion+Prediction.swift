@@ -1,11 +1,4 @@
-import AccessPolicy
-import Contracts
-import FHIR
-import LedgerCore
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Threads
+import CairnKit
 
 extension SecondOpinion {
     /// A model's prediction from those of a patient's records that the caller may read. Each

@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// What software says about a patient. It is stored with a Device as its author, a tag and a title
 /// that say so, and a Provenance that names the person who asked for it.

@@ -1,7 +1,5 @@
+import CairnKit
 import Cohorts
-import LedgerCore
-import RecordStore
-import SearchIndex
 
 /// Reads variables from this member's index, in the same way for fitting and for predicting.
 struct VariableReader {

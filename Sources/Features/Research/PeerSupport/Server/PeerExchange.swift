@@ -1,14 +1,4 @@
-import AccessPolicy
-import Contracts
-import FHIR
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import Ordering
-import RecordStore
-import Synchronization
+import CairnKit
 
 /// Finds peers at all members, and carries messages. No answer or error names a member.
 ///

@@ -1,5 +1,4 @@
-import Localization
-import NodeSupport
+import CairnKit
 
 /// The JSON API of peer support.
 enum PeerRoutes {

@@ -1,13 +1,6 @@
-import AccessAudit
-import AccessPolicy
 import AuditReports
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import NodeSupport
-import Notifications
-import RecordStore
 
 /// The profiles of this member's patients, and the messages that they sent.
 ///

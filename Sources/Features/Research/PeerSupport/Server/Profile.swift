@@ -1,6 +1,4 @@
-import FeatureKit
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 /// A patient's presence among those with one condition. Only their own member has it.
 struct Profile: Codable, Sendable {

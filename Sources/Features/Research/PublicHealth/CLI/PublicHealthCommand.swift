@@ -1,8 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import LedgerCore
-import NodeSupport
+package import CairnKit
 
 extension PublicHealthFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

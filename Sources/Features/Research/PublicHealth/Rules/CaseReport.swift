@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// What an authority learns of a case: enough to find the patient, and nothing else of the record.
 struct CaseReport: Codable, Equatable, Sendable {

@@ -1,5 +1,4 @@
-import FHIR
-import NodeSupport
+import CairnKit
 
 /// Lists of notifiable conditions.
 extension CodeList {

@@ -1,5 +1,4 @@
-import FHIR
-import SearchIndex
+import CairnKit
 
 /// A list of codes. An ICD-10 code stands for its subdivisions too, in every national edition.
 struct CodeList: Codable, Sendable {

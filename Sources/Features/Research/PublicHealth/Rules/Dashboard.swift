@@ -1,5 +1,4 @@
-import CivilTime
-import FHIR
+import CairnKit
 
 /// One member's patients with one syndrome in one region, on consecutive days.
 struct DailyCounts: Codable, Sendable {

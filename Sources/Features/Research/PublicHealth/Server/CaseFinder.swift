@@ -1,11 +1,4 @@
-import CivilTime
-import Contracts
-import FHIR
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// Decides which of this member's records are cases for one authority.
 struct CaseFinder: Sendable {

@@ -1,12 +1,4 @@
-import AccessPolicy
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import RecordStore
-import Vault
+import CairnKit
 
 /// Enters the reports that shares bring in an authority's register, and answers the members that
 /// report.

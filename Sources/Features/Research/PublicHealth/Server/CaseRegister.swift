@@ -1,15 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Notifications
-import RecordStore
-import Synchronization
-import Vault
+import CairnKit
 
 /// The case reports that an authority has received, for its officers. They are copies of private
 /// records, which no search, export or study reaches.

@@ -1,16 +1,6 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
-import Contracts
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import LedgerRuntime
-import MemberCalls
-import NodeSupport
-import RecordStore
 import Sharing
-import Synchronization
 
 /// Files a report for each of this member's cases, shares it with the authority, and keeps it in
 /// step with its source. Every step may be repeated, so a restart neither drops nor doubles one.

@@ -1,6 +1,4 @@
-import Contracts
-import FeatureKit
-import LedgerCore
+import CairnKit
 
 /// A case report as a record under its patient at the reporting member. The authority has a copy.
 struct FiledReport: PatientRecordValue, Equatable {

@@ -1,14 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import CairnClient
-import Contracts
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Synchronization
 
 /// A member's standing legal duty to report to an authority.
 ///

@@ -1,13 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
-import FHIR
-import FeatureKit
-import LedgerCore
-import MemberCalls
-import NodeSupport
-import Notifications
-import Synchronization
+import CairnKit
 
 /// Gathers the members' counts at an authority, and tells its officers of outbreaks.
 final class Surveillance: Sendable {

@@ -1,15 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
-import Contracts
-import FeatureKit
-import LedgerCore
-import MemberCalls
-import NodeSupport
-import RecordStore
-import SearchIndex
-import Synchronization
-import Threads
+import CairnKit
 
 /// Counts this member's patients by syndrome, region and day for an authority.
 final class SyndromeCounter: MemberCallHandler, ErasureParticipant {

@@ -1,8 +1,4 @@
-import ArgumentParser
-import CLIKit
-import Identity
-import LedgerCore
-import NodeSupport
+import CairnKit
 import StudiesContract
 
 /// `cairn study`

@@ -1,9 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-package import CairnClient
-package import Identity
-import LedgerCore
-package import NodeSupport
+package import CairnKit
 
 extension StudiesFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

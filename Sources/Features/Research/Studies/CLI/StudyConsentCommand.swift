@@ -1,10 +1,4 @@
-import ArgumentParser
-import CLIKit
-import CairnClient
-import FHIR
-import Identity
-import NodeSupport
-import RecordStore
+import CairnKit
 
 extension ResearchAnswer: ExpressibleByArgument {}
 

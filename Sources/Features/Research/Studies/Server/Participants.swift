@@ -1,6 +1,4 @@
-import Contracts
-package import LedgerCore
-package import RecordStore
+package import CairnKit
 import StudiesContract
 
 /// A member's patients who take part in a study, at one moment.

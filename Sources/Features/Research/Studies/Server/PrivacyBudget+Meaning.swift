@@ -1,5 +1,5 @@
+import CairnKit
 import Foundation
-import Localization
 
 extension PrivacyBudget {
     /// Of a new study.

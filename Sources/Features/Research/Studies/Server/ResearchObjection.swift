@@ -1,8 +1,4 @@
-import AccessPolicy
-import Contracts
-import LedgerCore
-import RecordStore
-import Vault
+import CairnKit
 
 /// A patient's objection, or an exception in their consent, that speaks against research.
 ///

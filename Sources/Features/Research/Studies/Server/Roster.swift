@@ -1,12 +1,5 @@
-import AccessPolicy
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import RecordStore
-import SearchIndex
+import CairnKit
 import StudiesContract
-import Synchronization
 
 /// This member's patients and what they said about research, in memory from the first query on.
 ///

@@ -1,11 +1,5 @@
-import Contracts
-import FHIR
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
 import StudiesContract
 
 /// A command for somebody's own key, with the sentence that they sign.

@@ -1,6 +1,4 @@
-package import Contracts
-package import LedgerCore
-import NodeSupport
+package import CairnKit
 package import StudiesContract
 
 /// A study as the ledger has it at one moment. Budgets are thousandths of epsilon.

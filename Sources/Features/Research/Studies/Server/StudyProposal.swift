@@ -1,9 +1,4 @@
-import CivilTime
-import Contracts
-import FHIR
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 package import StudiesContract
 
 /// A study as a researcher types it.

@@ -1,14 +1,5 @@
-import AccessAudit
-package import AccessPolicy
+package import CairnKit
 import Consent
-import Contracts
-import FeatureKit
-import Identity
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-package import RecordStore
-import SearchIndex
 package import StudiesContract
 
 /// What a patient can say.

@@ -1,12 +1,4 @@
-import AccessPolicy
-import Contracts
-import FHIR
-package import FeatureKit
-package import Identity
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+package import CairnKit
 import StudiesContract
 
 /// Studies at one member: as a researcher's member that pays for queries, and as a member whose

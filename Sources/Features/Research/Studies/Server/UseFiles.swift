@@ -1,8 +1,4 @@
-import AccessAudit
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 import StudiesContract
 
 /// The files of the log of uses, each named by its time.

@@ -1,16 +1,6 @@
-import AccessAudit
-import AccessPolicy
 import AuditReports
-import CivilTime
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+import CairnKit
 import StudiesContract
-import Synchronization
-import Threads
 
 /// Which queries used which patients' data at this member.
 ///

@@ -1,11 +1,5 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import FHIR
+package import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import NodeSupport
 
 extension SurveysFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,5 +1,5 @@
+import CairnKit
 import FoundationEssentials
-import LedgerCore
 
 /// All that is secret about an open survey. Closing it deletes this.
 struct Ballots: Codable, Sendable {

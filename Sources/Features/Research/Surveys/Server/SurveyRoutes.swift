@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// The JSON API of surveys. Bytes are hexadecimal. No path names a survey, which a proxy would log.
 enum SurveyRoutes {

@@ -1,10 +1,4 @@
-import AccessPolicy
-import Contracts
-import FeatureKit
-import LedgerCore
-import NodeSupport
-import RecordStore
-import SearchIndex
+import CairnKit
 
 extension SurveyService: ErasureParticipant {
     /// Erasing a Patient or a dispense also erases whether its owner got a token, so the open

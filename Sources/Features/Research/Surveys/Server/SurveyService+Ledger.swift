@@ -1,9 +1,4 @@
-import FHIR
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+import CairnKit
 
 extension SurveyService {
     /// Writes a survey's id as a private record. Unlike others it is in a person's name, because

@@ -1,14 +1,5 @@
-import AccessPolicy
-import Contracts
-import Crypto
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Synchronization
 
 /// Keeps a member's surveys, signs their tokens and counts their answers.
 final class SurveyService: Sendable {

@@ -1,7 +1,5 @@
 import CBlinding
-import Crypto
-import Identity
-import LedgerCore
+import CairnKit
 
 /// The client's half of ``BlindRSA``, with values in hexadecimal. swift-crypto cannot export its
 /// blinding inverse, which must outlive the process: otherwise a lost response loses the token.

@@ -1,7 +1,5 @@
-import CairnClient
-import FHIR
+import CairnKit
 import FoundationEssentials
-import LedgerCore
 
 /// A survey's id is the first version of the record that its number names. The ledger accepts one
 /// first version, so a number has one key for everybody.

@@ -1,5 +1,4 @@
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 /// What a member asks, and whom.
 struct SurveyQuestion: Codable, Equatable, Sendable {

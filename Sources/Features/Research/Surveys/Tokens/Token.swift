@@ -1,4 +1,4 @@
-import LedgerCore
+import CairnKit
 
 /// A patient's right to answer one survey. It exists only on their device.
 struct Token: Codable, Sendable {

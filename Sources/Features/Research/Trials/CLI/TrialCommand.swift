@@ -1,7 +1,4 @@
-package import ArgumentParser
-package import CLIKit
-import CairnClient
-import LedgerCore
+package import CairnKit
 import Studies
 
 extension TrialsFeature: CommandProvider {

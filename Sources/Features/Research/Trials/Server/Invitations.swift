@@ -1,11 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import FeatureKit
-import Identity
-import LedgerCore
-import NodeSupport
-import Notifications
-import RecordStore
+import CairnKit
 import Studies
 import StudiesContract
 

@@ -1,14 +1,6 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
+import CairnKit
 import Cohorts
-import FeatureKit
-import Identity
-import LedgerCore
-import NodeSupport
-import RecordStore
 import Studies
-import Synchronization
 
 /// Finds this member's candidates for one of its clinicians. Nothing of it leaves the member.
 final class Screening: Sendable {

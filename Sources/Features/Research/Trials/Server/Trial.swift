@@ -1,6 +1,5 @@
+import CairnKit
 import Cohorts
-import LedgerCore
-import NodeSupport
 import Studies
 import StudiesContract
 

@@ -1,9 +1,5 @@
-import AccessPolicy
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import Identity
-import MemberCalls
-import NodeSupport
 import Studies
 
 /// The criteria and protocols of trials. The researcher's member keeps them, and each member that

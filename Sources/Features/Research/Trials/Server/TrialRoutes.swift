@@ -1,5 +1,4 @@
-import HTTPKit
-import NodeSupport
+import CairnKit
 import Studies
 
 /// The JSON API of trials.

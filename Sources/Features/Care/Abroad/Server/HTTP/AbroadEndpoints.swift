@@ -1,9 +1,4 @@
-import ConsoleKit
-import FeatureKit
-package import HTTPKit
-import LedgerCore
-import NodeSupport
-import Synchronization
+package import CairnKit
 
 extension AbroadFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = routes + pages.joined()

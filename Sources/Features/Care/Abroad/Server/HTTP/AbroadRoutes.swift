@@ -1,6 +1,4 @@
-import HTTPKit
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 enum AbroadRoutes {
     static let list = Route<NoBody, PassList>(.get, "/api/v1/travel-passes")

@@ -1,19 +1,6 @@
-import AccessAudit
-import AccessPolicy
-import CairnClient
-import CivilTime
-import Contracts
-import FHIR
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 import Portal
-import RecordStore
-import SearchIndex
 
 /// Requests at a patient's home.
 struct PassHandler: RouteHandler {

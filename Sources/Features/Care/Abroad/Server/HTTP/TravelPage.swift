@@ -1,19 +1,6 @@
-import AccessPolicy
 import BridgesContract
-package import ConsoleAssets
-package import ConsoleKit
-import Contracts
-import FeatureKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-package import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
+package import CairnKit
 import Portal
-import RecordStore
 
 extension AbroadFeature: PageContributor {
     package static let assets = [

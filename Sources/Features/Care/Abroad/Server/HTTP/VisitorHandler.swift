@@ -1,16 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import ConsoleKit
-import Contracts
-import FeatureKit
+import CairnKit
 import FoundationEssentials
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
-import LedgerCore
-import NodeSupport
-import RecordStore
 
 /// Requests of a clinician who treats a patient from another network.
 struct VisitorHandler: RouteHandler {

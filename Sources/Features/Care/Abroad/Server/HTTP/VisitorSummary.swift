@@ -1,7 +1,5 @@
-import FHIR
+import CairnKit
 import FHIROperations
-import HTTPKit
-import LedgerCore
 
 /// A visitor's summary from all their providers.
 struct VisitorSummary: Codable, Sendable {

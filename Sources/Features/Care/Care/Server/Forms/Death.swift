@@ -1,7 +1,4 @@
-import ConsoleKit
-import FHIR
-import Localization
-import RecordStore
+import CairnKit
 
 extension EntryForm {
     /// Records a death, corrects its date, or withdraws it.

@@ -1,7 +1,4 @@
-import ConsoleKit
-import FHIR
-import LedgerCore
-import Localization
+import CairnKit
 
 /// Notes and uploaded files.
 extension EntryForm {

@@ -1,9 +1,4 @@
-import ConsoleKit
-import FHIR
-import FeatureKit
-import HTTPKit
-import LedgerCore
-import Localization
+import CairnKit
 import Terminology
 
 /// Problems, allergies and care plans.

@@ -1,8 +1,4 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import LedgerCore
-import Localization
+import CairnKit
 import Orders
 
 /// One number of FHIR's vital-signs profile.

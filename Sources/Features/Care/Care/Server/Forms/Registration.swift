@@ -1,16 +1,5 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
+import CairnKit
 import PatientIdentity
-import RecordStore
-import SearchIndex
 
 /// /care/register
 extension CareHandler {

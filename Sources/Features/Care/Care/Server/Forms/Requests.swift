@@ -1,14 +1,5 @@
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
-import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
+import CairnKit
 import Orders
-import RecordStore
 
 /// What a doctor asks of another member. Both kinds are orders, so the sharing feature delivers
 /// them with their attachments and brings the answers back.

@@ -1,11 +1,4 @@
-import CivilTime
-import ConsoleKit
-import FHIR
-import HTTPKit
-import Hummingbird
-import LedgerCore
-import Localization
-import NodeSupport
+import CairnKit
 
 /// A form that ends a visit, appointment, problem, allergy or care plan with a new version.
 struct StatusChange: Sendable {

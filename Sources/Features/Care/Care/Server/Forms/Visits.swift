@@ -1,9 +1,4 @@
-import CivilTime
-import ConsoleKit
-import FHIR
-import HTTPKit
-import Identity
-import Localization
+import CairnKit
 
 /// Appointments and visits.
 extension EntryForm {

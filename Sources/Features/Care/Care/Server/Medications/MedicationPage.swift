@@ -1,12 +1,5 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
+import CairnKit
 import Formulary
-import HTTPKit
-import Hummingbird
-import LedgerCore
-import Localization
-import RecordStore
 
 /// /care/patients/{id}/medicines
 extension CareHandler {

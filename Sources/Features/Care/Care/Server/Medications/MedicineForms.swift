@@ -1,13 +1,5 @@
-import AccessPolicy
-import ConsoleKit
-import Contracts
-import FHIR
+import CairnKit
 import Formulary
-import HTTPKit
-import LedgerCore
-import Localization
-import NodeSupport
-import RecordStore
 import Terminology
 
 /// Home medicines, and stopping any medicine. Prescriptions are renewed at /prescribe.

@@ -1,6 +1,4 @@
-import ConsoleKit
-import FHIR
-import Localization
+import CairnKit
 
 extension EntryForm {
     /// CVX codes that name no particular product.

@@ -1,12 +1,5 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import NodeSupport
+import CairnKit
 import Orders
-import RecordStore
 
 /// The forms by which staff correct a record.
 extension CorrectionHandler {

@@ -1,13 +1,4 @@
-import CivilTime
-package import ConsoleKit
-import FHIR
-import FeatureKit
-package import HTTPKit
-package import Identity
-import LedgerCore
-import Localization
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 extension CorrectionsFeature: PageContributor {
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {

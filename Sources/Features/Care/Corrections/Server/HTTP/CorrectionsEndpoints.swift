@@ -1,12 +1,5 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
+package import CairnKit
 import FoundationEssentials
-package import HTTPKit
-import Hummingbird
-import LedgerCore
-import NodeSupport
-import RecordStore
 
 extension CorrectionsFeature: EndpointProvider {
     package static let endpoints: [Endpoint] =

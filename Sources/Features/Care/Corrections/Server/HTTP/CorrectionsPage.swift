@@ -1,15 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import RecordStore
+import CairnKit
 
 /// GET /corrections: open requests, one's own requests, and corrections of what one has read.
 extension CorrectionHandler {

@@ -1,9 +1,4 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import LedgerCore
-import Localization
-import RecordStore
+import CairnKit
 
 /// Says which record of which patient a page is about.
 struct RecordHeading {

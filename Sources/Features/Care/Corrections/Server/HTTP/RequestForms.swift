@@ -1,14 +1,4 @@
-import AccessPolicy
-import ConsoleKit
-import Contracts
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// A patient's request for a correction, and its answer.
 extension CorrectionHandler {

@@ -1,9 +1,4 @@
-import FHIRAPI
-import FeatureKit
-package import HTTPKit
-package import Hummingbird
-import LedgerCore
-package import PeerAPI
+package import CairnKit
 
 extension DirectoryFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = [

@@ -1,12 +1,4 @@
-import AccessPolicy
-import FHIR
-import FHIRAPI
-import FHIRSearch
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import NodeSupport
+import CairnKit
 
 /// Whom records can be given to, as IHE's mCSD asks for it. What clients stored of the same types
 /// is below /fhir.

@@ -1,10 +1,4 @@
-import ConsoleKit
-import FHIRAPI
-import FeatureKit
-package import HTTPKit
-import HTTPTypes
-import LedgerCore
-import NodeSupport
+package import CairnKit
 
 extension InboxFeature: EndpointProvider {
     package static let endpoints = inbox + subscriptions + statusOperations + eventOperations

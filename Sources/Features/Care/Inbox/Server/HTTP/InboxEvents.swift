@@ -1,16 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerAPI
-import LedgerRuntime
+import CairnKit
 import NIOCore
-import NodeSupport
-import Notifications
-import RecordStore
 
 /// GET /api/v1/inbox/events: what concerns the caller as it happens, as server-sent events.
 ///

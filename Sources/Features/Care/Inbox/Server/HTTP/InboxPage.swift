@@ -1,18 +1,5 @@
-import AccessAudit
-import AccessPolicy
 import BreakGlass
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
-import NodeSupport
-import Notifications
-import RecordStore
+import CairnKit
 
 /// GET /inbox: what awaits somebody, and what happened lately that concerns them. Mails send people
 /// here who have no `cairn`.

@@ -1,12 +1,4 @@
-import AccessPolicy
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// Whom this node tells that something concerns them, as FHIR Subscriptions
 /// (docs/guides/notifications.md).

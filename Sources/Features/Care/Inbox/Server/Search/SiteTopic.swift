@@ -1,8 +1,4 @@
-import AccessPolicy
-import FHIR
-import FHIRSearch
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// The trigger of a SubscriptionTopic, which the R5 Backport stores in R4 as a Basic resource.
 struct SiteTopic: Codable, Equatable, Sendable {

@@ -1,8 +1,4 @@
-import FHIR
-import FHIRAPI
-import FHIRSearch
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// Takes erased patients out of criteria.
 extension SubscriptionSearch {

@@ -1,9 +1,4 @@
-import AccessPolicy
-import FHIR
-import FHIRAPI
-import FHIRSearch
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// Which versions a subscription reports: those that match its criteria, or a site's topic.
 struct SubscriptionSearch: Codable, Equatable, Sendable {

@@ -1,13 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
+import CairnKit
 import FoundationEssentials
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 
 /// Sends the matches of a search. Each request is decided and audited just before it leaves.
 extension Subscriptions {

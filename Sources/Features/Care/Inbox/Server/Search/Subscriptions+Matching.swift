@@ -1,14 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FeatureKit
-import Identity
-import LedgerCore
-import NodeSupport
-import Notifications
-import OfflineWrites
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// Finds the versions that match a subscription's search.
 extension Subscriptions {

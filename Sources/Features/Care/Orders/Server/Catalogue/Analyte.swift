@@ -1,5 +1,4 @@
-import ConsoleKit
-import FHIR
+import CairnKit
 
 /// Something that is measured: a laboratory value, a vital sign or a score.
 struct Analyte: Sendable {

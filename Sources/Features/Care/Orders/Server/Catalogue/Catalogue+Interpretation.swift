@@ -1,5 +1,4 @@
-import ConsoleKit
-import FHIR
+import CairnKit
 
 /// The numeric value of an Observation or of a component, in whichever element it came.
 struct ObservedValue {

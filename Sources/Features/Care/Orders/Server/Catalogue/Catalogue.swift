@@ -1,5 +1,4 @@
-import FHIR
-import LedgerCore
+import CairnKit
 
 /// Who carries out an order within a member.
 enum Department: String, Sendable, CaseIterable {

@@ -1,5 +1,4 @@
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 /// Reads the catalogue's text format, which docs/guides/orders.md describes.
 struct CatalogueFile {

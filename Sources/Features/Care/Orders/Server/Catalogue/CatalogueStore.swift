@@ -1,8 +1,5 @@
-import AccessPolicy
-import FeatureKit
+import CairnKit
 import Glibc
-import NodeSupport
-import Synchronization
 import Terminology
 
 /// The catalogue in force: the site's file, read again when it changes, or else the starter.

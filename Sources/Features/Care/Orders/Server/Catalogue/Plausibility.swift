@@ -1,7 +1,4 @@
-package import AccessPolicy
-import ConsoleKit
-package import FHIR
-import Localization
+package import CairnKit
 
 /// Checks what is typed into a form against the catalogue. FHIR and HL7 writes are not checked.
 package struct Plausibility {

@@ -1,5 +1,4 @@
-import CivilTime
-import FHIR
+import CairnKit
 
 /// What ranges depend on: a patient's sex, and their age when a value was measured.
 struct RangeSubject {

@@ -1,10 +1,4 @@
-import AccessPolicy
-import FHIR
-import HTTPKit
-import Hummingbird
-import Identity
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// The repeat check as a CDS Hooks 2.0 service. It reads this node's records as the caller, and so
 /// uses neither `fhirServer` nor `prefetch`.

@@ -1,6 +1,4 @@
-import ConsoleKit
-import FHIR
-import Localization
+import CairnKit
 
 extension HTML {
     /// Results: a table of the values, then narrative findings and conclusions.

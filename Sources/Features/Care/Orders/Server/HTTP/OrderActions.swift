@@ -1,9 +1,4 @@
-import ConsoleKit
-import FHIR
-import HTTPKit
-import Hummingbird
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// What is done to an order: its result is entered and acknowledged, or it is cancelled.
 extension OrderHandler {

@@ -1,14 +1,4 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import LedgerCore
-import Localization
-import NodeSupport
-import RecordStore
-import SearchIndex
+import CairnKit
 import Terminology
 
 /// GET and POST /new-order/{id}, for the Patient with this id.

@@ -1,18 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
-import ConsoleKit
+import CairnKit
 import Directory
-import FHIR
-import FeatureKit
-import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-import RecordStore
-import Synchronization
 
 /// What one request's pages are made from: the caller's reader, and the names around an order.
 final class OrderHandler: RouteHandler {

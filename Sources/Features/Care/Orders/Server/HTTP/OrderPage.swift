@@ -1,12 +1,4 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import RecordStore
+import CairnKit
 
 /// GET /orders/{id}: an order, its result and who acknowledged it, at either member.
 extension OrderHandler {

@@ -1,5 +1,4 @@
-import FHIR
-import NodeSupport
+import CairnKit
 
 /// The body of a CDS Hooks 2.0 call for the `order-sign` hook.
 struct OrderSignRequest {

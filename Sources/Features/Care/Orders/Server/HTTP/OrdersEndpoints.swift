@@ -1,7 +1,4 @@
-import ConsoleKit
-package import HTTPKit
-import HTTPTypes
-import LedgerCore
+package import CairnKit
 
 extension OrdersFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = pages + forms + decisionSupport

@@ -1,13 +1,4 @@
-import AccessPolicy
-package import ConsoleAssets
-package import ConsoleKit
-import FeatureKit
-package import HTTPKit
-package import Identity
-import LedgerCore
-import Localization
-import NodeSupport
-package import RecordStore
+package import CairnKit
 
 extension OrdersFeature: PageContributor {
     package static let assets = [

@@ -1,14 +1,4 @@
-import AccessPolicy
-import CivilTime
-import ConsoleKit
-import FHIRSearch
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// What requesters, and those above them, see of orders.
 extension OrderHandler {

@@ -1,14 +1,4 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// Critical results that have no order at this member.
 extension OrderHandler {

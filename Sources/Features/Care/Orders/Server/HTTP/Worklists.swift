@@ -1,11 +1,4 @@
-import AccessPolicy
-import ConsoleKit
-import HTTPKit
-import Hummingbird
-import LedgerCore
-import NodeSupport
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// The work of the laboratory and of radiology.
 extension OrderHandler {

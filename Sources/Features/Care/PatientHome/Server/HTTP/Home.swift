@@ -1,19 +1,7 @@
-import CivilTime
+import CairnKit
 import Inbox
-import Prescriptions
-import AccessPolicy
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
-import NodeSupport
 import Portal
-import RecordStore
+import Prescriptions
 
 /// GET /home for patients and guardians: what needs attention, then each account's tasks.
 extension HomeHandler {

@@ -1,16 +1,5 @@
-import AccessPolicy
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
-import NodeSupport
+import CairnKit
 import Portal
-import RecordStore
 
 /// One request to a page of this feature.
 struct HomeHandler: RouteHandler {

@@ -1,17 +1,6 @@
-import Prescriptions
-import AccessPolicy
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
-import NodeSupport
+import CairnKit
 import Portal
-import RecordStore
+import Prescriptions
 
 /// A patient's medicines, and the request for a refill.
 extension HomeHandler {

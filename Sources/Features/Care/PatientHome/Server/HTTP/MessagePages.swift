@@ -1,17 +1,5 @@
-import HTTPTypes
-import AccessPolicy
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
-import NodeSupport
+import CairnKit
 import Portal
-import RecordStore
 
 /// Conversations, for their authors and for the clinicians who answer.
 extension HomeHandler {

@@ -1,14 +1,6 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
+import CairnKit
 import FHIROperations
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Localization
-import NodeSupport
 import Portal
-import RecordStore
 
 extension HomeHandler {
     /// GET /patients/{id}/summary: the entries of `$summary`, to print.

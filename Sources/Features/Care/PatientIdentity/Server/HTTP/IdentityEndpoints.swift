@@ -1,7 +1,4 @@
-import ConsoleKit
-import FHIRAPI
-package import HTTPKit
-import HTTPTypes
+package import CairnKit
 
 extension PatientIdentityFeature: EndpointProvider {
     /// Whoever may write a Patient may decide about its links.

@@ -1,14 +1,4 @@
-import AccessPolicy
-package import ConsoleAssets
-package import ConsoleKit
-import FeatureKit
-package import HTTPKit
-import Hummingbird
-package import Identity
-import LedgerCore
-import Localization
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 extension PatientIdentityFeature: PageContributor {
     package static let assets = [

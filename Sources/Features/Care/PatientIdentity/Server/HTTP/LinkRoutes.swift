@@ -1,8 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import HTTPKit
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 /// How another Patient stands to one.
 struct Relation: Sendable {

@@ -1,10 +1,4 @@
-import AccessPolicy
-import FHIR
-import FHIRAPI
-import FeatureKit
-import HTTPKit
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// `Patient/$match`.
 extension IdentityHandler {

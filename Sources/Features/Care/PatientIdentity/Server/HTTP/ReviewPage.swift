@@ -1,11 +1,4 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import HTTPKit
-import Hummingbird
-import LedgerCore
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// Two Patients side by side, and what can be decided about them.
 private struct ReviewPage {

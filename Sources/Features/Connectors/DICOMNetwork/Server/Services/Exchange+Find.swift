@@ -1,8 +1,6 @@
-import AccessPolicy
+import CairnKit
 import Imaging
 import ImagingParser
-import Logging
-import NodeSupport
 
 /// C-FIND (PS3.4 sections C.4.1 and K.4.1).
 extension Exchange {

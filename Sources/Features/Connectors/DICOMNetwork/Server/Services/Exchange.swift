@@ -1,15 +1,6 @@
-import AccessAudit
-import AccessPolicy
-import FeatureKit
-import Identity
+import CairnKit
 import Imaging
 import ImagingParser
-import Intake
-import LedgerCore
-import LedgerRuntime
-import Logging
-import NodeSupport
-import RecordStore
 
 /// One request on an association, and its responses.
 struct Exchange: Sendable {

@@ -1,7 +1,7 @@
 import CDCMTK
+import CairnKit
 import Imaging
 import ImagingParser
-import LedgerCore
 import NIOCore
 import NIOSSL
 

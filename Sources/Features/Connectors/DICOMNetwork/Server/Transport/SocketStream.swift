@@ -1,9 +1,9 @@
 import CDCMTK
+import CairnKit
 import Glibc
 import NIOCore
 import NIOEmbedded
 import NIOSSL
-import NodeSupport
 
 /// Why an association ended early. It quotes no attribute.
 struct AssociationError: LoggableError, CustomStringConvertible {

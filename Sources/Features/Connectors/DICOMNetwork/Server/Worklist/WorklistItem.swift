@@ -1,5 +1,4 @@
-import CivilTime
-import FHIR
+import CairnKit
 import Glibc
 import Imaging
 import ImagingParser

@@ -1,10 +1,7 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
+import CairnKit
 import Imaging
 import ImagingParser
 import Orders
-import RecordStore
 
 /// The keys of a modality worklist query (PS3.4 annex K).
 struct WorklistQuery: Sendable {

@@ -1,12 +1,5 @@
-import AccessPolicy
-import ConsoleKit
+import CairnKit
 import DevicesParser
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import NodeSupport
-import RecordStore
 
 /// `/api/v1/devices` and `/api/v1/device-alerts`.
 struct DeviceHandler: RouteHandler {

@@ -1,17 +1,5 @@
-import AccessAudit
-import AccessPolicy
-package import ConsoleAssets
-package import ConsoleKit
+package import CairnKit
 import DevicesParser
-import FHIR
-import FeatureKit
-package import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
-import NodeSupport
-import RecordStore
 
 extension DevicesFeature: PageContributor {
     package static let assets = [

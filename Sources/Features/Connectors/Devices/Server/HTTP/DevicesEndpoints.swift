@@ -1,8 +1,4 @@
-import ConsoleKit
-import FeatureKit
-package import HTTPKit
-import HTTPTypes
-import NodeSupport
+package import CairnKit
 
 extension DevicesFeature: EndpointProvider {
     private static let clinicians = Permissions.Rule.roles(Permissions.treating)

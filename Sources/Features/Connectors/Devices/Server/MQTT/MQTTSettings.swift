@@ -1,8 +1,7 @@
-import FHIR
+import CairnKit
 import FoundationEssentials
 import NIOCore
 import NIOSSL
-import NodeSupport
 
 /// The broker that `mqtt.json` in the data directory names.
 struct MQTTSettings: Sendable {

@@ -1,12 +1,8 @@
+import CairnKit
 import DevicesParser
-import FeatureKit
-import HTTPKit
-import Logging
 import NIOCore
 import NIOPosix
 import NIOSSL
-import NodeSupport
-import Synchronization
 
 /// Subscribes to the devices' topics at QoS 1, and acknowledges a message once it is durable.
 ///

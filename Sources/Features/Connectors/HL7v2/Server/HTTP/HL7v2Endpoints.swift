@@ -1,11 +1,5 @@
-import AccessPolicy
-import ConsoleKit
+package import CairnKit
 import HL7v2Parser
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerCore
-import NodeSupport
 
 extension HL7v2Feature: EndpointProvider {
     private static let administrators = Permissions.Rule.roles([.administrator])

@@ -1,14 +1,5 @@
-import AccessPolicy
-package import ConsoleKit
-import FHIR
-import FeatureKit
+package import CairnKit
 import HL7v2Parser
-package import HTTPKit
-import Hummingbird
-package import Identity
-import LedgerCore
-import NodeSupport
-import RecordStore
 
 extension HL7v2Feature: PageContributor {
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {

@@ -1,9 +1,4 @@
-import FeatureKit
-import HTTPKit
-import Identity
-import LedgerCore
-import Logging
-import NodeSupport
+import CairnKit
 
 enum InterfaceRoutes {
     static let list = Route<NoBody, InterfaceList>(.get, "/api/v1/hl7v2/interfaces")

@@ -1,14 +1,5 @@
-import Contracts
-import FHIR
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import Logging
+import CairnKit
 import NIOPosix
-import NodeSupport
-import OfflineWrites
-import Ordering
-import RecordStore
 
 /// The state of a running interface, which its listener, its sender and the console share.
 struct HL7Interface: Sendable {

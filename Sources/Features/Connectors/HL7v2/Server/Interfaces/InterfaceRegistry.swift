@@ -1,9 +1,4 @@
-import Contracts
-import FeatureKit
-import LedgerCore
-import Logging
-import NodeSupport
-import Synchronization
+import CairnKit
 
 /// The interfaces that run at this node.
 final class InterfaceRegistry: BackgroundWorker, BlockObserver, ClosableService, HealthSource {

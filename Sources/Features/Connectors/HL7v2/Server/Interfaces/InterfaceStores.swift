@@ -1,10 +1,5 @@
-import FeatureKit
+import CairnKit
 import HL7v2Parser
-import HTTPKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 
 /// The stored state of interfaces. It holds no record content, and no text from another system.
 struct InterfaceStores: Sendable {

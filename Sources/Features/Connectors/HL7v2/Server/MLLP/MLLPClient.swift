@@ -1,8 +1,8 @@
+import CairnKit
 import HL7v2Parser
 import NIOCore
 import NIOPosix
 import NIOSSL
-import NodeSupport
 
 typealias MLLPChannel = NIOAsyncChannel<ByteBuffer, ByteBuffer>
 

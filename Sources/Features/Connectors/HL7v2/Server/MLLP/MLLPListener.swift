@@ -1,15 +1,10 @@
-package import FeatureKit
+package import CairnKit
 import HL7v2Parser
-import LedgerCore
-package import Logging
 import NIOCore
 import NIOPosix
 import NIOSSL
 import NIOTLS
-import PeerAPI
-import RecordStore
 import ServiceLifecycle
-import Synchronization
 
 /// Takes HL7 v2 messages over MLLP. Those of one connection are stored and answered in order.
 package final class MLLPListener: Service {

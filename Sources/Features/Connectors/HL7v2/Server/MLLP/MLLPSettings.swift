@@ -1,7 +1,6 @@
+package import CairnKit
 package import HL7v2Parser
-package import LedgerCore
 import NIOSSL
-package import PeerAPI
 
 /// One interface: how a system sends HL7 v2 messages to the node, and which ones it gets.
 package struct MLLPSettings: Sendable {

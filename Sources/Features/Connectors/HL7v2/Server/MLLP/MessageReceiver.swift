@@ -1,13 +1,5 @@
-import AccessPolicy
-import FeatureKit
+import CairnKit
 import HL7v2Parser
-import Identity
-import Intake
-import LedgerCore
-import LedgerRuntime
-import Logging
-import NodeSupport
-import RecordStore
 
 /// A person in whose name a connection reads or writes.
 struct MLLPUser: Sendable {

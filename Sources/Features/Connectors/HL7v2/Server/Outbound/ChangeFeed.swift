@@ -1,16 +1,5 @@
-import ChainStore
-import CivilTime
-import Contracts
-import FHIR
-import FeatureKit
+import CairnKit
 import HL7v2Parser
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import OfflineWrites
-import RecordStore
-import SearchIndex
-import Vault
 
 /// Finds in blocks and pending writes the changes that one receiver is to be told of.
 struct ChangeFeed {

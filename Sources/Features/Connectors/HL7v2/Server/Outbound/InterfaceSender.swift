@@ -1,14 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-package import FeatureKit
+package import CairnKit
 import HL7v2Parser
-package import LedgerCore
-import LedgerRuntime
-package import Logging
-import NodeSupport
-import OfflineWrites
-import RecordStore
 import ServiceLifecycle
 
 /// Sends the changes of the member's records to one receiver, in order and at least once. Its

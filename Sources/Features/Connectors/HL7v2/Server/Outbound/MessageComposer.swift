@@ -1,13 +1,5 @@
-import AccessPolicy
-import Contracts
-import FHIR
-import FeatureKit
+import CairnKit
 import HL7v2Parser
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
 
 /// Reads the records that a change concerns, and writes the messages that tell of it.
 struct MessageComposer {

@@ -1,12 +1,6 @@
-import AccessPolicy
-import Contracts
-import FHIR
+import CairnKit
 import HL7v2Parser
-import Intake
-import LedgerCore
 import PatientIdentity
-import RecordStore
-import SearchIndex
 
 /// What a message does to Patients.
 extension FeedMessage {

@@ -1,7 +1,5 @@
-import CivilTime
-import FHIR
+import CairnKit
 import HL7v2Parser
-import Intake
 
 /// A mapped message with its sender, its time and the settings of its interface.
 struct FeedMessage: Sendable {

@@ -1,7 +1,5 @@
-import AccessPolicy
+import CairnKit
 import HL7v2Parser
-import Intake
-import RecordStore
 
 /// Finds the stored messages from which a record was imported, to reconcile it with a new one.
 struct MessageArchive {

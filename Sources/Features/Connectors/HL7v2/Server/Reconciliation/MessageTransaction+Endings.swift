@@ -1,6 +1,5 @@
-import FHIR
+import CairnKit
 import HL7v2Parser
-import Intake
 
 /// Where a message and the record disagree on whether something is over.
 extension MessageTransaction {

@@ -1,6 +1,5 @@
-import FHIR
+import CairnKit
 import HL7v2Parser
-import Intake
 
 /// Reports and their results.
 extension MessageTransaction {

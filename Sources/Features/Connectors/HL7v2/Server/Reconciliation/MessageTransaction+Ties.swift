@@ -1,6 +1,5 @@
-import FHIR
+import CairnKit
 import HL7v2Parser
-import Intake
 
 /// Messages whose times do not tell their order. The later arrival counts, and a feed with times to
 /// the minute does this all day, so staff hear only of what is dangerous or probably wrong.

@@ -1,9 +1,6 @@
-import AccessPolicy
-import FHIR
+import CairnKit
 import HL7v2Parser
-import Intake
 import PatientIdentity
-import RecordStore
 
 /// Turns the drafts of a message into new resources and new versions of stored ones.
 struct MessageTransaction {

@@ -1,8 +1,4 @@
-import AccessPolicy
-import FHIR
-import Intake
-import LedgerCore
-import RecordStore
+import CairnKit
 
 /// The records that were moved from or to a patient, with the numbers that a move removes.
 ///

@@ -1,5 +1,4 @@
-import FHIR
-import Intake
+import CairnKit
 
 /// A correction or cancellation of an unknown sample or reading may mean one that is stored under
 /// another time. Staff are asked, until its own first version arrives.

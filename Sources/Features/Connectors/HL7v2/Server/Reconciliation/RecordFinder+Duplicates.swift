@@ -1,8 +1,5 @@
-import AccessPolicy
-import FHIR
+import CairnKit
 import HL7v2Parser
-import Intake
-import RecordStore
 
 /// Messages that overtake a merge or a move start a second record of a visit, an order or a report.
 extension RecordFinder {

@@ -1,7 +1,5 @@
-import FHIR
+import CairnKit
 import HL7v2Parser
-import Intake
-import SearchIndex
 
 /// What a record learns from those that came before it, although they were written after it.
 extension RecordFinder {

@@ -1,8 +1,4 @@
-import FHIR
-import Intake
-import LedgerCore
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// A sender's lists: a patient's allergies and insurers, and the diagnoses of a visit.
 extension RecordFinder {

@@ -1,9 +1,6 @@
-import AccessPolicy
-import FHIR
+import CairnKit
 import HL7v2Parser
-import Intake
-import RecordStore
-import SearchIndex
+import struct HL7v2Parser.Reading
 
 /// What follows for a report's results from all messages about it, whatever their order.
 extension RecordFinder {

@@ -1,11 +1,6 @@
-import AccessPolicy
-import FHIR
+import CairnKit
 import HL7v2Parser
-import Intake
-import LedgerCore
 import PatientIdentity
-import RecordStore
-import SearchIndex
 
 /// Decides which stored records a message is about.
 struct RecordFinder {

@@ -1,6 +1,6 @@
-import FHIR
+import CairnKit
 import HL7v2Parser
-import Intake
+import struct HL7v2Parser.Reading
 
 /// How far a result or a report has come.
 enum ResultStage: Int, CaseIterable, Comparable {

@@ -1,11 +1,6 @@
-import AccessPolicy
-import FHIR
+import CairnKit
 import HL7v2Parser
-import Intake
-import LedgerCore
-import NodeSupport
 import PatientIdentity
-import RecordStore
 
 /// Moves visits to the message's patient (A45), renumbers them (A50) or merges them (A42). Each
 /// step can be repeated after an interruption.

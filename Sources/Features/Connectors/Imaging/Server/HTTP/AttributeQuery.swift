@@ -1,5 +1,5 @@
+import CairnKit
 import ImagingParser
-import NodeSupport
 
 /// The parameters of a QIDO-RS request (PS3.18 section 8.3.4).
 struct AttributeQuery {

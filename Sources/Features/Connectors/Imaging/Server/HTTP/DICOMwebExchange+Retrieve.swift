@@ -1,13 +1,6 @@
-import AccessPolicy
-import HTTPKit
-import HTTPTypes
-import Hummingbird
+import CairnKit
 import ImagingParser
-import LedgerCore
 import NIOCore
-import NodeSupport
-import RecordStore
-import Vault
 
 /// WADO-RS (PS3.18 section 10.4).
 extension DICOMwebExchange {

@@ -1,7 +1,4 @@
-import FHIR
-import HTTPKit
-import HTTPTypes
-import Hummingbird
+import CairnKit
 
 /// QIDO-RS (PS3.18 section 10.6).
 extension DICOMwebExchange {

@@ -1,10 +1,5 @@
-import FHIR
-import HTTPKit
-import HTTPTypes
-import Hummingbird
+import CairnKit
 import ImagingParser
-import Intake
-import NodeSupport
 
 /// STOW-RS (PS3.18 section 10.5).
 extension DICOMwebExchange {

@@ -1,9 +1,5 @@
-import AccessPolicy
-import HTTPKit
-import HTTPTypes
+import CairnKit
 import ImagingParser
-import NodeSupport
-import RecordStore
 
 /// One DICOMweb request (PS3.18). Its path arguments are study, series and instance, in this order.
 struct DICOMwebExchange: RouteHandler {

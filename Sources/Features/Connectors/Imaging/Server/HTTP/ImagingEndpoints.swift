@@ -1,7 +1,4 @@
-import ConsoleKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
+package import CairnKit
 
 extension ImagingFeature: EndpointProvider {
     package static let standardAPI: StandardAPI? = StandardAPI(

@@ -1,4 +1,4 @@
-import HTTPTypes
+import CairnKit
 
 /// The URL that links in a response begin with, where the operator has stated none. Like `Host`,
 /// the fields that it is made of affect only the response to the client that sent them.

@@ -1,15 +1,5 @@
-import AccessAudit
-import AccessPolicy
-package import ConsoleAssets
-package import ConsoleKit
-import FHIR
-package import HTTPKit
-import Hummingbird
+package import CairnKit
 import ImagingParser
-import LedgerCore
-import Localization
-import RecordStore
-import SearchIndex
 
 extension ImagingFeature: PageContributor {
     package static let assets = [

@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 import ImagingParser
 
 /// Top-level attributes in DICOM JSON.

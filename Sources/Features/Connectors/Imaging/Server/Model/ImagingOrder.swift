@@ -1,10 +1,5 @@
-package import AccessPolicy
-package import FHIR
+package import CairnKit
 package import ImagingParser
-import Intake
-import LedgerCore
-package import RecordStore
-import SearchIndex
 
 /// A ServiceRequest with the numbers that a worklist gives a scanner, and by which its study finds
 /// the order again. Numbers that the order does not state follow from its record's identifier.

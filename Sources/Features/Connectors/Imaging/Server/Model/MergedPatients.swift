@@ -1,10 +1,5 @@
-import AccessPolicy
-import FHIR
-import FHIRAPI
+import CairnKit
 import ImagingParser
-import LedgerCore
-import RecordStore
-import SearchIndex
 
 /// Lets studies follow a merge or a changed number. Both can be undone, so they are applied when
 /// searching and retrieving, and the stored files stay as they came.

@@ -1,9 +1,6 @@
-import AccessPolicy
-import FHIR
+import CairnKit
 import FoundationEssentials
 import ImagingParser
-import NodeSupport
-import RecordStore
 
 /// The DICOM JSON and the frame positions of instances that were stored together, by digest. It is
 /// computed once, so that the metadata of a series takes a few reads and no parsing of DICOM.

@@ -1,5 +1,4 @@
-import FHIR
-import LedgerCore
+import CairnKit
 
 /// What an ImagingStudy remembers of its rejection notes, so that an instance stays hidden whenever
 /// it arrives.

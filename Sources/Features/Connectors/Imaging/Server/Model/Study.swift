@@ -1,6 +1,5 @@
-import FHIR
+import CairnKit
 import ImagingParser
-import RecordStore
 
 /// An ImagingStudy, with the instances whose files this node has.
 struct Study: Sendable {

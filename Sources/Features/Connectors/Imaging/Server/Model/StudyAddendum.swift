@@ -1,10 +1,5 @@
-import AccessPolicy
-import FHIR
+import CairnKit
 import ImagingParser
-import Intake
-import LedgerCore
-import RecordStore
-import SearchIndex
 
 /// Instances that were stored without a new version of their ImagingStudy.
 ///

@@ -1,11 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import FHIR
+import CairnKit
 import ImagingParser
-import LedgerCore
-import NodeSupport
-import RecordStore
-import SearchIndex
 
 /// Finds studies by their DICOM attributes. The index narrows the candidates by the literal start
 /// of a value, and `AttributeMatch` decides.

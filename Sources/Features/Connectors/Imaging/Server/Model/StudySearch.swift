@@ -1,9 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import FHIR
+import CairnKit
 import ImagingParser
-import RecordStore
-import SearchIndex
 
 /// Finds studies, series and instances by their attributes, newest study first. Only studies that
 /// the caller may read are looked at, and those that match are audited.

@@ -1,9 +1,5 @@
-import FHIR
-import FHIRAPI
+import CairnKit
 import ImagingParser
-import Intake
-import NodeSupport
-import RecordStore
 
 /// Rewrites the files of a study that was moved, so that their headers name its new patient.
 extension DICOMImporter: Refiler {

@@ -1,11 +1,5 @@
-import AccessPolicy
-import Contracts
-import FHIR
+import CairnKit
 import ImagingParser
-import Intake
-import NodeSupport
-import RecordStore
-import SearchIndex
 
 /// Files one instance with its patient: for `cairn load`, the queue, and a study's first instance.
 struct DICOMImporter: Importer {

@@ -1,8 +1,5 @@
-import FHIR
-import FHIRAPI
+import CairnKit
 import ImagingParser
-import LedgerCore
-import NodeSupport
 
 /// A file that was checked, with all that is stored about it.
 struct IncomingInstance: Sendable {

@@ -1,16 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
-import FHIRAPI
+import CairnKit
 import FoundationEssentials
-import Identity
-import Intake
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
 
 extension InstanceStore {
     /// A smaller study is rewritten about as fast. A larger one may be near the limits of a

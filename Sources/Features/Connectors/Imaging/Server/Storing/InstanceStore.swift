@@ -1,13 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import FHIR
-import FHIRAPI
-import Identity
+import CairnKit
 import ImagingParser
-import Intake
-import NodeSupport
-import RecordStore
-import SearchIndex
 
 /// Stores the instances of a STOW-RS request.
 ///

@@ -1,11 +1,4 @@
-import AccessPolicy
-import FHIR
-import FeatureKit
-import Intake
-import LedgerCore
-import NodeSupport
-import Ordering
-import RecordStore
+import CairnKit
 
 /// Lists the instances of addenda in their ImagingStudies, many in one version.
 final class StudyMerger: PrimaryWorker, AddendumMerger {

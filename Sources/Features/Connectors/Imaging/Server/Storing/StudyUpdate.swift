@@ -1,11 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import FHIR
-import FHIRAPI
-import Identity
+import CairnKit
 import ImagingParser
-import Intake
-import RecordStore
 
 /// Adds instances to an ImagingStudy or takes rejected ones out, and makes the study if there is
 /// none. What others wrote into it stays.

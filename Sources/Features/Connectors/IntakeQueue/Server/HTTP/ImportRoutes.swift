@@ -1,11 +1,4 @@
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Intake
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// `/api/v1/imports`.
 extension IntakeHandler {

@@ -1,7 +1,4 @@
-import ConsoleKit
-package import HTTPKit
-import HTTPTypes
-import Intake
+package import CairnKit
 
 extension IntakeQueueFeature: EndpointProvider {
     private static let staff = Permissions.Rule.roles(Permissions.authors)

@@ -1,13 +1,4 @@
-import AccessPolicy
-package import ConsoleKit
-import FHIR
-import FeatureKit
-package import HTTPKit
-import Hummingbird
-package import Identity
-import Intake
-import LedgerCore
-import NodeSupport
+package import CairnKit
 
 extension IntakeQueueFeature: PageContributor {
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {

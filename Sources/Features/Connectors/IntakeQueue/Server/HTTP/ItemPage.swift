@@ -1,12 +1,5 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import HTTPKit
-import Hummingbird
-import Intake
-import NodeSupport
+import CairnKit
 import PatientIdentity
-import RecordStore
 
 /// `/intake/{id}`: why an import waits, and the form to correct and replay it.
 extension IntakeHandler {

@@ -1,13 +1,5 @@
-import AccessPolicy
-import FHIR
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Intake
-import LedgerCore
+import CairnKit
 import NIOCore
-import NodeSupport
-import RecordStore
 
 /// `/api/v1/intake`.
 struct IntakeHandler: RouteHandler {

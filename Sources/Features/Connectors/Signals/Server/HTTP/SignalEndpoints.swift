@@ -1,5 +1,4 @@
-import ConsoleKit
-package import HTTPKit
+package import CairnKit
 
 extension SignalsFeature: EndpointProvider {
     private static let readers = Permissions.Rule.roles(Permissions.readers)

@@ -1,9 +1,4 @@
-import AccessPolicy
-import FHIR
-import HTTPKit
-import Intake
-import NodeSupport
-import RecordStore
+import CairnKit
 import SignalsParser
 
 /// `/api/v1/signals`.

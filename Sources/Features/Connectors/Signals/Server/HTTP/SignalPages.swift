@@ -1,15 +1,4 @@
-import AccessAudit
-import AccessPolicy
-package import ConsoleAssets
-package import ConsoleKit
-import FHIR
-package import HTTPKit
-import Hummingbird
-import Identity
-import Localization
-import NodeSupport
-import RecordStore
-import SearchIndex
+package import CairnKit
 
 extension SignalsFeature: PageContributor {
     package static let assets = [

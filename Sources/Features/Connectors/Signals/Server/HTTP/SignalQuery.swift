@@ -1,5 +1,4 @@
-import HTTPKit
-import NodeSupport
+import CairnKit
 import SignalsParser
 
 /// The query parameters of the routes for recordings.

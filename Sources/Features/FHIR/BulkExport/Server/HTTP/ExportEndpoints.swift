@@ -1,5 +1,4 @@
-package import HTTPKit
-import HTTPTypes
+package import CairnKit
 
 extension BulkExportFeature: EndpointProvider {
     package static let endpoints = kickOffs + jobs

@@ -1,16 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import FHIR
-import FHIRSearch
-import FeatureKit
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
-import LedgerCore
+import CairnKit
 import NIOCore
-import NodeSupport
-import RecordStore
 
 /// The status, the files and the cancellation of an export.
 struct ExportHandler: RouteHandler {

@@ -1,15 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import ConsoleKit
-import Contracts
-import FHIR
-import FHIRAPI
-import FeatureKit
-package import HTTPKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 extension OperationHandler {
     /// `Patient/{id}/$summary`.

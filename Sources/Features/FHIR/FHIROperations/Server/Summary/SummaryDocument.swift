@@ -1,7 +1,4 @@
-package import FHIR
-import FHIRAPI
-import LedgerCore
-import RecordStore
+package import CairnKit
 
 /// An entry's name, details, status, date and source, and its resource.
 package typealias SummaryRow = (cells: [String], resource: JSONView)

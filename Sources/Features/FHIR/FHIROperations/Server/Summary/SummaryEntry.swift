@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// Adds to a summary's copy of a record the elements that IPS requires and R4 does not.
 enum SummaryEntry {

@@ -1,5 +1,4 @@
-import FHIR
-import FHIRAPI
+import CairnKit
 
 extension SummaryExtract {
     /// The titles of all sections that a summary can have, in order.

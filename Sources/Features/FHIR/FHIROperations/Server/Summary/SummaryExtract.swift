@@ -1,9 +1,4 @@
-package import AccessPolicy
-package import FHIR
-import FeatureKit
-import HTTPKit
-package import LedgerCore
-package import RecordStore
+package import CairnKit
 
 /// A patient summary for a reader who cannot ask for the rest of the record.
 package struct SummaryExtract: Codable, Sendable {

@@ -1,6 +1,4 @@
-import ConsoleKit
-import FHIR
-import Localization
+import CairnKit
 
 /// The XHTML of a summary's sections, for readers who see nothing else of a document.
 enum SummaryNarrative {

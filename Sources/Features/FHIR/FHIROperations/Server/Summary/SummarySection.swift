@@ -1,6 +1,4 @@
-import ConsoleKit
-import FHIR
-import Localization
+import CairnKit
 
 /// A section of the International Patient Summary, and which resources belong in it.
 struct SummarySection: Sendable {

@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// The routes of packages and required profiles.
 enum ProfileRoutes {

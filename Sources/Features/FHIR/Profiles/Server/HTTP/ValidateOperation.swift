@@ -1,11 +1,4 @@
-import AccessPolicy
-import FHIR
-import FHIRAPI
-import FeatureKit
-import HTTPKit
-import NodeSupport
-import RecordStore
-import Threads
+import CairnKit
 
 struct ValidateOperation: RouteHandler {
     let context: RouteContext

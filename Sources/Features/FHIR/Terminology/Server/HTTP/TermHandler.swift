@@ -1,11 +1,4 @@
-import FHIR
-import FeatureKit
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerCore
-import NodeSupport
-import Threads
+import CairnKit
 
 /// Answers `TermRoutes`.
 struct TermHandler: RouteHandler {

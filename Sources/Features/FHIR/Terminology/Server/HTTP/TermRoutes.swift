@@ -1,4 +1,4 @@
-import NodeSupport
+import CairnKit
 
 /// The routes of imported terminologies.
 enum TermRoutes {

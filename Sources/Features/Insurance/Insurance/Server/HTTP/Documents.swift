@@ -1,7 +1,5 @@
-import FHIR
+import CairnKit
 import FoundationEssentials
-import HTTPKit
-import Hummingbird
 
 /// A claim in the API. Empty texts and lists are left out.
 struct ClaimDocument: Codable, Sendable {

@@ -1,9 +1,4 @@
-import FeatureKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerCore
-import Synchronization
+package import CairnKit
 
 extension InsuranceFeature: EndpointProvider {
     package static let endpoints: [Endpoint] =

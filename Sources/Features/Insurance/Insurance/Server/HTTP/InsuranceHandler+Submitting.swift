@@ -1,10 +1,4 @@
-import AccessPolicy
-import FHIR
-import FHIRAPI
-import HTTPKit
-import Hummingbird
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// `Claim/$submit`.
 extension InsuranceHandler {

@@ -1,9 +1,4 @@
-import AccessPolicy
-import FHIR
-import HTTPKit
-import Hummingbird
-import Identity
-import NodeSupport
+import CairnKit
 
 /// Answers the API and the pages of insurance. The service decides what the caller sees.
 struct InsuranceHandler: RouteHandler {

@@ -1,5 +1,4 @@
-import HTTPKit
-import NodeSupport
+import CairnKit
 
 /// The JSON API of claims and policies. Amounts are decimal strings.
 enum InsuranceRoutes {

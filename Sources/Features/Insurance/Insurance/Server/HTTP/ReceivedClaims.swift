@@ -1,17 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
-import FHIRAPI
-import FHIRSearch
-import HTTPKit
-import Hummingbird
-import Identity
+import CairnKit
 import InsuranceContract
-import LedgerCore
-import NodeSupport
-import RecordStore
-import SearchIndex
 
 extension InsuranceService: ComputedResourceSource {
     func read(_ context: RouteContext) async throws -> Response? {

@@ -1,9 +1,4 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import FHIRSearch
-import Hummingbird
-import RecordStore
+import CairnKit
 
 /// A provider's pages about one patient.
 extension InsuranceHandler {

@@ -1,9 +1,4 @@
-import ConsoleKit
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import NodeSupport
+import CairnKit
 
 /// The forms that submit a Claim. Each starts from a draft, which a clerk completes.
 extension InsuranceHandler {

@@ -1,5 +1,4 @@
-import ConsoleKit
-import FHIR
+import CairnKit
 
 /// The rows of a claim form: those of the draft, and empty ones.
 struct ClaimLineFields {

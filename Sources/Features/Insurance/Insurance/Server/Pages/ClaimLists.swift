@@ -1,9 +1,4 @@
-import ConsoleKit
-import FHIR
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
+import CairnKit
 
 /// Each role's lists of claims.
 extension InsuranceHandler {

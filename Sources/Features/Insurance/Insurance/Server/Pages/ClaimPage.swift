@@ -1,7 +1,4 @@
-import ConsoleKit
-import FHIR
-import Hummingbird
-import Localization
+import CairnKit
 
 /// GET /claims/{id}: for staff the adjudication, for the patient the explanation of benefit.
 extension InsuranceHandler {

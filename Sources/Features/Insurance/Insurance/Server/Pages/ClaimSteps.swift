@@ -1,8 +1,4 @@
-import ConsoleKit
-import HTTPKit
-import Hummingbird
-import Localization
-import NodeSupport
+import CairnKit
 
 /// The forms of a claim's later steps.
 extension InsuranceHandler {

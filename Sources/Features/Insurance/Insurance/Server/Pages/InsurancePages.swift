@@ -1,14 +1,4 @@
-package import ConsoleAssets
-package import ConsoleKit
-import FHIR
-import FeatureKit
-package import HTTPKit
-import Hummingbird
-package import Identity
-import LedgerCore
-import Localization
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 /// The routes of the console's pages, and who sees them.
 enum InsurancePages {

@@ -1,11 +1,5 @@
-import ConsoleKit
-import Contracts
-import FHIR
-import Hummingbird
+import CairnKit
 import InsuranceContract
-import LedgerCore
-import Localization
-import NodeSupport
 
 /// Plans and policies.
 extension InsuranceHandler {

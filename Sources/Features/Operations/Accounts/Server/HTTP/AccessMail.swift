@@ -1,14 +1,4 @@
-import CairnClient
-import FHIR
-import FeatureKit
-import HTTPKit
-import LedgerCore
-import Localization
-import NodeSupport
-import Notifications
-import RecordStore
-import Synchronization
-import Vault
+import CairnKit
 
 /// Notifies people of changes to online access that the ledger's notices do not cover.
 extension AccountHandler {

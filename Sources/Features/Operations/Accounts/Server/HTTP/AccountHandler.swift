@@ -1,19 +1,5 @@
-import AccessPolicy
-import CairnClient
-import CivilTime
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
+import CairnKit
 import Governance
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-import RecordStore
 
 /// Somebody who has an account or is invited to one, as staff see them.
 struct Account {

@@ -1,21 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import CairnClient
-import CivilTime
-package import ConsoleAssets
-package import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
+package import CairnKit
 import Governance
-package import HTTPKit
-import Hummingbird
-package import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-package import RecordStore
 
 extension AccountsFeature: PageContributor, ChartContributor, HomeLayout {
     package static let assets = [

@@ -1,8 +1,4 @@
-import ConsoleKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerCore
+package import CairnKit
 
 extension AccountsFeature: EndpointProvider {
     package static let endpoints = (chartEndpoints + accountEndpoints + inviteeEndpoints).translated

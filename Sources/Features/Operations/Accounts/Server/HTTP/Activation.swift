@@ -1,20 +1,5 @@
-import AccessPolicy
-import CairnClient
-import CivilTime
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
+import CairnKit
 import Governance
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-import RecordStore
 
 /// Staff enter the code from the invited person's device, and sign for its passkey.
 extension AccountHandler {

@@ -1,15 +1,5 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import FeatureKit
+import CairnKit
 import Governance
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
 
 /// Adds a ward to a guardian's account. There is no new key, so a colleague confirms without a
 /// signature.

@@ -1,21 +1,5 @@
-import AccessPolicy
-import CairnClient
-import CivilTime
-import ConsoleKit
-import Contracts
-import FHIR
-import FHIRSearch
-import FeatureKit
+import CairnKit
 import Governance
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-import RecordStore
-import Vault
 
 /// Who has online access to a chart.
 extension AccountHandler {

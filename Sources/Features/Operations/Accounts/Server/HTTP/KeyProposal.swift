@@ -1,19 +1,5 @@
-import AccessPolicy
-import CairnClient
-import CivilTime
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
+import CairnKit
 import Governance
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-import RecordStore
 
 /// An enrolment or restoration that has its first signature: a proposal on the ledger.
 struct KeyProposal {

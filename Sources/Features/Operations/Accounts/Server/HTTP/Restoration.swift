@@ -1,16 +1,5 @@
-import CairnClient
-import ConsoleKit
-import Contracts
-import FeatureKit
+import CairnKit
 import Governance
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-import RecordStore
 
 /// Whether staff can restore somebody's access, and what works on the same day if they cannot.
 extension AccountHandler {

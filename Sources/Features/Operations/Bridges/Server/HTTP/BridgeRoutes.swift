@@ -1,9 +1,6 @@
 import BridgesContract
+import CairnKit
 import ChannelsContract
-import Contracts
-import HTTPKit
-import LedgerCore
-import NodeSupport
 
 enum BridgeRoutes {
     static let list = Route<NoBody, BridgeList>(.get, "/api/v1/bridges")

@@ -1,7 +1,4 @@
-import FeatureKit
-package import HTTPKit
-import LedgerCore
-import NodeSupport
+package import CairnKit
 
 extension BridgesFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = [

@@ -1,7 +1,4 @@
-package import ConsoleKit
-package import HTTPKit
-package import Identity
-import LedgerCore
+package import CairnKit
 
 extension ChannelsFeature: EndpointProvider {
     private static let administrators = Permissions.Rule.roles([.administrator])

@@ -1,15 +1,5 @@
+import CairnKit
 import ChannelsContract
-import CivilTime
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 
 /// Lists private channels, and prepares an administrator's agreements for signing.
 struct PrivateChannelHandler: RouteHandler {

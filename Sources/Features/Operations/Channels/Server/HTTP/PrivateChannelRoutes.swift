@@ -1,9 +1,5 @@
+import CairnKit
 import ChannelsContract
-import Contracts
-import HTTPKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 
 enum PrivateChannelRoutes {
     static let list = Route<NoBody, PrivateChannelList>(.get, "/api/v1/ledgers")

@@ -1,13 +1,5 @@
+package import CairnKit
 import ChannelsContract
-import Contracts
-package import FeatureKit
-package import Hummingbird
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Ordering
-package import PeerAPI
-import Replication
 
 /// The keys that encrypt channels' batches in etcd. `main` has only their digests; members hand
 /// them to each other over mutual TLS.

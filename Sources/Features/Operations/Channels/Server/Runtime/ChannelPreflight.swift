@@ -1,11 +1,5 @@
-import AccessPolicy
+import CairnKit
 import ChannelsContract
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Replication
 
 /// Refuses to propose a channel that could never run: its members must reach the proposer's node,
 /// for its blocks or for its key.

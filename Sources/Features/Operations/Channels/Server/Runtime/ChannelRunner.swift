@@ -1,11 +1,5 @@
+import CairnKit
 import ChannelsContract
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Ordering
-import Replication
 
 /// Runs each private channel of which `main` says that this node's member is in it. One that fails
 /// is opened again later, and stops neither the others nor `main`.

@@ -1,12 +1,4 @@
-import CairnClient
-import CivilTime
-import FeatureKit
-import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// A member's first administrator has no key in any browser, and nobody who could register one.
 /// The node signs for that one passkey with the wallet in its data directory.

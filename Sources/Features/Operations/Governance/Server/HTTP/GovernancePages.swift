@@ -1,11 +1,4 @@
-package import ConsoleAssets
-package import ConsoleKit
-import FeatureKit
-package import HTTPKit
-package import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+package import CairnKit
 
 extension GovernanceFeature: PageContributor {
     package static let assets = [

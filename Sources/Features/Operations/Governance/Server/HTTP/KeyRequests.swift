@@ -1,14 +1,4 @@
-import CairnClient
-package import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
+package import CairnKit
 
 /// The response to a key request: the code that the person tells their administrator.
 struct KeyCode: Codable {

@@ -1,14 +1,4 @@
-import CairnClient
-import CivilTime
-import ConsoleKit
-import Contracts
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 
 /// A common change to the whole ledger that an administrator can propose with a form.
 struct Motion {

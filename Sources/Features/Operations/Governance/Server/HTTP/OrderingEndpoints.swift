@@ -1,11 +1,4 @@
-import Contracts
-import FeatureKit
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 
 extension GovernanceFeature {
     static let orderingEndpoints: [Endpoint] = [

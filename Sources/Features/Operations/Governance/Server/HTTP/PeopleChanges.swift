@@ -1,16 +1,4 @@
-import OfflineWrites
-package import CairnClient
-import CivilTime
-package import ConsoleKit
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 /// Changes to people, prepared for an administrator's signature.
 extension PeopleHandler {

@@ -1,12 +1,4 @@
-import ConsoleKit
-import FHIR
-import FeatureKit
-package import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-package import LedgerRuntime
-import NodeSupport
+package import CairnKit
 
 /// A person of this member, as an administrator sees them.
 struct ListedPerson {

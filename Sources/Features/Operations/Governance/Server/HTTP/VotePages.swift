@@ -1,14 +1,4 @@
-import CairnClient
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 
 /// A proposal that can still be carried out, in sentences.
 struct OpenProposal {

@@ -1,13 +1,6 @@
-import CLIKit
-import Contracts
-import FeatureKit
+import CairnKit
 import Glibc
-import HTTPKit
-import LedgerCore
-import LedgerRuntime
 import NetworkStatus
-import NodeSupport
-import Replication
 
 /// Lists, stops, starts and removes guests. What needs their keys is done on the machine alone.
 struct GuestHandler: RouteHandler {

@@ -1,5 +1,5 @@
+import CairnKit
 import NetworkStatus
-import NodeSupport
 
 enum GuestRoutes {
     static let list = Route<NoBody, GuestReport>(.get, "/api/v1/guests")

@@ -1,11 +1,4 @@
-package import ConsoleKit
-import FeatureKit
-package import HTTPKit
-import Hummingbird
-package import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+package import CairnKit
 
 extension HostingFeature: EndpointProvider {
     private static let administrators = Permissions.Rule.roles([.administrator])

@@ -1,13 +1,6 @@
 import BreakGlass
-import FeatureKit
-import HTTPKit
-package import Hummingbird
-import LedgerCore
-import LedgerRuntime
-import Logging
+package import CairnKit
 import NIOCore
-import NodeSupport
-package import PeerAPI
 
 /// Requests about keys that members keep for each other.
 extension PeerResponder {

@@ -1,12 +1,4 @@
-import CLIKit
-import CivilTime
-package import ConsoleKit
-import FHIR
-import FeatureKit
-package import HTTPKit
-package import Identity
-import LedgerRuntime
-import NodeSupport
+package import CairnKit
 
 extension NetworkStatusFeature: PageContributor {
     /// Everyone sees whether ordering works. Addresses, causes and machines are for operators.

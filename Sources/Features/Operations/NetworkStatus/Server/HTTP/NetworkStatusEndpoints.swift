@@ -1,12 +1,4 @@
-import Contracts
-import FeatureKit
-package import HTTPKit
-import HTTPTypes
-package import Hummingbird
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-package import PeerAPI
+package import CairnKit
 
 extension NetworkStatusFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = [

@@ -1,8 +1,4 @@
-import ConsoleKit
-import FHIR
-import HTTPKit
-import Hummingbird
-import LedgerCore
+import CairnKit
 
 /// GET /outbox
 extension OutboxHandler {

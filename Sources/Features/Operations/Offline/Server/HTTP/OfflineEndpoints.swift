@@ -1,12 +1,4 @@
-package import ConsoleAssets
-package import ConsoleKit
-import FeatureKit
-package import HTTPKit
-import HTTPTypes
-package import Identity
-import LedgerCore
-import Localization
-import OfflineWrites
+package import CairnKit
 
 extension OfflineFeature: EndpointProvider {
     private static let officers = Permissions.Rule.roles([.privacyOfficer])

@@ -1,16 +1,6 @@
-import AccessAudit
-import AccessPolicy
+import CairnKit
 import Consent
-import ConsoleKit
-import Contracts
 import Erasure
-import FeatureKit
-import HTTPKit
-import Identity
-import LedgerCore
-import NodeSupport
-import OfflineWrites
-import RecordStore
 
 /// A privacy officer's request about held writes.
 struct OutboxHandler: RouteHandler {

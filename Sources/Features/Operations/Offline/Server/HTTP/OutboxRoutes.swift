@@ -1,7 +1,4 @@
-import Contracts
-import HTTPKit
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 enum OutboxRoutes {
     static let report = Route<NoBody, OutboxReport>(.get, "/api/v1/outbox")

@@ -1,6 +1,4 @@
-import ConsoleKit
-package import HTTPKit
-import LedgerCore
+package import CairnKit
 
 extension ProgramsFeature: EndpointProvider {
     private static let staff = Permissions.Rule.roles(

@@ -1,15 +1,6 @@
-import ChainStore
-import Contracts
-import FeatureKit
-import HTTPKit
-import Identity
-import KeyValue
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 import ProgramsContract
 import SwiftProtobuf
-import Threads
 
 /// Reads the programs of the channel that a request names.
 struct ProgramHandler: RouteHandler {

@@ -1,13 +1,4 @@
-import CairnClient
-package import ConsoleAssets
-package import ConsoleKit
-import Contracts
-import FeatureKit
-package import HTTPKit
-import Hummingbird
-package import Identity
-import LedgerCore
-import LedgerRuntime
+package import CairnKit
 import ProgramsContract
 
 extension ProgramsFeature: PageContributor {

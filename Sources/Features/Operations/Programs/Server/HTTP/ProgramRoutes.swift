@@ -1,7 +1,4 @@
-import CLIKit
-import HTTPKit
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 /// Reads of programs. Deployments and calls are transactions.
 enum ProgramRoutes {

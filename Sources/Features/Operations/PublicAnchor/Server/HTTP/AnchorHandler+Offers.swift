@@ -1,16 +1,7 @@
-import AccessPolicy
-import Contracts
-import FeatureKit
+import CairnKit
 import Genomes
-import HTTPKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 import Studies
 import StudiesContract
-import Synchronization
-import Vault
 
 /// A genome's secret comes from its owner's wallet, and this node first sees it in her consent.
 extension AnchorHandler {

@@ -1,10 +1,6 @@
-import FeatureKit
-import HTTPKit
+import CairnKit
 import Insurance
-import LedgerCore
-import NodeSupport
 import Studies
-import Synchronization
 
 struct AnchorHandler: RouteHandler {
     let context: RouteContext

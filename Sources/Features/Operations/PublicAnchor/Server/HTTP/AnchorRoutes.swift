@@ -1,6 +1,4 @@
-package import HTTPKit
-import LedgerCore
-import NodeSupport
+package import CairnKit
 
 /// Amounts are decimal strings in the chain's currency.
 enum AnchorRoutes {

@@ -1,8 +1,5 @@
+import CairnKit
 import FoundationEssentials
-import HTTPKit
-import HTTPTypes
-import Identity
-import LedgerCore
 
 /// What a forwarded request carries in `Cairn-Forwarded`, as JSON in base64: its own target, which
 /// a signature covers, and who made it.

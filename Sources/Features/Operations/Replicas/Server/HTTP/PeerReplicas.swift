@@ -1,19 +1,6 @@
-import Ordering
-import AccessAudit
-import FeatureKit
+package import CairnKit
 import FoundationEssentials
-import HTTPKit
-import HTTPTypes
-package import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
 import NIOCore
-import NodeSupport
-package import PeerAPI
-import RecordStore
-import Threads
-import Vault
 
 extension ReplicasFeature: PeerEndpointProvider {
     /// A request names a key at most.

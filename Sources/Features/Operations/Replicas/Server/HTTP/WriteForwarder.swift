@@ -1,17 +1,5 @@
-import Ordering
-import CairnClient
-import FeatureKit
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
-import LedgerCore
+import CairnKit
 import NIOCore
-import NodeSupport
-import PeerAPI
-import Synchronization
-import Threads
-import Vault
 
 /// Passes a replica's writes to the primary over the peer port, and answers them there. Bodies are
 /// streamed both ways.

@@ -1,11 +1,4 @@
-import ConsoleKit
-import FeatureKit
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerRuntime
-import NodeSupport
-import OfflineWrites
+import CairnKit
 
 /// GET and POST /console/sample/link
 struct SampleLinkHandler: RouteHandler {

@@ -1,12 +1,4 @@
-import ConsoleKit
-import FeatureKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import SignIn
+package import CairnKit
 
 extension SampleLoginFeature: EndpointProvider {
     /// The login page for someone who may be logged in already, and the login itself.

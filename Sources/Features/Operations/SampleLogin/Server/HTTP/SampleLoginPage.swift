@@ -1,12 +1,4 @@
-package import ConsoleAssets
-package import ConsoleKit
-import FeatureKit
-package import HTTPKit
-package import HTTPTypes
-import LedgerRuntime
-import Localization
-import NodeSupport
-import SignIn
+package import CairnKit
 
 extension SampleLoginFeature: PageContributor, LogInPageContributor {
     package static let assets = [

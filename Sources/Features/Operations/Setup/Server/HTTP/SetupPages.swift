@@ -1,14 +1,4 @@
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// The pages under /setup.
 struct SetupPages: RouteHandler {

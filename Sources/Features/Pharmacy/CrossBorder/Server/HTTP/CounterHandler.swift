@@ -1,24 +1,11 @@
-import AccessAudit
-import AccessPolicy
 import Bridges
 import BridgesContract
-import CivilTime
-import ConsoleKit
-import Contracts
+import CairnKit
 import CrossBorderContract
-import FHIR
-import FeatureKit
-import HTTPKit
-import Identity
 import Insurance
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 import Prescriptions
 import PrescriptionsContract
-import RecordStore
 import SupplyChainContract
-import Vault
 
 /// Abroad: a pharmacist's requests. The node stores nothing but the ledger's entries, and asks the
 /// issuer for the rest each time.

@@ -1,16 +1,7 @@
 import BridgesContract
-package import ConsoleKit
-import FeatureKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
+package import CairnKit
 import Insurance
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 import Prescriptions
-import RecordStore
 
 extension CrossBorderFeature: PageContributor {
     package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)

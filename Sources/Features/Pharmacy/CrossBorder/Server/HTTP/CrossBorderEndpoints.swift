@@ -1,7 +1,4 @@
-import ConsoleKit
-package import HTTPKit
-import LedgerCore
-import NodeSupport
+package import CairnKit
 import Prescriptions
 
 extension CrossBorderFeature: EndpointProvider {

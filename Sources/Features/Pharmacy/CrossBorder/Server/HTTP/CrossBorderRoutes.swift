@@ -1,8 +1,5 @@
-import FHIR
-import HTTPKit
+import CairnKit
 import Insurance
-import LedgerCore
-import NodeSupport
 import Prescriptions
 
 enum CrossBorderRoutes {

@@ -1,7 +1,4 @@
-import FHIR
-package import HTTPKit
-import Hummingbird
-import NodeSupport
+package import CairnKit
 
 extension EPCISFeature: EndpointProvider {
     package static let standardAPI: StandardAPI? = StandardAPI(root: "/epcis") {

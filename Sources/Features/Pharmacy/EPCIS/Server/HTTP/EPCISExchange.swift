@@ -1,8 +1,4 @@
-import FHIR
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import NodeSupport
+import CairnKit
 
 /// One request to the REST binding of EPCIS 2.0. The gateway writes errors as problem details.
 struct EPCISExchange: RouteHandler {

@@ -1,4 +1,4 @@
-import FHIR
+import CairnKit
 
 /// Writes events as an EPCISQueryDocument.
 enum QueryDocument {

@@ -1,9 +1,5 @@
-package import ConsoleKit
-import FeatureKit
+package import CairnKit
 import Formulary
-package import HTTPKit
-package import LedgerCore
-import NodeSupport
 import PrescriptionsContract
 import SupplyChain
 import SupplyChainContract

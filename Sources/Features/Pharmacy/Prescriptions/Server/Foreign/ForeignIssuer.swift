@@ -1,13 +1,7 @@
-import AccessPolicy
-import Contracts
-package import FHIR
+package import CairnKit
 import Formulary
 import FoundationEssentials
-package import Identity
-package import LedgerCore
-package import NodeSupport
 import PrescriptionsContract
-import RecordStore
 import Sharing
 import SupplyChainContract
 

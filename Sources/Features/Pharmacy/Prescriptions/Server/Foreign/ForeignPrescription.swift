@@ -1,8 +1,6 @@
-import FHIR
+package import CairnKit
 import Formulary
 import FoundationEssentials
-package import LedgerCore
-package import NodeSupport
 import PrescriptionsContract
 package import SupplyChainContract
 

@@ -1,8 +1,4 @@
-package import AccessPolicy
-package import FHIR
-package import LedgerCore
-package import RecordStore
-package import SearchIndex
+package import CairnKit
 
 /// Marks a MedicationDispense whose pack a bridged network has recalled.
 package enum ForeignRecall {

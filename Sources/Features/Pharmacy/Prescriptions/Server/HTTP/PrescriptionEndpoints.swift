@@ -1,6 +1,4 @@
-import ConsoleKit
-package import HTTPKit
-import LedgerCore
+package import CairnKit
 import PrescriptionsContract
 
 extension PrescriptionsFeature: EndpointProvider {

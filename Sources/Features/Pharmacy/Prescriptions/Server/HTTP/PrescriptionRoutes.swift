@@ -1,14 +1,6 @@
+import CairnKit
 import Formulary
-import AccessPolicy
-import FHIR
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 import PrescriptionsContract
-import RecordStore
 
 /// The routes of `PrescriptionAPI`.
 extension PrescriptionHandler {

@@ -1,10 +1,5 @@
-import ConsoleKit
+import CairnKit
 import Formulary
-import HTTPKit
-import Hummingbird
-import LedgerCore
-import Localization
-import NodeSupport
 import PrescriptionsContract
 
 /// /pharmacy: the prescription behind a token, and dispensing from it.

@@ -1,11 +1,4 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import HTTPKit
-import LedgerCore
-import Localization
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// The prescription that a new one renews or changes.
 struct FormerPrescription {

@@ -1,7 +1,5 @@
-import ConsoleKit
-import FHIR
+import CairnKit
 import Formulary
-import Localization
 import PrescriptionsContract
 
 /// Parts of the pages about prescriptions.

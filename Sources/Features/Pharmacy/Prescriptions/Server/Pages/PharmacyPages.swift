@@ -1,15 +1,5 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import HTTPKit
-import Hummingbird
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
+import CairnKit
 import PrescriptionsContract
-import RecordStore
-import SearchIndex
 
 /// The pharmacist's pages. Tokens travel in form bodies only.
 extension PrescriptionHandler {

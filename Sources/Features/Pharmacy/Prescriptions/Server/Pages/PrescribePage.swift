@@ -1,20 +1,7 @@
+import CairnKit
 import Formulary
-import Localization
-import Terminology
-import SearchIndex
-import Contracts
-import AccessPolicy
-import CivilTime
-import ConsoleKit
-import FHIR
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 import PrescriptionsContract
-import RecordStore
+import Terminology
 
 /// /prescribe/{id}: the form, then the safety check and the signature.
 ///

@@ -1,19 +1,6 @@
+package import CairnKit
 import Formulary
-import AccessAudit
-import AccessPolicy
-package import ConsoleAssets
-package import ConsoleKit
-import FHIR
-import FeatureKit
-package import HTTPKit
-import Hummingbird
-package import Identity
-import LedgerCore
-import Localization
-import NodeSupport
 import PrescriptionsContract
-package import RecordStore
-import SearchIndex
 
 extension PrescriptionsFeature: PageContributor {
     package static let assets = [

@@ -1,11 +1,5 @@
-import ConsoleKit
-import Contracts
-import FHIR
+import CairnKit
 import Formulary
-import LedgerCore
-import Localization
-import NodeSupport
-import RecordStore
 
 /// A clinician's decision to go ahead despite one severe alert: a DetectedIssue.
 struct AlertOverride: Codable, Sendable {

@@ -1,13 +1,5 @@
-import AccessPolicy
-import Contracts
-import FHIR
+import CairnKit
 import Formulary
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import SearchIndex
 import Sharing
 
 extension Issuer.Source {

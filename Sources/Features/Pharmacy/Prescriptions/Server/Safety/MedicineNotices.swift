@@ -1,19 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
+import CairnKit
 import Formulary
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Notifications
-import RecordStore
-import SearchIndex
-import Synchronization
 
 extension Notice.Kind {
     /// The `Type/id` of the medicine.

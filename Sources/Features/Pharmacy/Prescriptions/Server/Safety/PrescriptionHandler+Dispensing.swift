@@ -1,11 +1,5 @@
-import AccessPolicy
-import Contracts
-import FHIR
+import CairnKit
 import Formulary
-import HTTPKit
-import LedgerCore
-import NodeSupport
-import RecordStore
 import Sharing
 
 /// What a pharmacist must know before handing something over.

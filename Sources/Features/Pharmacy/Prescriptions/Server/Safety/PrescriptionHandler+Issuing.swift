@@ -1,13 +1,5 @@
-import AccessPolicy
-import ConsoleKit
-import Contracts
-import FHIR
+import CairnKit
 import Formulary
-import HTTPKit
-import Identity
-import LedgerCore
-import NodeSupport
-import RecordStore
 
 /// The safety check on the prescriber's side.
 extension PrescriptionHandler {

@@ -1,10 +1,4 @@
-import AccessPolicy
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+import CairnKit
 import Sharing
 
 /// Shares each `StopReport` of this member with the doctors of the member that keeps its medicine.

@@ -1,8 +1,5 @@
-import FHIR
-import FeatureKit
+import CairnKit
 import Formulary
-import LedgerCore
-import NodeSupport
 
 /// What is handed over, compared with the prescription, and the pharmacist's reasons.
 ///

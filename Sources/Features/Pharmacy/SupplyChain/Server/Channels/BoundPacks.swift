@@ -1,9 +1,5 @@
-import Contracts
-package import FeatureKit
+package import CairnKit
 package import FoundationEssentials
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
 import SupplyChainContract
 import SwiftProtobuf
 

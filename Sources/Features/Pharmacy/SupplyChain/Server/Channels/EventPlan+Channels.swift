@@ -1,7 +1,5 @@
-import Contracts
+import CairnKit
 import EPCIS
-import FeatureKit
-import LedgerCore
 import SupplyChainContract
 import SwiftProtobuf
 

@@ -1,11 +1,6 @@
+import CairnKit
 import Channels
 import ChannelsContract
-import Contracts
-import FHIR
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
 import SupplyChainContract
 import SwiftProtobuf
 

@@ -1,8 +1,4 @@
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 import SupplyChainContract
 
 /// Finishes moves and exits, passes recalls on, and challenges an exit from a channel that runs.

@@ -1,12 +1,6 @@
+package import CairnKit
 import ChannelsContract
-import Contracts
 import EPCIS
-package import FeatureKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 import StandardContracts
 package import SupplyChainContract
 import SwiftProtobuf

@@ -1,4 +1,4 @@
-import HTTPKit
+import CairnKit
 import SupplyChainContract
 
 extension PackAction {

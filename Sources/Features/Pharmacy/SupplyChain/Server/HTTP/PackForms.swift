@@ -1,10 +1,4 @@
-import ConsoleKit
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 extension PackAction {
     var path: String { "/packs/\(rawValue)" }

@@ -1,10 +1,4 @@
-import ConsoleKit
-import FHIR
-import FHIRAPI
-import HTTPKit
-import Hummingbird
-import Identity
-import NodeSupport
+import CairnKit
 import SupplyChainContract
 
 struct PackPages: RouteHandler {

@@ -1,14 +1,4 @@
-import CivilTime
-package import ConsoleAssets
-package import ConsoleKit
-import FHIR
-import FeatureKit
-package import HTTPKit
-import Hummingbird
-package import Identity
-import LedgerCore
-import Localization
-import NodeSupport
+package import CairnKit
 import SupplyChainContract
 
 extension SupplyChainFeature: PageContributor {

@@ -1,6 +1,4 @@
-import ConsoleKit
-package import HTTPKit
-import LedgerCore
+package import CairnKit
 
 extension SupplyChainFeature: EndpointProvider {
     /// Whoever gives a medicine may check its pack.

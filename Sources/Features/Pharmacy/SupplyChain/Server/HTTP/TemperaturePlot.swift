@@ -1,5 +1,4 @@
-import ConsoleKit
-import FHIR
+import CairnKit
 
 extension HTML {
     private typealias Point = (ms: Int64, celsius: Temperature)

@@ -1,16 +1,5 @@
-package import AccessAudit
-import AccessPolicy
-import CivilTime
-import ConsoleKit
-import Contracts
+package import CairnKit
 import Directory
-import FeatureKit
-package import HTTPKit
-import Identity
-package import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 
 /// What one reader did with a patient's records on one day (UTC), for one purpose.
 package struct AccessEntry: Codable, Sendable {

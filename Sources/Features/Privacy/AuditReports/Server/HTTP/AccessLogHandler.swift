@@ -1,18 +1,5 @@
-import AccessAudit
-import AccessPolicy
-import ConsoleKit
+import CairnKit
 import Directory
-import FHIR
-import FHIRAPI
-import FHIRSearch
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
 
 /// Who read a patient's records: for the patient, and for those who look after it. Each of these
 /// answers is a read itself, and leaves its receipt before it goes out.

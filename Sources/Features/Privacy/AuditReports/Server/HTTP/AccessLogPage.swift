@@ -1,15 +1,5 @@
-import AccessAudit
-import AccessPolicy
+import CairnKit
 import Consent
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
 
 /// GET /patients/{id}/access: who looked, for the patient.
 extension AccessLogHandler {

@@ -1,5 +1,4 @@
-import FHIR
-import LedgerCore
+import CairnKit
 
 /// A receipt as FHIR R4 has it, by IHE's Basic Audit Log Patterns.
 struct AuditEvent {

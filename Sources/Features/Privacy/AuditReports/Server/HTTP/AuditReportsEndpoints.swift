@@ -1,10 +1,4 @@
-import ConsoleKit
-import FHIRAPI
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerCore
-import NodeSupport
+package import CairnKit
 
 extension AuditReportsFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = [

@@ -1,14 +1,4 @@
-import CivilTime
-package import ConsoleKit
-import Contracts
-import FeatureKit
-package import HTTPKit
-import Hummingbird
-package import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 extension AuditReportsFeature: PageContributor {
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {

@@ -1,10 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import CivilTime
-import Contracts
-import FeatureKit
-import HTTPKit
-import NodeSupport
+import CairnKit
 
 /// Reads that somebody should look at.
 struct ReadReport: Codable {

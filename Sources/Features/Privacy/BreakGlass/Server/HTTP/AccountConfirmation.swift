@@ -1,15 +1,5 @@
-import ConsoleKit
-import FeatureKit
+package import CairnKit
 import FoundationEssentials
-package import HTTPKit
-import HTTPTypes
-package import Hummingbird
-package import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import SignIn
-import Synchronization
 
 /// Staff without a key at hand confirm an emergency by signing in anew where they have their
 /// account.

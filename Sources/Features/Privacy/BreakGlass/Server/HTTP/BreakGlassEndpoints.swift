@@ -1,10 +1,4 @@
-import ConsoleKit
-import FeatureKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerCore
-import NodeSupport
+package import CairnKit
 
 extension BreakGlassFeature: EndpointProvider {
     package static let endpoints = opening + reviewing

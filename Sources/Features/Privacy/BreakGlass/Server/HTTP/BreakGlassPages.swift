@@ -1,12 +1,4 @@
-import CivilTime
-package import ConsoleAssets
-package import ConsoleKit
-import FeatureKit
-package import HTTPKit
-package import Identity
-import Localization
-import NodeSupport
-import SignIn
+package import CairnKit
 
 extension BreakGlassFeature: PageContributor {
     package static let assets = [

@@ -1,11 +1,4 @@
-import ConsoleKit
-import FeatureKit
-import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
+import CairnKit
 
 /// Below a search for patients, and on the page of one who is not there for whoever asks: how to
 /// open their records.

@@ -1,16 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
-import FeatureKit
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// Who is wanted in an emergency, why, and of which other member.
 struct EmergencyQuestion: Sendable {

@@ -1,5 +1,4 @@
-import HTTPKit
-import NodeSupport
+import CairnKit
 
 /// What a clinician is told after breaking the glass.
 struct GrantedAccess: Codable, APIDescribed {

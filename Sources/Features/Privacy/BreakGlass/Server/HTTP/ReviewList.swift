@@ -1,12 +1,4 @@
-import ConsoleKit
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
+import CairnKit
 
 /// The break-glass accesses that concern this member, as lists of work.
 struct ReviewHandler: RouteHandler {

@@ -1,17 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// One break-glass access, and its review.
 extension ReviewHandler {

@@ -1,9 +1,4 @@
-package import ConsoleAssets
-import ConsoleKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerCore
+package import CairnKit
 
 extension ConsentFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = [

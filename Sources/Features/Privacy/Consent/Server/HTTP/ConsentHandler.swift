@@ -1,13 +1,4 @@
-import AccessPolicy
-import FHIR
-import FeatureKit
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
-import LedgerCore
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// A command of the basis contract, in hex, and the patient whom it is about.
 struct PreparedConsent: Codable {

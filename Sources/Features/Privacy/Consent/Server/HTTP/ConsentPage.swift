@@ -1,16 +1,5 @@
-import AccessPolicy
-import ConsoleKit
-import Contracts
+package import CairnKit
 package import Directory
-import FHIR
-package import FeatureKit
-import HTTPKit
-import Hummingbird
-import LedgerCore
-package import LedgerRuntime
-import Localization
-import NodeSupport
-import OfflineWrites
 
 /// GET /patients/{id}/consents: what a patient permits and forbids, and where they say it.
 extension ConsentHandler {

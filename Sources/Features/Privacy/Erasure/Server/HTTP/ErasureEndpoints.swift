@@ -1,9 +1,4 @@
-import ConsoleKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerCore
-import NodeSupport
+package import CairnKit
 
 extension ErasureFeature: EndpointProvider {
     package static let endpoints = routes + pages

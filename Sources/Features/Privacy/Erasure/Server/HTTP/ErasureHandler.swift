@@ -1,14 +1,4 @@
-import OfflineWrites
-import AccessPolicy
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerAPI
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// Records that were erased for good, or shall be: what the ledger says, and the certificates.
 struct ErasureHandler: RouteHandler {

@@ -1,16 +1,4 @@
-import AccessAudit
-import AccessPolicy
-package import ConsoleKit
-import Contracts
-import FeatureKit
-package import HTTPKit
-import Hummingbird
-package import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 extension ErasureFeature: PageContributor {
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {

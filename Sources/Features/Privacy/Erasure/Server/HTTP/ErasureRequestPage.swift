@@ -1,18 +1,4 @@
-import AccessPolicy
-import CairnClient
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-import RecordStore
-import SearchIndex
+import CairnKit
 
 /// GET and POST /patients/{id}/erasure: a patient asks for all their records at this member to be
 /// erased, or with `record=Type/id` for one.

@@ -1,16 +1,4 @@
-import AccessPolicy
-import CairnClient
-import ConsoleKit
-import FeatureKit
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// GET and POST /erasures/{id}: the state of one request, and its decision or appeal.
 extension ErasureHandler {

@@ -1,7 +1,4 @@
-import HTTPKit
-import LedgerAPI
-import LedgerCore
-import NodeSupport
+import CairnKit
 
 enum ErasureRoutes {
     static let list = Route<NoBody, ErasureList>(.get, "/api/v1/erasures")

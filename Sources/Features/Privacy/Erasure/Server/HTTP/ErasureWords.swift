@@ -1,9 +1,4 @@
-import ConsoleKit
-import Contracts
-import FHIR
-import LedgerCore
-import Localization
-import RecordStore
+import CairnKit
 
 /// Erasure requests as the console words them.
 enum ErasureWords {

@@ -1,10 +1,4 @@
-import AccessPolicy
-import FHIR
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// The other registrations, at this member, of the patients whom an erasure request names.
 ///

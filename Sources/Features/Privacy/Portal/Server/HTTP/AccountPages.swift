@@ -1,16 +1,5 @@
-import AccessAudit
-import AccessPolicy
 import AuditReports
-import ConsoleKit
-import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// Who accessed an account's records, at the home member and all connected ones.
 private struct AccessHistory {

@@ -1,10 +1,5 @@
-import FHIR
-import FHIRAPI
+import CairnKit
 import FHIROperations
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import NodeSupport
 
 extension PortalHandler {
     /// The file is put together in memory: some 100,000 records, or fewer with scans.

@@ -1,13 +1,4 @@
-package import ConsoleAssets
-package import ConsoleKit
-import FeatureKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-package import Identity
-import LedgerCore
-import Localization
-import NodeSupport
+package import CairnKit
 
 extension PortalFeature: EndpointProvider {
     /// The handlers find only the caller's own accounts, and the requests that concern them.

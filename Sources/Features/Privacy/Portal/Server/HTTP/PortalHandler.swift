@@ -1,19 +1,6 @@
-import AccessPolicy
+import CairnKit
 import Consent
-import ConsoleKit
-import Contracts
-import FeatureKit
 import FoundationEssentials
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import MemberCalls
-import NodeSupport
-import RecordStore
 
 /// The person at another member who signs a command, and the keys that the ledger has of them.
 struct Signer: Codable {

@@ -1,16 +1,5 @@
-import AccessPolicy
-import ConsoleKit
-import Contracts
+import CairnKit
 import Directory
-import FeatureKit
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
-import NodeSupport
-import RecordStore
 import Sharing
 
 /// A request with the names that its reader sees.

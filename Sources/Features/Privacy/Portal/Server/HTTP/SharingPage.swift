@@ -1,16 +1,7 @@
-import AccessPolicy
+import CairnKit
 import Consent
-import ConsoleKit
 import Directory
-import FeatureKit
 import FoundationEssentials
-import HTTPKit
-import Hummingbird
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-import RecordStore
 
 /// The records of one account at one member, and the rules about them.
 private struct Holding {

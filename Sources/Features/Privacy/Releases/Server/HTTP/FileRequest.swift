@@ -1,8 +1,4 @@
-import ConsoleKit
-import Contracts
-import FHIR
-import LedgerCore
-import Localization
+import CairnKit
 import ReleasesContract
 
 /// A file that somebody asks for, in words.

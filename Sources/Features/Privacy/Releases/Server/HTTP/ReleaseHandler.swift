@@ -1,14 +1,4 @@
-import AccessPolicy
-import ConsoleKit
-import FeatureKit
-import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
+import CairnKit
 import ReleasesContract
 
 /// Answers one request about releases.

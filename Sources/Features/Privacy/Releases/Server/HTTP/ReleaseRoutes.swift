@@ -1,6 +1,4 @@
-import HTTPKit
-import LedgerCore
-import NodeSupport
+import CairnKit
 import ReleasesContract
 
 /// The JSON routes. The endpoints, their OpenAPI entries and the commands are made from these.

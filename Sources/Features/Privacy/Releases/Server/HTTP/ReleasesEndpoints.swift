@@ -1,10 +1,4 @@
-package import ConsoleAssets
-import ConsoleKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerCore
-import NodeSupport
+package import CairnKit
 
 extension ReleasesFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = [

@@ -1,13 +1,4 @@
-import AccessPolicy
-import Contracts
-import FeatureKit
-import HTTPKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
-import Vault
-import VaultSharing
+import CairnKit
 
 /// Records that members share with each other.
 struct ShareHandler: RouteHandler {

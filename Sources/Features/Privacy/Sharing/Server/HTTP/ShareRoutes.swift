@@ -1,5 +1,4 @@
-import HTTPKit
-import NodeSupport
+import CairnKit
 
 enum ShareRoutes {
     static let list = Route<NoBody, ShareList>(.get, "/api/v1/shares")

@@ -1,9 +1,4 @@
-package import HTTPKit
-import HTTPTypes
-package import Hummingbird
-import LedgerCore
-import NodeSupport
-package import PeerAPI
+package import CairnKit
 
 extension SharingFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = [

@@ -1,6 +1,5 @@
+import CairnKit
 import FoundationEssentials
-import LedgerCore
-import Synchronization
 
 /// The blobs of batches that have arrived in part: in memory, and without their keys.
 final class PartialBatches: Sendable {

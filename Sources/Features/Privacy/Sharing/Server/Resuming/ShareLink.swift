@@ -1,9 +1,5 @@
 import BreakGlass
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import Synchronization
+import CairnKit
 
 /// Carries batches to and from one member: whole, or in resumable parts on a slow link and after a
 /// failure.

@@ -1,7 +1,6 @@
+import CairnKit
 import FoundationEssentials
-import LedgerCore
 import NIOCore
-import Vault
 
 /// A message of the resumable share routes.
 ///

@@ -1,4 +1,4 @@
-import ConsoleKit
+import CairnKit
 
 extension HTML {
     /// The answer first, then its groups and its distribution.

@@ -1,12 +1,4 @@
-package import ConsoleAssets
-package import ConsoleKit
-import FHIR
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-package import Identity
-import LedgerCore
-import NodeSupport
+package import CairnKit
 import Studies
 import StudiesContract
 import Terminology

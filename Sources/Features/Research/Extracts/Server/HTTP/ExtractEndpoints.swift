@@ -1,11 +1,4 @@
-import ConsoleKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
-import NodeSupport
+package import CairnKit
 import Studies
 import StudiesContract
 import Views

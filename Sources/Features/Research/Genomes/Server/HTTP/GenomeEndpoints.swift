@@ -1,11 +1,4 @@
-import AccessPolicy
-import ConsoleKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerCore
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 extension GenomesFeature: EndpointProvider {
     static let add = Route<NoBody, AddedGenome>(.post, "/api/v1/patients/{id}/genomes")

@@ -1,16 +1,4 @@
-import AccessPolicy
-import CLIKit
-import CairnClient
-package import ConsoleAssets
-package import ConsoleKit
-import FHIR
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-package import Identity
-import LedgerCore
-import Localization
-import RecordStore
+package import CairnKit
 
 extension GenomesFeature: PageContributor {
     package static let assets = [

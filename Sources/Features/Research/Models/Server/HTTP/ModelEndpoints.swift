@@ -1,12 +1,5 @@
-import AccessPolicy
+package import CairnKit
 import Cohorts
-import ConsoleKit
-import FHIR
-package import HTTPKit
-import HTTPTypes
-import LedgerCore
-import NodeSupport
-import RecordStore
 
 /// The body of POST /api/v1/predictions.
 struct PredictionRequest: Codable, Sendable {

@@ -1,10 +1,4 @@
-package import ConsoleAssets
-package import ConsoleKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-package import Identity
-import LedgerCore
+package import CairnKit
 import Studies
 import StudiesContract
 

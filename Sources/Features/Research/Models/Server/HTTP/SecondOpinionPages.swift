@@ -1,12 +1,4 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import FHIRSearch
-import HTTPKit
-import Hummingbird
-import Identity
-import Localization
-import RecordStore
+import CairnKit
 
 /// Second opinions on a patient's page.
 extension ModelHandler {

@@ -1,16 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
-import HTTPKit
-import Identity
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-import RecordStore
+import CairnKit
 
 /// What the API and the pages both do for a patient's request.
 struct PeerHandler: RouteHandler {

@@ -1,12 +1,4 @@
-package import ConsoleAssets
-package import ConsoleKit
-import FHIR
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-package import Identity
-import LedgerCore
-import Localization
+package import CairnKit
 
 extension PeerSupportFeature: PageContributor {
     package static let assets = [

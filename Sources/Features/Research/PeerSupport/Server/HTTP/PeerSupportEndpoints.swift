@@ -1,6 +1,4 @@
-import ConsoleKit
-package import HTTPKit
-import LedgerCore
+package import CairnKit
 
 extension PeerSupportFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = routes + pages.joined()

@@ -1,5 +1,4 @@
-import ConsoleKit
-import FHIR
+import CairnKit
 
 extension HTML {
     /// Charts of one syndrome: all regions, those with alerts, then the largest.

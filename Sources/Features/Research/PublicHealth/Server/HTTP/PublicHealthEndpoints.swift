@@ -1,12 +1,4 @@
-import CairnClient
-import ConsoleKit
-import FHIR
-import FeatureKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-import LedgerCore
-import NodeSupport
+package import CairnKit
 
 /// One authority that this member reports to, as the API gives it.
 struct ReportingStatus: Codable, Sendable {

@@ -1,17 +1,4 @@
-import CairnClient
-package import ConsoleAssets
-package import ConsoleKit
-import Contracts
-import FHIR
-import FeatureKit
-package import HTTPKit
-import HTTPTypes
-import Hummingbird
-package import Identity
-import LedgerCore
-import LedgerRuntime
-import NodeSupport
-import RecordStore
+package import CairnKit
 
 /// The paths of the pages.
 enum PublicHealthPages {

@@ -1,5 +1,4 @@
-package import HTTPKit
-import NodeSupport
+package import CairnKit
 
 /// An optional text field of a request that also takes a number, and a list of at most one value.
 @propertyWrapper

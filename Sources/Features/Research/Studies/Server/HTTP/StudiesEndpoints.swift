@@ -1,6 +1,4 @@
-import ConsoleKit
-package import HTTPKit
-import LedgerCore
+package import CairnKit
 import StudiesContract
 
 extension StudiesFeature: EndpointProvider {

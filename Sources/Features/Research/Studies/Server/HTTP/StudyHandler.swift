@@ -1,17 +1,4 @@
-import ChainStore
-package import ConsoleAssets
-package import ConsoleKit
-import Contracts
-import FHIR
-package import HTTPKit
-import Hummingbird
-package import Identity
-import KeyValue
-import LedgerCore
-import LedgerRuntime
-import Localization
-import NodeSupport
-import RecordStore
+package import CairnKit
 import StudiesContract
 
 /// Answers the API and the pages of studies.

@@ -1,5 +1,4 @@
-import HTTPKit
-import NodeSupport
+import CairnKit
 
 /// The JSON API of studies.
 enum StudyRoutes {

@@ -1,12 +1,4 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
-import RecordStore
+import CairnKit
 import StudiesContract
 
 /// A patient's Research page, and the paper form that staff record.

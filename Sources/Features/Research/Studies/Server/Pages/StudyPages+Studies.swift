@@ -1,12 +1,5 @@
-import ConsoleKit
-import Contracts
+import CairnKit
 import Directory
-import FHIR
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import Localization
 import StudiesContract
 
 /// The pages of researchers, and of those who approve.

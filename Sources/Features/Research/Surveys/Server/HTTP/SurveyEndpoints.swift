@@ -1,6 +1,4 @@
-import ConsoleKit
-package import HTTPKit
-import LedgerCore
+package import CairnKit
 
 extension SurveysFeature: EndpointProvider {
     private static let patients = Permissions.Rule.roles([.patient, .guardian])

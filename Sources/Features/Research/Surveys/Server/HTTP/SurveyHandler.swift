@@ -1,14 +1,4 @@
-import AccessAudit
-import AccessPolicy
-import Contracts
-import FHIR
-import FeatureKit
-import HTTPKit
-import Identity
-import LedgerCore
-import NodeSupport
-import Proofs
-import RecordStore
+import CairnKit
 
 /// Decides from a patient's own records which surveys they may answer.
 struct SurveyHandler: RouteHandler {

@@ -1,12 +1,4 @@
-package import ConsoleAssets
-package import ConsoleKit
-import FeatureKit
-package import HTTPKit
-import Hummingbird
-package import Identity
-import LedgerCore
-import Localization
-import NodeSupport
+package import CairnKit
 
 extension SurveysFeature: PageContributor {
     package static let assets = [

@@ -1,12 +1,4 @@
-import AccessPolicy
-import ConsoleKit
-import FHIR
-import HTTPKit
-import Hummingbird
-import Identity
-import LedgerCore
-import NodeSupport
-import RecordStore
+import CairnKit
 import Studies
 import StudiesContract
 

@@ -1,11 +1,4 @@
-package import ConsoleAssets
-package import ConsoleKit
-import FHIR
-package import HTTPKit
-import Hummingbird
-package import Identity
-import LedgerCore
-import Localization
+package import CairnKit
 import Studies
 import StudiesContract
 
