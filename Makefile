@@ -5,7 +5,7 @@
 PREFIX ?= /usr/local
 
 help:
-	@echo "make run      start a demo network with synthetic patients, data in ./data"
+	@echo "make run      build quickly and start a demo network with synthetic patients, data in ./data"
 	@echo "make check    build incrementally and run the tests that match TEST_FILTER=REGEX"
 	@echo "make test     check the format, build everything, run all tests"
 	@echo "make soak     run the long versions of the tests; SOAK_PART=i/n runs a part"

@@ -151,12 +151,17 @@ run_untimed_tests() {
 features=$(basename -a Tests/Features/*/* | paste -sd '|')
 timed="^(NodeTests|GatewayTests|$features)\.(?!OrphanModel)|VaultTests\.|CairnHTTPClientTests"
 
+# No micro-benchmark has this name, so each is set up and none is measured.
+build_side_packages() {
+    Tests/Fuzzing/run.sh build && { [[ ${SOAK_PART:-1/1} != 1/* ]] || Benchmarks/run.sh no-such-case; }
+}
+
 step "test"
 if [ -n "${TEST_FILTER:-}" ]; then
     run_tests --filter "$TEST_FILTER"
 else
     # Apart, so that long calculations keep no process waiting for its test.
-    [ -z "${CAIRN_SOAK:-}" ] || start_background 19 Tests/Fuzzing/run.sh build
+    [ -z "${CAIRN_SOAK:-}" ] || start_background 19 build_side_packages
     if [[ ${SOAK_PART:-1/1} == 1/* ]]; then
         run_tests --skip SystemTests --skip "$timed" --skip "$untimed" || failed=1
         [ -z "${CAIRN_SOAK:-}" ] || run_untimed_tests || failed=1
@@ -172,7 +177,7 @@ else
         processes="($(divided Tests/App/SystemTests))/"
     fi
     if [ -n "${CAIRN_SOAK:-}" ]; then
-        end_background "build the fuzzers" 60 || failed=1
+        end_background "build the fuzzers and micro-benchmarks" 60 || failed=1
         start_background 19 Tests/Fuzzing/run.sh 600
     fi
     step "test, with processes"

@@ -25,6 +25,6 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ~/.cache/cairn
-          key: dependencies-${{ hashFiles('Package.swift', 'Scripts/build-flags') }}
+          key: dependencies-${{ hashFiles('Package.swift', 'Scripts/build-flags', 'Scripts/swiftc.sh', 'Scripts/optimised-modules') }}
           restore-keys: dependencies-
       - run: .ci/run
