@@ -1,6 +1,6 @@
 import Testing
 
-@testable import NodeSupport
+@testable package import NodeSupport
 
 /// Compares the extension points that features and services list with those they conform to.
 package enum ExtensionPoints {
