@@ -48,7 +48,7 @@ def expect_one_ledger(nodes: list[Container]) -> None:
 
 
 def auditor_token(node: Container) -> str:
-    """As docs/operations/consortium.md gets one for Prometheus."""
+    """As docs/operations/running.md gets one for Prometheus."""
     wallet = "/var/lib/cairn/metrics.wallet"
     node.cairn("wallet", "new", "--out", wallet, "--label", "Prometheus")
     node.cairn("person", "enrol", "--wallet-public", wallet, "--role", "auditor")

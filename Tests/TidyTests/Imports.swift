@@ -1,5 +1,4 @@
-/// Which target may use which: the arrows of docs/design/architecture.md. They point downwards
-/// only.
+/// Which target may use which: the layers of CONTRIBUTING.md. Imports point downwards only.
 enum Imports {
     /// The folders under Sources, from the bottom up. A target imports from its own and lower ones.
     static let layers = ["System", "Core", "Services", "API", "Features", "App"]
@@ -87,9 +86,9 @@ enum Imports {
             "Identity", "Etcd", "CairnClient", "Gateway", "PeerAPI", "HL7v2", "Devices",
             "DICOMNetwork",
         ],
-        "ArgumentParser": ["CLIKit", "RecordsCLI", "AdminCLI", "Features", "App"],
+        "ArgumentParser": ["CLIKit", "CairnKit", "RecordsCLI", "AdminCLI", "Features", "App"],
         // HTTP code never touches the index.
-        "SearchIndex": ["FHIRSearch", "Services", "Features", "App"],
+        "SearchIndex": ["FHIRSearch", "Services", "CairnKit", "Features", "App"],
     ]
 
     /// The module of an import line, or `nil`.

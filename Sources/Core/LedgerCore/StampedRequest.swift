@@ -206,6 +206,7 @@ package enum RecordsCommand {
         writes.contains { $0.commitment.scheme == .elements } ? elementsVersion : 1
     }
 
+    /// The encoded command of the records contract that makes these writes.
     package static func bytes(_ writes: [Write]) -> [UInt8] {
         var command = WireRecordsCommand()
         command.writes = writes.map { write in

@@ -299,8 +299,7 @@ struct Question: Sendable {
         "smartConfiguration", "fhirSmartConfiguration", "openIDConfiguration", "signingKeys",
         "authorize", "applicationToken", "introspect", "revoke", "applications", "endApplication",
         "authorizeForm", "storage", "scrub", "reindexStatus", "networkStatus", "networkUsage",
-        // What the ledger shows every member: docs/design/threat-model.md, "What the metadata
-        // says".
+        // What the ledger shows every member: docs/design/ledger-metadata.md.
         "genesis", "head", "contracts", "proposals", "proposal", "submit", "transaction", "blocks",
         "block",
         "blockTransactions", "transactionProof", "stateProof", "logCheckpoint", "logTile",

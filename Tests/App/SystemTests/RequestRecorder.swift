@@ -48,12 +48,12 @@ final class RequestRecorder: Sendable {
     ) async throws -> RawMessage {
         let recorder = try RequestRecorder(bench.server.url, isOther: isOther)
         Thread.detachNewThread { recorder.serve() }
-        _ = try await CairnBinary.run(
+        let result = try await CairnBinary.run(
             arguments,
             environment: ["CAIRN_SERVER": recorder.url, "CAIRN_WALLET": bench.server.wallet])
         shutdown(recorder.listener, Int32(SHUT_RDWR))
         guard let message = recorder.recorded.withLock({ $0.first }) else {
-            throw Socket.Failed(description: "\(arguments) sent no signed request")
+            throw Socket.Failed(description: "\(arguments) sent no signed request: \(result)")
         }
         return message
     }

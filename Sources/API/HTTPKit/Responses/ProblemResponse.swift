@@ -30,6 +30,7 @@ package enum ProblemResponse {
         }
     }
 
+    /// The response for an error of the node, with the headers that its code calls for.
     package static func response(_ error: NodeError, isFHIR: Bool) -> Response {
         var headers = HTTPFields()
         if error.code == .unauthorized {
@@ -47,6 +48,7 @@ package enum ProblemResponse {
             headers: headers)
     }
 
+    /// The body: an OperationOutcome, or the API's own error object.
     package static func bytes(_ error: NodeError, isFHIR: Bool) -> [UInt8] {
         isFHIR
             ? OperationOutcome.json(ProblemTable.issues(error))

@@ -66,9 +66,17 @@ struct MirrorTests {
             for renewal in renewals { try renewal.ask() }
             var given = Set<KeyRenewal.Need>()
             try await network.eventually("the keys are replaced") {
-                for need in renewals.compactMap(\.need) where given.insert(need).inserted {
-                    try await member.administrator.stamp(
-                        "members", need.command, version: KeyRenewal.Need.version)
+                for need in renewals.compactMap(\.need) where !given.contains(need) {
+                    do {
+                        try await member.administrator.stamp(
+                            "members", need.command, version: KeyRenewal.Need.version)
+                        given.insert(need)
+                    } catch let refused as SharingParty.Refused
+                        where refused.reason.hasSuffix("nothing was stored")
+                    {
+                        // The hurried clock makes a follower's link look silent, so it reconnects.
+                        return false
+                    }
                 }
                 member.clock.pass(500)
                 return !renewals.contains(where: \.isWaiting)
