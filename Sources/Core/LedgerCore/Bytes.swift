@@ -1,3 +1,5 @@
+import FoundationEssentials
+
 /// Fixed-size values that every layer passes around, and their text forms.
 ///
 /// Bytes are `[UInt8]` at the seams; these types keep 16 and 32 bytes inline, so that millions of
@@ -16,7 +18,11 @@ package struct Digest: Hashable, Sendable, Comparable {
     private init(words: (UInt64, UInt64, UInt64, UInt64)) { self.words = words }
 
     /// Takes exactly 32 bytes; `nil` for any other number.
-    package init?(_ bytes: some Sequence<UInt8>) {
+    @specialized(where Bytes == [UInt8])
+    @specialized(where Bytes == ArraySlice<UInt8>)
+    @specialized(where Bytes == UnsafeRawBufferPointer)
+    @specialized(where Bytes == Data)
+    package init?<Bytes: Sequence<UInt8>>(_ bytes: Bytes) {
         let together: Digest?? = bytes.withContiguousStorageIfAvailable {
             $0.count == Digest.size ? Digest(copying: UnsafeRawBufferPointer($0)) : nil
         }
@@ -89,7 +95,11 @@ package struct Identifier: Hashable, Sendable, Comparable {
     package static let size = 16
 
     /// Takes exactly 16 bytes; `nil` for any other number.
-    package init?(_ bytes: some Sequence<UInt8>) {
+    @specialized(where Bytes == [UInt8])
+    @specialized(where Bytes == ArraySlice<UInt8>)
+    @specialized(where Bytes == UnsafeRawBufferPointer)
+    @specialized(where Bytes == Data)
+    package init?<Bytes: Sequence<UInt8>>(_ bytes: Bytes) {
         let together: Identifier?? = bytes.withContiguousStorageIfAvailable {
             Identifier(raw: UnsafeRawBufferPointer($0))
         }
@@ -144,7 +154,7 @@ package struct Identifier: Hashable, Sendable, Comparable {
 
 extension Digest: CustomStringConvertible {
     /// 64 lowercase hexadecimal digits.
-    package var description: String { Hex.encode(bytes) }
+    package var description: String { withUnsafeBytes(Hex.encode(buffer:)) }
 
     /// Reads 64 hexadecimal digits.
     package init?(hex: String) {
@@ -155,7 +165,9 @@ extension Digest: CustomStringConvertible {
 
 extension Identifier: CustomStringConvertible {
     /// 32 lowercase hexadecimal digits; for a record, its default FHIR id.
-    package var description: String { Hex.encode(bytes) }
+    package var description: String {
+        withUnsafeBytes(of: (high.bigEndian, low.bigEndian), Hex.encode(buffer:))
+    }
 
     /// Reads 32 hexadecimal digits.
     package init?(hex: String) {

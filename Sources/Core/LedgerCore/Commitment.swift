@@ -29,18 +29,20 @@ package struct Commitment: Hashable, Sendable {
 
     /// Computes a commitment over streamed content.
     package struct Hasher: ~Copyable {
-        private var hmac: HMAC<SHA256>
+        private let key: HMACKey
+        private var message: SHA256
 
         package init(secret: Digest) {
-            hmac = HMAC(key: SymmetricKey(data: secret.bytes))
-            hmac.update(data: Domain.commitment.prefix)
+            key = HMACKey(secret)
+            message = key.begin()
+            message.update(data: Domain.commitment.prefix)
         }
 
-        package mutating func update(_ bytes: UnsafeRawBufferPointer) { hmac.update(data: bytes) }
-
-        package consuming func finish() -> Commitment {
-            Commitment(value: hmac.finalize().withUnsafeBytes { Digest(copying: $0) })
+        package mutating func update(_ bytes: UnsafeRawBufferPointer) {
+            message.update(bufferPointer: bytes)
         }
+
+        package consuming func finish() -> Commitment { Commitment(value: key.finish(message)) }
     }
 }
 

@@ -8,6 +8,8 @@ import Crypto
 package struct StampedRequest: Hashable, Sendable {
     /// 32 fresh random bytes.
     package let seed: Digest
+    /// HKDF-Extract of the seed, which all writes share.
+    private let extracted: Digest
     package let author: Identifier
     package let notBeforeMs: UInt64
     package let notAfterMs: UInt64
@@ -49,6 +51,7 @@ package struct StampedRequest: Hashable, Sendable {
         follows: Follows? = nil
     ) {
         self.seed = seed
+        extracted = seed.withUnsafeBytes { HMACKey.unsalted.code(for: $0) }
         self.author = author
         self.notBeforeMs = notBeforeMs
         self.notAfterMs = notAfterMs
@@ -58,26 +61,19 @@ package struct StampedRequest: Hashable, Sendable {
         self.follows = follows
     }
 
-    private func derive(_ kind: Derived, _ index: Int) -> [UInt8] {
-        let info =
-            Domain.requestStamp.prefix + [kind.rawValue]
-            + withUnsafeBytes(of: UInt32(truncatingIfNeeded: index).bigEndian) { [UInt8]($0) }
-        let key = HKDF<SHA256>.deriveKey(
-            inputKeyMaterial: SymmetricKey(data: seed.bytes), info: info, outputByteCount: 32)
-        return key.withUnsafeBytes { [UInt8]($0) }
+    private func derive(_ kind: Derived, _ index: Int) -> Digest {
+        var info = Domain.requestStamp.prefix
+        info.append(kind.rawValue)
+        withUnsafeBytes(of: UInt32(truncatingIfNeeded: index).bigEndian) { info += $0 }
+        return HMACKey(extracted).expand(info: info)
     }
 
     private func identifier(_ kind: Derived, _ index: Int) -> Identifier {
-        var high: UInt64 = 0
-        var low: UInt64 = 0
-        for (position, byte) in derive(kind, index).prefix(16).enumerated() {
-            if position < 8 {
-                high = high << 8 | UInt64(byte)
-            } else {
-                low = low << 8 | UInt64(byte)
-            }
+        derive(kind, index).withUnsafeBytes {
+            Identifier(
+                high: UInt64(bigEndian: $0.loadUnaligned(as: UInt64.self)),
+                low: UInt64(bigEndian: $0.loadUnaligned(fromByteOffset: 8, as: UInt64.self)))
         }
-        return Identifier(high: high, low: low)
     }
 
     /// The record id of write `index`: the updated record's, or a derived one.
@@ -86,7 +82,7 @@ package struct StampedRequest: Hashable, Sendable {
     }
 
     /// The commitment secret of write `index`.
-    package func secret(_ index: Int) -> Digest { Digest(derive(.secret, index)) ?? .zero }
+    package func secret(_ index: Int) -> Digest { derive(.secret, index) }
 
     /// The intent of writes `first...`, in order: all of them for a transaction, one for a batch
     /// entry.

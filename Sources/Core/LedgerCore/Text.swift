@@ -4,18 +4,24 @@ package enum Hex {
 
     /// Two lowercase digits a byte.
     package static func encode(_ bytes: some Sequence<UInt8>) -> String {
-        var text = [UInt8]()
-        text.reserveCapacity(2 * bytes.underestimatedCount)
-        for byte in bytes {
-            text.append(digits[Int(byte >> 4)])
-            text.append(digits[Int(byte & 15)])
+        Array(bytes).withUnsafeBytes(encode(buffer:))
+    }
+
+    static func encode(buffer bytes: UnsafeRawBufferPointer) -> String {
+        let digits = digits
+        return String(unsafeUninitializedCapacity: 2 * bytes.count) { text in
+            for (index, byte) in bytes.enumerated() {
+                text[2 * index] = digits[Int(byte >> 4)]
+                text[2 * index + 1] = digits[Int(byte & 15)]
+            }
+            return 2 * bytes.count
         }
-        return String(decoding: text, as: UTF8.self)
     }
 
     /// Lowercase digits only, an even number of them; else `nil`. One value has one text.
     package static func decode(_ text: String) -> [UInt8]? {
         var bytes = [UInt8]()
+        bytes.reserveCapacity(text.utf8.count / 2)
         var high: UInt8?
         for character in text.utf8 {
             let value: UInt8

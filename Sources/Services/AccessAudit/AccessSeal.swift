@@ -58,8 +58,7 @@ package struct AccessSeal: Sendable {
     }
 
     private static func key(_ root: SymmetricKey, _ salt: [UInt8]) -> SymmetricKey {
-        HKDF<SHA256>.deriveKey(
-            inputKeyMaterial: root, salt: salt, info: Domain.accessKey.prefix, outputByteCount: 32)
+        HMACKey(salt: salt).extract(root).key(info: Domain.accessKey.prefix)
     }
 
     private static func unopened(_ number: UInt64) -> NodeError {

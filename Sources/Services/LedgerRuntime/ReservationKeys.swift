@@ -45,15 +45,12 @@ package final class ReservationKeys: Sendable {
     private static func id(
         _ key: SymmetricKey, _ kind: Attachment.Claim.Kind, _ parts: [[UInt8]]
     ) -> Digest {
-        var hmac = HMAC<SHA256>(key: key)
-        hmac.update(data: Domain.claim.prefix + [UInt8(kind.rawValue)])
+        var message = Domain.claim.prefix + [UInt8(kind.rawValue)]
         for part in parts {
-            withUnsafeBytes(of: UInt32(truncatingIfNeeded: part.count).bigEndian) {
-                hmac.update(data: $0)
-            }
-            hmac.update(data: part)
+            withUnsafeBytes(of: UInt32(truncatingIfNeeded: part.count).bigEndian) { message += $0 }
+            message += part
         }
-        return Digest(hmac.finalize().map { $0 }) ?? .zero
+        return message.withUnsafeBytes { HMACKey(key).code(for: $0) }
     }
 
     private func taken(_ kind: Attachment.Claim.Kind, _ parts: [UInt8]...) -> [Digest] {

@@ -120,7 +120,8 @@ package final class RequestedFormat: Sendable {
 extension Response {
     /// Adds a request header to `Vary`.
     package mutating func vary(by name: String) {
-        headers[.vary] = headers.value(.vary).map { "\($0), \(name)" } ?? name
+        let value = headers.value(.vary).map { "\($0), \(name)" } ?? name
+        headers.set(HTTPField(name: .vary, value: value))
     }
 }
 

@@ -6,40 +6,56 @@ import NodeSupport
 
 /// A request that was authenticated, permitted and routed, as handlers see it.
 package struct Call: Sendable {
-    package let endpoint: Endpoint
-    /// What stands for the route's placeholders, in order.
+    /// What no handler changes. A call is copied often, and this takes one reference.
+    private final class Shared: Sendable {
+        let endpoint: Endpoint
+        let path: String
+        let caller: Caller?
+        let session: Session?
+        let accessContext: RequestAccessContext
+        let address: PublicURL
+        let requestedFormat = RequestedFormat()
+
+        init(
+            _ endpoint: Endpoint, _ path: String, _ caller: Caller?, _ session: Session?,
+            _ accessContext: RequestAccessContext, _ address: PublicURL
+        ) {
+            (self.endpoint, self.path, self.caller) = (endpoint, path, caller)
+            (self.session, self.accessContext, self.address) = (session, accessContext, address)
+        }
+    }
+
+    private let shared: Shared
+    package var endpoint: Endpoint { shared.endpoint }
+    /// The values of the route's placeholders, in order.
     package var arguments: [String]
     package internal(set) var head: HTTPRequest
     /// The path as sent, without the query.
-    package let path: String
+    package var path: String { shared.path }
     /// The query as sent, without the question mark.
     package var query: String?
     /// `nil` on open routes only.
-    package let caller: Caller?
-    /// The browser session by which the caller came, where it was one.
-    package let session: Session?
+    package var caller: Caller? { shared.caller }
+    /// The caller's browser session, if that authenticated the request.
+    package var session: Session? { shared.session }
     package internal(set) var body: IncomingBody
-    package let accessContext: RequestAccessContext
+    /// The request's reader and audit trail.
+    package var accessContext: RequestAccessContext { shared.accessContext }
     /// The node's public address.
-    package let address: PublicURL
+    package var address: PublicURL { shared.address }
     /// Set by content negotiation, and read when the response is encoded.
-    package let requestedFormat = RequestedFormat()
+    package var requestedFormat: RequestedFormat { shared.requestedFormat }
 
     package init(
         endpoint: Endpoint, arguments: [String], head: HTTPRequest, path: String,
         query: String? = nil, caller: Caller?, session: Session?, body: IncomingBody,
         accessContext: RequestAccessContext, address: PublicURL
     ) {
-        self.endpoint = endpoint
+        shared = Shared(endpoint, path, caller, session, accessContext, address)
         self.arguments = arguments
         self.head = head
-        self.path = path
         self.query = query
-        self.caller = caller
-        self.session = session
         self.body = body
-        self.accessContext = accessContext
-        self.address = address
     }
 
     /// The endpoint's name.
@@ -98,6 +114,7 @@ package enum Origin {
     /// What the proxy nearest to the client says, in `Forwarded` (RFC 7239) or the older
     /// `X-Forwarded-Proto`; anything but https is http.
     private static func scheme(_ fields: HTTPFields) -> String {
+        guard fields.contains(forwardedScheme) || fields.contains(forwarded) else { return "http" }
         var said = first(fields.value(forwardedScheme) ?? "", before: ",")
         if let element = fields.value(forwarded).map({ first($0, before: ",") }) {
             for pair in element.split(separator: ";") {

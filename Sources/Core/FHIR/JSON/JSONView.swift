@@ -82,7 +82,7 @@ package struct JSONView: Sendable {
                     return JSONView(document: document, index: at + 1)
                 }
             } else if Int(node.end - node.start) - 2 == key.count,
-                document.bytes[Int(node.start) + 1..<Int(node.end) - 1].elementsEqual(key)
+                key.indices.allSatisfy({ document.bytes[Int(node.start) + 1 + $0] == key[$0] })
             {
                 return JSONView(document: document, index: at + 1)
             }

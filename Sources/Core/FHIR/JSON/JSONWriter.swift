@@ -24,7 +24,7 @@ package struct JSONWriter {
     /// A member's name; its value must follow.
     package mutating func key(_ name: String) {
         separate()
-        JSONText.appendQuoted(name.utf8, to: &bytes)
+        quote(name)
         bytes.append(UInt8(ascii: ":"))
         needsComma = false
     }
@@ -32,7 +32,7 @@ package struct JSONWriter {
     /// A string value.
     package mutating func string(_ text: String) {
         separate()
-        JSONText.appendQuoted(text.utf8, to: &bytes)
+        quote(text)
         needsComma = true
     }
 
@@ -51,6 +51,9 @@ package struct JSONWriter {
     }
 
     /// A value that is JSON already, for instance a stored resource.
+    @specialized(where Bytes == [UInt8])
+    @specialized(where Bytes == ArraySlice<UInt8>)
+    @specialized(where Bytes == String.UTF8View)
     package mutating func raw<Bytes: Collection>(_ json: Bytes) where Bytes.Element == UInt8 {
         separate()
         bytes.append(contentsOf: json)
@@ -61,6 +64,11 @@ package struct JSONWriter {
     package mutating func member(_ name: String, _ text: String) {
         key(name)
         string(text)
+    }
+
+    private mutating func quote(_ text: String) {
+        var text = text
+        text.withUTF8 { JSONText.appendQuoted($0, to: &bytes) }
     }
 
     private mutating func begin(_ byte: UInt8) {

@@ -9,13 +9,13 @@ package final class StorageKeys: Sendable {
     private struct Root: Sendable {
         let packs: SymmetricKey
         let wrapping: SymmetricKey
-        let names: SymmetricKey
+        let names: HMACKey
 
         init(_ root: SymmetricKey) {
             packs = StorageKeys.derive(root, salt: [], info: Domain.packKey.prefix)
             wrapping = StorageKeys.derive(root, salt: [], info: Domain.keyring.prefix)
-            names = StorageKeys.derive(
-                root, salt: Array("names".utf8), info: Domain.keyring.prefix)
+            names = HMACKey(
+                StorageKeys.derive(root, salt: Array("names".utf8), info: Domain.keyring.prefix))
         }
     }
 
@@ -53,7 +53,7 @@ package final class StorageKeys: Sendable {
 
     /// The HMACs under which the keystore stores a name, for the newest root first.
     func places(ofName name: String) -> [[UInt8]] {
-        all { Array(HMAC<SHA256>.authenticationCode(for: Array(name.utf8), using: $0.names)) }
+        all { root in Array(name.utf8).withUnsafeBytes { root.names.code(for: $0) }.bytes }
     }
 
     /// The keys that one pack's table of contents may be under, the newest first. Each is used
@@ -64,45 +64,18 @@ package final class StorageKeys: Sendable {
 
     /// HKDF-SHA-256 to 32 bytes.
     static func derive(_ key: SymmetricKey, salt: [UInt8], info: [UInt8]) -> SymmetricKey {
-        let extracted = key.withUnsafeBytes { key in salt.withUnsafeBytes { hmac(key, key: $0) } }
-        return extracted.withUnsafeBytes { expand($0, info: info) }
-    }
-
-    /// The key for `info`: the one block that 32 bytes take (RFC 5869, section 2.3).
-    fileprivate static func expand(_ key: UnsafeRawBufferPointer, info: [UInt8]) -> SymmetricKey {
-        SymmetricKey(data: (info + [1]).withUnsafeBytes { hmac($0, key: key) })
-    }
-
-    /// HMAC-SHA-256 (RFC 2104). A read takes five, and swift-crypto's generic `HMAC` spends most of
-    /// its time allocating.
-    private static func hmac(
-        _ message: UnsafeRawBufferPointer, key: UnsafeRawBufferPointer
-    ) -> SHA256Digest {
-        precondition(key.count <= SHA256.blockByteCount, "keys and salts fit into one block")
-        func hash(pad: UInt64, _ tail: UnsafeRawBufferPointer) -> SHA256Digest {
-            var (block, hasher) = (SIMD8<UInt64>.zero, SHA256())
-            withUnsafeMutableBytes(of: &block) { $0.copyMemory(from: key) }
-            block ^= pad * 0x0101_0101_0101_0101
-            withUnsafeBytes(of: &block) { hasher.update(bufferPointer: $0) }
-            hasher.update(bufferPointer: tail)
-            return hasher.finalize()
-        }
-        return hash(pad: 0x36, message).withUnsafeBytes { hash(pad: 0x5c, $0) }
+        HMACKey(salt: salt).extract(key).key(info: info)
     }
 }
 
 /// Derives the same keys as `StorageKeys.derive` without salt, running HKDF-Extract only once.
 package struct KeyRoot: Sendable {
-    private let extracted: SymmetricKey
+    private let extracted: HMACKey
 
-    init(_ key: SymmetricKey) {
-        extracted = SymmetricKey(data: HKDF<SHA256>.extract(inputKeyMaterial: key, salt: [UInt8]()))
-    }
+    init(_ key: SymmetricKey) { extracted = HMACKey.unsalted.extract(key) }
 
     /// The key for `info`.
-    package func expand(info: [UInt8]) -> SymmetricKey {
-        extracted.withUnsafeBytes { StorageKeys.expand($0, info: info) }
-    }
+    package func expand(info: [UInt8]) -> SymmetricKey { extracted.key(info: info) }
 }
 
 /// The two secrets of one version. Both live only in its slot and die with it.
