@@ -79,7 +79,10 @@ final class RequestRecorder: Sendable {
                 guard let upstream = try? Socket(to: server), upstream.write(message.bytes) else {
                     break
                 }
-                _ = client.write(upstream.readAll())
+                // Otherwise the command may send its next request on this closing connection.
+                _ = client.write(
+                    upstream.readAll()
+                        .replacing("\r\n", with: "\r\nConnection: close\r\n", maxReplacements: 1))
                 break
             }
         }
