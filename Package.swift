@@ -458,6 +458,10 @@ let testing: [Target] = [
     .executableTarget(
         name: "cairn-sim", dependencies: ["RecordStore", "TestSupport"], path: "Tests/Simulation",
         swiftSettings: strict),
+    // The micro-benchmarks: Benchmarks/run.sh.
+    .executableTarget(
+        name: "cairn-micro", dependencies: ["CMalloc", "CairnClient", "FHIRSearch", "Vault"],
+        path: "Benchmarks/Micro", swiftSettings: strict),
     // What the fuzzers call: Tests/Fuzzing is a package that builds these with libFuzzer.
     .target(
         name: "FuzzEntries",

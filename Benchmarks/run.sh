@@ -3,8 +3,8 @@
 #
 # usage: Benchmarks/run.sh [WORD]: only operations whose names hold WORD
 set -euo pipefail
-cd "$(dirname "$0")"
-# Access between targets is `package`: the main package's sources are built here, in one package.
-ln -sfn ../Sources .build-sources
-swift build --configuration release --product Micro --explicit-target-dependency-import-check error >&2
-exec .build/release/Micro "$@"
+cd "$(dirname "$0")/.."
+. Scripts/build-flags
+use_build optimised
+swift_build --product cairn-micro >&2
+exec "$products/cairn-micro" "$@"

@@ -2,7 +2,7 @@ import CMalloc
 
 /// Measures single operations of the house on one core and prints a table.
 ///
-/// usage: Micro [WORD]: only the cases whose names hold WORD
+/// usage: cairn-micro [WORD]: only the cases whose names hold WORD
 @main
 enum Micro {
     static func main() throws {

@@ -31,19 +31,6 @@ func shared(
         exclude: exclude, swiftSettings: strict)
 }
 
-/// The fuzzer of one entry.
-func fuzzer(_ name: String) -> Target {
-    .executableTarget(
-        name: "fuzz-\(name)", dependencies: ["FuzzEntries", "CFuzzer"], path: "Fuzzers/\(name)",
-        swiftSettings: strict)
-}
-
-let entries = [
-    "transaction", "block", "proof", "checkpoint", "policy", "snapshot", "disclosure", "envelope",
-    "reads", "application", "csv", "hl7", "document", "dicom", "dicomweb", "edf", "devices", "xds",
-    "bridge",
-]
-
 /// A package on GitHub, from the tested version up to its last patch release.
 func tested(
     _ repository: String, _ version: Version, traits: Set<Package.Dependency.Trait> = [.defaults]
@@ -154,5 +141,8 @@ let package = Package(
             ],
             path: "Entries", swiftSettings: strict),
         .target(name: "CFuzzer", path: "CFuzzer"),
-    ] + entries.map(fuzzer)
+        .executableTarget(
+            name: "cairn-fuzz", dependencies: ["FuzzEntries", "CFuzzer"], path: "Fuzzer",
+            swiftSettings: strict),
+    ]
 )

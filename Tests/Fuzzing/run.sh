@@ -2,7 +2,7 @@
 # Builds the fuzzers with libFuzzer and the address sanitizer, and runs them over the corpus.
 #
 # usage: Tests/Fuzzing/run.sh SECONDS [ENTRY...]  fuzzes each entry for that long, all at once
-#        Tests/Fuzzing/run.sh build [ENTRY...]    builds them and no more
+#        Tests/Fuzzing/run.sh build               builds them and no more
 #        Tests/Fuzzing/run.sh minimise [ENTRY...] rewrites the corpus with the least inputs that
 #                                                 reach the same code
 #
@@ -13,9 +13,12 @@
 # is left in .build/fuzz/findings, and its run is told how to repeat it. A fuzzer starts from the
 # corpus beside this file; what it finds new goes to .build/fuzz/corpus.
 set -euo pipefail
-cd "$(dirname "$0")"
-root=$(cd ../.. && pwd)
+cd "$(dirname "$0")/../.."
+. Scripts/build-flags
+use_build fuzz
+root=$PWD
 scratch=$root/.build/fuzz
+cd Tests/Fuzzing
 mode=${1:?seconds, or the word build or minimise}
 shift
 entries=("$@")
@@ -34,16 +37,8 @@ limits=(-max_len=65536 -timeout=10 -rss_limit_mb=1024 -malloc_limit_mb=64)
 seed=$((${CAIRN_SEED:-0} % 4294967296))
 
 ln -sfn ../../Sources .build-sources
-products=()
-for entry in "${entries[@]}"; do products+=("fuzz-$entry"); done
-build() {
-    swift build --configuration release --scratch-path "$scratch/build" \
-        --explicit-target-dependency-import-check error \
-        -Xswiftc -sanitize=fuzzer,address "$@"
-}
-# One after the other: they share all but their last file.
-for product in "${products[@]}"; do build --product "$product"; done
-bin=$(build --show-bin-path)
+(cd "$root" && swift_build --package-path Tests/Fuzzing --product cairn-fuzz)
+fuzzer=$products/cairn-fuzz
 [ "$mode" != build ] || exit 0
 
 export SWIFT_BACKTRACE=enable=no
@@ -53,13 +48,13 @@ mkdir -p "$scratch/findings"
 fuzz() {
     local entry=$1 log=$scratch/$1.log
     mkdir -p "$scratch/corpus/$entry"
-    if ! "$bin/fuzz-$entry" "${limits[@]}" -max_total_time="$mode" -seed="$seed" -print_final_stats=1 \
+    if ! FUZZ_ENTRY=$entry "$fuzzer" "${limits[@]}" -max_total_time="$mode" -seed="$seed" -print_final_stats=1 \
         -artifact_prefix="$scratch/findings/$entry-" \
         "$scratch/corpus/$entry" "Corpus/$entry" >"$log" 2>&1
     then
         tail -n 40 "$log" >&2
         echo "error: the fuzzer of $entry found something; its input is in $scratch/findings" >&2
-        echo "hint: repeat with $bin/fuzz-$entry FILE; mend it, and add the file to the corpus" >&2
+        echo "hint: repeat with FUZZ_ENTRY=$entry $fuzzer FILE; fix the cause, and add the file to the corpus" >&2
         return 1
     fi
     echo "$entry: $(grep -o 'stat::number_of_executed_units: .*' "$log" | tr -s ' '),$(
@@ -71,7 +66,7 @@ if [ "$mode" = minimise ]; then
         mkdir -p "$scratch/corpus/$entry"
         new=$(mktemp -d)
         # By the places that are reached, not by how often: that keeps it small.
-        "$bin/fuzz-$entry" "${limits[@]}" -set_cover_merge=1 -use_counters=0 -use_cmp=0 \
+        FUZZ_ENTRY=$entry "$fuzzer" "${limits[@]}" -set_cover_merge=1 -use_counters=0 -use_cmp=0 \
             "$new" "Corpus/$entry" "$scratch/corpus/$entry" \
             >"$scratch/$entry.log" 2>&1
         rm -f "Corpus/$entry/"*

@@ -45,13 +45,10 @@ import Testing
         }
     }
 
-    /// Every folder of the corpus has an entry, and every entry a fuzzer.
+    /// Every folder of the corpus has an entry, and every entry a folder.
     @Test func entriesAndCorpusAgree() throws {
         let names = Set(FuzzEntry.allCases.map(\.rawValue))
         let corpus = try FileManager.default.contentsOfDirectory(atPath: CorpusTests.corpus.path)
-        let fuzzers = try FileManager.default.contentsOfDirectory(
-            atPath: CorpusTests.corpus.deletingLastPathComponent().appending(path: "Fuzzers").path)
         #expect(Set(corpus) == names)
-        #expect(Set(fuzzers) == names)
     }
 }

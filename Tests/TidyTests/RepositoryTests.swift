@@ -72,7 +72,7 @@ struct RepositoryTests {
         expectNone(package.findings(in: Repository.swift))
     }
 
-    @Test(arguments: ["Package.swift", "Benchmarks/Package.swift", FuzzPackage.manifest])
+    @Test(arguments: ["Package.swift", FuzzPackage.manifest])
     func dependenciesAreBoundToTheTestedVersions(_ path: String) {
         let text = Repository.text(path)
         #expect(text.ranges(of: ".package(").count == 1, "declare dependencies with tested()")
