@@ -43,6 +43,12 @@ def check_libraries(prefix: Path) -> None:
             raise CheckFailed(f"{name} is loaded from {place}, outside the installation")
 
 
+def check_documents(prefix: Path) -> None:
+    for name in ("README.md", "SECURITY.md", "docs/README.md", "docs/example/patient-bundle.json"):
+        if not (prefix / "share/doc/cairn" / name).is_file():
+            raise CheckFailed(f"share/doc/cairn/{name} is missing")
+
+
 def is_free(port: int) -> bool:
     try:
         socket.create_server(("127.0.0.1", port)).close()
@@ -106,6 +112,7 @@ def main(prefix: Path, command: Path) -> None:
     with tempfile.TemporaryDirectory(prefix="cairn-demo-") as folder:
         try:
             check_libraries(prefix)
+            check_documents(prefix)
             check_demo(command, folder)
         except (CheckFailed, OSError, subprocess.SubprocessError) as error:
             for log in sorted(Path(folder).glob("data/*.out")):

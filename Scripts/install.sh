@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the built program, the Swift runtime libraries, wasmtime, the manual page, shell
+# Installs the built program, the Swift runtime libraries, wasmtime, the manual, the man page, shell
 # completions and licences. The result runs without a Swift toolchain and can be moved as a whole.
 #
 # usage: Scripts/install.sh PREFIX
@@ -54,5 +54,9 @@ share() {
 share man/man1/cairn.1 <"$root/Packaging/cairn.1"
 cat "$root/Packaging/copyright" "$root/LICENSE" | share doc/cairn/copyright
 "$root/Scripts/third-party.py" licences | share doc/cairn/third-party-licences
+# As in the repository, so that their links and the paths in error messages hold.
+(cd "$root" && find README.md CHANGELOG.md SECURITY.md docs -type f) | while read -r file; do
+    install -D -m 644 "$root/$file" "$prefix/share/doc/cairn/$file"
+done
 
 echo "Installed $prefix/bin/cairn"

@@ -4,18 +4,28 @@ from pathlib import Path
 
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.exceptions import PluginError
+from mkdocs.structure.files import File, Files
 from mkdocs.structure.pages import Page
 
 LINK = re.compile(r"\[([^\[\]]+)\]\(([^)#:]+)(?:#[^)]*)?\)")
+# Files at the repository's root that the site has at its own.
+ROOT_PAGES = ("CHANGELOG.md", "SECURITY.md")
 
 
 def on_config(config: MkDocsConfig) -> None:
     """Makes each row of the index's tables a section of the navigation."""
     config.nav = [{"Contents": "README.md"}]
     for row in Path(config.docs_dir, "README.md").read_text(encoding="utf-8").splitlines():
-        pages = [target for _, target in LINK.findall(row)]
+        pages = [target.removeprefix("../") for _, target in LINK.findall(row)]
         if row.startswith("| ") and pages:
             config.nav.append({row.split("|")[1].strip(): pages})
+
+
+def on_files(files: Files, config: MkDocsConfig) -> None:
+    """Adds the root's pages."""
+    for name in ROOT_PAGES:
+        text = Path(config.docs_dir).with_name(name).read_text(encoding="utf-8")
+        files.append(File.generated(config, name, content=text.replace("](docs/", "](")))
 
 
 def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, **_: object) -> str:
@@ -29,6 +39,8 @@ def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, **_: objec
         if not target.exists():
             raise PluginError(f"{page.file.src_uri} links to {link[2]}, which does not exist")
         path = target.relative_to(manual.parent).as_posix()
+        if path in ROOT_PAGES:
+            return link[0].replace("](../", "](")
         return f"`{path}`" if link[1] == path else f"{link[1]} (`{path}`)"
 
     return LINK.sub(replace, markdown)
