@@ -35,7 +35,11 @@ async function logIn() {
 async function followSetUp() {
   while (document.querySelector("#sample-progress progress")) {
     await new Promise((resolve) => setTimeout(resolve, 1_000));
-    const text = await ask("/console/sample").then((answer) => answer.text()).catch(() => "");
+    const text = await ask("/console/sample").then((answer) => answer.text()).catch((error) => {
+      // The next answer replaces this, should the demo be started again.
+      document.querySelector("#sample-progress label").firstChild.textContent = error.message;
+      return "";
+    });
     const page = new DOMParser().parseFromString(text, "text/html");
     for (const selector of ["#sample-link", "#sample-progress", ".sample-people"]) {
       const [shown, current] = [document, page].map((root) => root.querySelector(selector));

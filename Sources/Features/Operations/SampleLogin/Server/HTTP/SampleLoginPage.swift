@@ -48,7 +48,7 @@ extension SampleLoginFeature: PageContributor, LogInPageContributor {
         html.element("label") { html in
             html.text(
                 "Step \(progress.step) of \(progress.stepCount): \(progress.activity). "
-                    + "People appear below as they become ready.")
+                    + "People, records and tasks are still being added.")
             html.element(
                 "progress", [("value", "\(progress.step - 1)"), ("max", "\(progress.stepCount)")],
                 "")
