@@ -25,8 +25,11 @@ cd "$environment"
 # Trying every boundary value of every route takes minutes, so a short run leaves it out.
 phases=examples,fuzzing
 [ "$4" -lt 20 ] || phases+=,coverage
+# Fetched here, because schemathesis waits only ten seconds for it, which a busy machine exceeds.
+curl --silent --show-error --fail --max-time 300 --header "Authorization: Bearer $2" \
+    --output openapi.json "$1/api/v1/openapi.json"
 # The live stream does not end by itself; it has tests of its own.
-exec "$environment/bin/schemathesis" run "$1/api/v1/openapi.json" \
+exec "$environment/bin/schemathesis" run openapi.json --url "$1" \
     --header "Authorization: Bearer $2" --seed "$3" --max-examples "$4" \
     --checks not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance \
     --exclude-path-regex '/events$' --phases "$phases" --continue-on-failure \

@@ -57,7 +57,9 @@ import Testing
 
     @Test(arguments: usual + (Soak.isOn ? soaked : []))
     func everyNameGivesAFigureAndItsBound(_ arguments: [String]) async throws {
-        let result = try await CairnBinary.run(["bench", "--seconds", "1", "--json"] + arguments)
+        // Preparing one second's load can take 15 s of CPU, and eight tests share the cores.
+        let result = try await CairnBinary.run(
+            ["bench", "--seconds", "1", "--json"] + arguments, timeoutSeconds: 600)
         #expect(result.exit == 0, "\(result.stderr)")
         let line = try #require(result.stdout.split(separator: "\n").last)
         let object = try #require(

@@ -5,7 +5,7 @@ import Testing
 extension DemoTests {
     /// By the label on the start page: who logs in, and what waits on their home page.
     private static let homes = [
-        ("patient", "Maren Castellanos", "Harbour Clinic"),
+        ("patient", "Maren Castellanos", "Before your diabetes review"),
         ("doctor", "Solberg", "Maren Castellanos"),
         ("clinic-doctor", "Lindqvist", "Tobias Wrenfield"),
         ("nurse", "Osei", "Maren Castellanos"),

@@ -1,3 +1,4 @@
+import Crypto
 import Foundation
 import TestSupport
 import Testing
@@ -13,8 +14,7 @@ struct LargeFileTests {
         let folder = try TempFolder("large")
         let file = folder.url("study").path
         let mebibytes = try LargeFileTests.mebibytes(folder.path)
-        try LargeFileTests.make(file, mebibytes: mebibytes)
-        let digest = try await shell("sha256sum < \"$1\"", [file])
+        let digest = try LargeFileTests.make(file, mebibytes: mebibytes)
 
         let first = try await RunningServer.start(folder.path + "/data")
         let put = try ChildProcess(
@@ -53,7 +53,7 @@ struct LargeFileTests {
         let third = try await RunningServer.start(first.data, listen: first.address)
         try folder.write(Data(), to: "go")
         let came = try await get.result(timeoutSeconds: 1_800)
-        #expect(came.stdout == digest, "\(came)")
+        #expect(came.stdout == "\(digest)  -\n", "\(came)")
         let left = try? FileManager.default.contentsOfDirectory(atPath: third.data + "/uploads")
         #expect(left == [])
         #expect(try await third.stop().exit == 0)
@@ -66,21 +66,18 @@ struct LargeFileTests {
         return max(300, min(Soak.times(300, long: 10_240), (free >> 20) / 5))
     }
 
-    /// A file of which no two mebibytes are alike.
-    private static func make(_ path: String, mebibytes: Int) throws {
+    /// Writes a file of which no two mebibytes are alike, and returns its SHA-256.
+    private static func make(_ path: String, mebibytes: Int) throws -> String {
         try Data().write(to: URL(filePath: path))
         let handle = try FileHandle(forWritingTo: URL(filePath: path))
         defer { try? handle.close() }
-        var piece = Sample.bytes(1 << 20)
+        var (piece, hasher) = (Sample.bytes(1 << 20), SHA256())
         for number in 0..<mebibytes {
             withUnsafeBytes(of: UInt64(number)) { piece.replaceSubrange(0..<8, with: $0) }
             try handle.write(contentsOf: piece)
+            hasher.update(data: piece)
         }
-    }
-
-    private func shell(_ script: String, _ arguments: [String]) async throws -> String {
-        let child = try ChildProcess("/bin/sh", ["-c", script, "sh"] + arguments)
-        return try await child.result(timeoutSeconds: 600).stdout
+        return hasher.finalize().map { String(format: "%02x", $0) }.joined()
     }
 
     /// Waits while a command runs.

@@ -124,9 +124,11 @@ struct ConsortiumFailoverTests {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for number in 0..<bundles {
                 group.addTask {
-                    try await Network.eventually("bundle \(number) is written", seconds: 120) {
+                    // The last bundle waits for all the others.
+                    try await Network.eventually("bundle \(number) is written", seconds: 600) {
                         let answer = try await client.send(
-                            "POST", "/fhir", body, headers: ["Idempotency-Key": "\(number)"])
+                            "POST", "/fhir", body, headers: ["Idempotency-Key": "\(number)"],
+                            timeoutSeconds: 600)
                         return (answer.status == 200, "\(answer)")
                     }
                 }

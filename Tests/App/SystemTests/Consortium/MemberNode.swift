@@ -1,5 +1,6 @@
 import Foundation
 import Synchronization
+import TestSupport
 
 /// A member's node that keeps its ports over restarts, so its clients keep working.
 final class MemberNode: Sendable {
@@ -63,7 +64,9 @@ final class MemberNode: Sendable {
 
     /// Waits until a spawned process is ready, and keeps it.
     func adopt(_ child: ChildProcess) async throws {
-        let server = try await RunningServer.ready(child, data: settings.data)
+        // In the soak a killed node recovers hundreds of blocks, while the others are under load.
+        let server = try await RunningServer.ready(
+            child, data: settings.data, timeoutSeconds: Soak.isOn ? 300 : 60)
         newest.withLock { $0 = server }
     }
 
