@@ -9,6 +9,7 @@ parts:
   disk     the node's folder after that import, against the size of the resources as compact JSON
   create   single Observations on one connection, then at 64
   read     random resources by id at 64 connections
+  search   a patient's Observations of one code, 20 to a page, at 64 connections
   scale    Cairn alone: a large import, its last rate against its first, then first search pages
 """
 import argparse
@@ -22,6 +23,7 @@ import sys
 import tempfile
 import time
 import uuid
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -29,7 +31,7 @@ from typing import Any, TypeVar
 
 from servers import CONNECTIONS, Cairn, Postgres, cairn, postgres
 
-PARTS = ["import", "disk", "create", "read", "scale"]
+PARTS = ["import", "disk", "create", "read", "search", "scale"]
 IMPORTERS = 4
 UUID = re.compile(r"([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})")
 TABLE = """
@@ -51,6 +53,7 @@ SEARCHES = [
     "Patient?_id={patient}&_revinclude=Condition:patient",
 ]
 SEARCH_RUNS = 15
+PAGE = 20
 Item = TypeVar("Item")
 
 
@@ -131,6 +134,28 @@ def disk(node: Cairn, json_bytes: int, count: int, settle_seconds: int) -> None:
           f"(bytes a resource: JSON {json_bytes // count:,}; {each})", flush=True)
 
 
+def compare_search(node: Cairn, database: Postgres, patients: list[tuple[str, list[Any]]],
+                   seconds: int) -> None:
+    """Searches each patient's most frequent code. A patient is her path and her resources."""
+    requests, selects, sizes = [], [], []
+    for path, rows in patients:
+        codes = Counter((row["subject"]["reference"], coding["code"]) for row in rows
+                        if row["resourceType"] == "Observation" for coding in row["code"]["coding"])
+        for (subject, code), _ in codes.most_common(1):
+            request = f"/fhir/Observation?patient={path}&code={code}&_count={PAGE}"
+            wanted = compact({"resourceType": "Observation", "subject": {"reference": subject},
+                              "code": {"coding": [{"code": code}]}})
+            select = f"SELECT resource FROM resources WHERE resource @> $json${wanted}$json$ LIMIT {PAGE};"
+            sizes.append(len(json.loads(node.request(request)[1]).get("entry", [])))
+            if sizes[-1] != len(database.execute(select).splitlines()):
+                sys.exit(f"the two servers find different numbers of results for {request}")
+            requests.append((request, ""))
+            selects.append(select)
+    ours, cpu = node.rate(requests, seconds)
+    report(f"search, {statistics.mean(sizes):.0f} results on average", ours,
+           database.rate(selects, seconds), cpu)
+
+
 def compare(node: Cairn, database: Postgres, data: Synthea, options: argparse.Namespace) -> None:
     bundles = [data.copy(pieces) for pieces, _ in data.choose(options.resources)]
     rows = [resources(bundle) for bundle in bundles]
@@ -157,8 +182,10 @@ def compare(node: Cairn, database: Postgres, data: Synthea, options: argparse.Na
         ours, cpu = node.rate(reads, options.seconds)
         select = f"\\set id random(1, {count})\nSELECT resource FROM resources WHERE id = :id;"
         report("read", ours, database.rate([select], options.seconds), cpu)
+    patients = [path for path in paths if path.startswith("Patient/")][:100]
+    if "search" in options.parts:
+        compare_search(node, database, list(zip(patients, rows)), options.seconds)
     if "create" in options.parts:
-        patients = [path for path in paths if path.startswith("Patient/")][:100]
         model = next(row for row in rows[0] if row["resourceType"] == "Observation")
         model = {key: value for key, value in model.items() if key not in ("id", "encounter")}
         created = [model | {"subject": {"reference": patient}} for patient in patients]
@@ -226,7 +253,7 @@ def main() -> None:
     parser.add_argument("--parts", nargs="+", choices=PARTS, default=PARTS[:-1],
                         help="default: all but scale")
     for name, default, meaning in [
-            ("seconds", 10, "duration of create and read, for each server"),
+            ("seconds", 10, "duration of create, read and search, for each server"),
             ("resources", 50_000, "size of the import"),
             ("scale", 1_000_000, "size of the import of scale"),
             ("settle", 30, "seconds of rest before the disk is measured")]:

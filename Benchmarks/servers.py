@@ -9,7 +9,7 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -85,8 +85,10 @@ class Cairn:
 
 
 @contextmanager
-def cairn(program: str, data: Path, *options: str) -> Iterator[Cairn]:
-    node = subprocess.Popen([program, "serve", "--data", data, "--listen", "127.0.0.1:0", *options],
+def cairn(program: str, data: Path, *options: str, under: Sequence[object] = ()) -> Iterator[Cairn]:
+    """Runs a node, optionally under a command such as valgrind."""
+    command = [*under, program, "serve", "--data", data, "--listen", "127.0.0.1:0", *options]
+    node = subprocess.Popen(list(map(str, command)),
                             stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
     try:
         ready = next((line for line in node.stdout or [] if line.startswith("ready ")), None)

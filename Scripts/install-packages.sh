@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # Installs the system packages that are missing (Debian, Ubuntu). Says nothing when all are there.
 #
-# usage: Scripts/install-packages.sh [--tests | --ceph | --packaging | --image | --openid | --rust]
+# usage: Scripts/install-packages.sh [--tests | --ceph | --packaging | --image | --openid | --rust | --valgrind]
 #   --tests      also what only the tests use
 #   --ceph       also Ceph, a second S3 service for them: 70 MB
 #   --packaging  also what make install and make package use
 #   --image      also buildah and debootstrap, with which the soak builds the image
 #   --openid     also Glewlwyd, the soak's OpenID provider
 #   --rust       also Rust for WebAssembly, with which the soak builds a program: 110 MB
+#   --valgrind   also valgrind, with which the soak counts instructions
 set -euo pipefail
 
 # package:file that it brings. The file is looked for, so that other systems pass, too.
@@ -57,6 +58,7 @@ fi
 [ "${1:-}" != --rust ] || needed+=(
     rustc:bin/rustc libstd-rust-dev-wasm32:lib/rustlib/wasm32-unknown-unknown lld-14:bin/lld-14
 )
+[ "${1:-}" != --valgrind ] || needed+=(valgrind:bin/valgrind gcc:bin/cc)
 
 fail() {
     echo "error: $1" >&2

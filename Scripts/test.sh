@@ -151,9 +151,12 @@ run_untimed_tests() {
 features=$(basename -a Tests/Features/*/* | paste -sd '|')
 timed="^(NodeTests|GatewayTests|$features)\.(?!OrphanModel)|VaultTests\.|CairnHTTPClientTests"
 
-# No micro-benchmark has this name, so each is set up and none is measured.
-build_side_packages() {
-    Tests/Fuzzing/run.sh build && { [[ ${SOAK_PART:-1/1} != 1/* ]] || Benchmarks/run.sh no-such-case; }
+# Last, since the counts need an idle machine. No micro-benchmark has that name, so each is set up and
+# none is measured.
+check_benchmarks() {
+    step "benchmarks"
+    "$products/cairn-micro" no-such-case >/dev/null && Scripts/install-packages.sh --valgrind &&
+        Benchmarks/instructions.py --check "$products/cairn" 2>&1 | tee -a "$results"
 }
 
 step "test"
@@ -161,7 +164,7 @@ if [ -n "${TEST_FILTER:-}" ]; then
     run_tests --filter "$TEST_FILTER"
 else
     # Apart, so that long calculations keep no process waiting for its test.
-    [ -z "${CAIRN_SOAK:-}" ] || start_background 19 build_side_packages
+    [ -z "${CAIRN_SOAK:-}" ] || start_background 19 Tests/Fuzzing/run.sh build
     if [[ ${SOAK_PART:-1/1} == 1/* ]]; then
         run_tests --skip SystemTests --skip "$timed" --skip "$untimed" || failed=1
         [ -z "${CAIRN_SOAK:-}" ] || run_untimed_tests || failed=1
@@ -177,13 +180,14 @@ else
         processes="($(divided Tests/App/SystemTests))/"
     fi
     if [ -n "${CAIRN_SOAK:-}" ]; then
-        end_background "build the fuzzers and micro-benchmarks" 60 || failed=1
+        end_background "build the fuzzers" 60 || failed=1
         start_background 19 Tests/Fuzzing/run.sh 600
     fi
     step "test, with processes"
     run_timed_tests --filter "$processes" --skip WholePathTests || failed=1
     if [ -n "${CAIRN_SOAK:-}" ]; then
         end_background "fuzz" 60 || failed=1
+        [[ ${SOAK_PART:-1/1} != 1/* ]] || check_benchmarks || failed=1
     elif [ -n "$background" ]; then
         end_background "test, calculations" +1 || failed=1
     fi
