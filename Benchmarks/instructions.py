@@ -3,7 +3,7 @@
 
 The node runs under valgrind's callgrind. Its counts show changes of a few percent, which a clock
 on a shared machine cannot. They omit the kernel, and overstate hashing on processors with SHA
-extensions. Batches and timers depend on the pace, so run nothing else on the machine.
+extensions. Batches and timers depend on the pace, so compare only runs on an idle machine.
 """
 import argparse
 import http.client
