@@ -18,7 +18,7 @@ struct OpenAPITests {
         }
         let result = try await Schemathesis.check([
             bench.server.url, try await bench.server.token(), String(seed),
-            Soak.isOn ? "60" : "1",
+            Soak.isOn ? "20" : "1",
         ])
         #expect(result.exit == 0, "\(result)")
         #expect(try await bench.client.get("/livez").status == 200)
@@ -48,7 +48,8 @@ struct VersionTests {
 
 /// The script that installs schemathesis and runs it.
 private enum Schemathesis {
-    private static let secondsMax = 1_200.0
+    /// The token's lifetime. After it every route would answer 401, and so pass untested.
+    private static let secondsMax = 900.0
 
     static func check(_ arguments: [String]) async throws -> CommandResult {
         let script = CairnBinary.repository.appending(path: "Scripts/check-openapi.sh").path

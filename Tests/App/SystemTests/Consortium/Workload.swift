@@ -40,14 +40,18 @@ final class Workload: Sendable {
     func run(during body: () async throws -> Void) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for member in network.members {
-                let client = try await member.client()
-                let first = try await write("\(member.name)-shared", after: 0, member, client)
+                let first = try await write("\(member.name)-shared", after: 0, member)
                 guard first != nil else { throw Network.Problem(description: "no shared resource") }
                 for number in 0..<2 {
                     group.addTask { try await self.runClient(number, of: member) }
                 }
             }
-            try await body()
+            do { try await body() } catch {
+                // The clients stop by themselves: a cancelled URLSession request may never return.
+                state.withLock { $0.stop = Deadline(seconds: 0) }
+                while await group.nextResult() != nil {}
+                throw error
+            }
             state.withLock { $0.stop = Deadline(seconds: Self.patienceSeconds) }
             try await group.waitForAll()
         }
@@ -95,17 +99,16 @@ final class Workload: Sendable {
     }
 
     private func runClient(_ number: Int, of member: MemberNode) async throws {
-        let client = try await member.client()
         var known = 1
         var count = 0
         while state.withLock({ $0.stop == nil }) {
             count += 1
             let value = "\(member.name)-\(number)-\(count)"
             if count.isMultiple(of: 2) {
-                let version = try await write(value, after: known, member, client)
+                let version = try await write(value, after: known, member)
                 known = version?.number ?? newestShared(of: member)
             } else {
-                _ = try await write(value, after: nil, member, client)
+                _ = try await write(value, after: nil, member)
             }
             try await Task.sleep(for: pause)
         }
@@ -118,7 +121,7 @@ final class Workload: Sendable {
 
     /// - Parameter previous: The shared resource's version to replace; `nil` creates a resource.
     private func write(
-        _ value: String, after previous: Int?, _ member: MemberNode, _ client: HTTPClient
+        _ value: String, after previous: Int?, _ member: MemberNode
     ) async throws -> WriteHistory.Version? {
         var resource: [String: Any] = [
             "resourceType": "Observation", "status": "final", "code": ["text": value],
@@ -132,7 +135,7 @@ final class Workload: Sendable {
         var write = WriteHistory.Write(
             value: value, previous: previous ?? 0, began: tick(), ended: 0, member: member.name)
         let answer = try await definiteAnswer(member) {
-            try await client.send(
+            try await member.client().send(
                 previous == nil ? "POST" : "PUT",
                 "/fhir/Observation" + (previous == nil ? "" : "/\(member.name)"), body,
                 headers: headers, timeoutSeconds: 15)
@@ -165,6 +168,9 @@ final class Workload: Sendable {
                 failure = "\(answer)"
             } catch let error as URLError {
                 failure = "\(error.code)"
+            } catch let error as RunningServer.NotReady {
+                // Its token is due while it is down.
+                failure = "\(error)"
             }
             try state.withLock { state in
                 state.retries += 1
