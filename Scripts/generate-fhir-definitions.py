@@ -259,6 +259,11 @@ def parse_part(part, base):
 
 def compile_part(model, values, base, part):
     """[path:type?target=system] for one branch that applies to `base`, [] for another type's."""
+    match = re.fullmatch(r"(\(.* as (\w+)\))\.(\w+)", part)
+    if match:
+        inner, kind, child = match.groups()
+        return [f"{path.split(':')[0]}.{rest}" for path in compile_part(model, values, base, inner)
+                for rest in compile_part(model, values, kind, child)]
     owner, steps, cast, target = parse_part(part, base)
     if owner != base:
         return []

@@ -85,6 +85,27 @@ package struct SearchParameters: Sendable {
             })
     }()
 
+    /// For each of `definitions`, the members of a resource that its values can come from.
+    private static let filters = definitions.mapValues { parameters in
+        parameters.map { parameter in
+            switch parameter.source {
+            case .paths(let paths): KeyFilter(paths)
+            case .expression(_, let member): member.map { KeyFilter([Array($0.utf8)]) } ?? .all
+            case .elsewhere: KeyFilter([[UInt8]]())
+            }
+        }
+    }
+
+    /// Visits the parameters of a type, except most of those for which a resource has no value.
+    func forEach(of type: String, in resource: JSONView, _ visit: (SearchParameter) -> Void) {
+        let (keys, standard) = (KeyFilter(of: resource), Self.definitions[type] ?? [])
+        for (place, filter) in (Self.filters[type] ?? []).enumerated() where filter.mayOverlap(keys)
+        {
+            visit(standard[place])
+        }
+        custom[type]?.forEach(visit)
+    }
+
     /// Adds a custom parameter to one type. New versions are indexed by it at once; searches by it
     /// are refused until `isIndexed`.
     package mutating func add(_ parameter: SearchParameter, to type: String, isIndexed: Bool) {
@@ -109,7 +130,8 @@ package struct SearchParameters: Sendable {
 
     /// Nil where the type has none of this name.
     package func parameter(_ code: String, of type: String) -> SearchParameter? {
-        parameters(of: type).first { $0.code == code }
+        let all = parameters(of: type)
+        return all.indices.first { all[$0].code == code }.map { all[$0] }
     }
 
     /// Whether all records are indexed for a parameter.

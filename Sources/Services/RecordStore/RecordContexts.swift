@@ -31,7 +31,7 @@ package enum RecordContext: String, CaseIterable {
     package init?(reference: String) { self.init(type: RecordContext.typeName(reference)) }
 
     static func typeName(_ reference: String) -> String {
-        String(reference.prefix { $0 != "/" })
+        String(Substring(reference.utf8.prefix { $0 != UInt8(ascii: "/") }))
     }
 
     /// Whether a reference's type can belong to a patient.
@@ -134,14 +134,16 @@ enum ContextMark {
     private static func collectVisits(_ view: JSONView, into names: inout Set<String>) {
         for element in view.elements { collectVisits(element, into: &names) }
         for (key, value) in view.members {
-            guard key.isString("reference"), let text = value.string else {
+            if value.kind == .object || value.kind == .array {
                 collectVisits(value, into: &names)
                 if visitElements.contains(where: key.isString) {
                     names.formUnion(value.elementsOrSelf.compactMap(number))
                 }
-                continue
+            } else if key.isString("reference"),
+                let name = value.string.flatMap({ name($0, .visit) })
+            {
+                names.insert(name)
             }
-            if let name = name(text, .visit) { names.insert(name) }
         }
     }
 

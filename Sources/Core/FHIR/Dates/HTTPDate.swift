@@ -10,13 +10,12 @@ package enum HTTPDate {
     /// `Sun, 06 Nov 1994 08:49:37 GMT`, from milliseconds since 1970.
     package static func format(_ ms: Int64) -> String {
         let time = CivilDateTime(ms: ms)
-        var out = Array("\(weekdays[time.date.weekday]), ".utf8)
-        DecimalDigits.append(time.date.day, width: 2, to: &out)
-        out.append(contentsOf: " \(months[time.date.month - 1]) ".utf8)
-        DecimalDigits.append(time.date.year, width: 4, to: &out)
-        out.append(UInt8(ascii: " "))
-        time.appendClock(to: &out)
-        out.append(contentsOf: " GMT".utf8)
-        return String(decoding: out, as: UTF8.self)
+        return DateTemplate.fill("Sun, 00 Jan 0000 00:00:00 GMT") { text in
+            text.set(weekdays[time.date.weekday], at: 0)
+            text.set(time.date.day, before: 7)
+            text.set(months[time.date.month - 1], at: 8)
+            text.set(time.date.year, before: 16)
+            text.setClock(time, at: 17)
+        }
     }
 }

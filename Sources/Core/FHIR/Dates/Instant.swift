@@ -9,15 +9,13 @@ package enum Instant {
     /// `2026-01-01T00:00:00.000Z`.
     package static func format(_ ms: Int64) -> String {
         let time = CivilDateTime(ms: min(max(ms, yearFirstMs), yearLastMs))
-        var out: [UInt8] = []
-        out.reserveCapacity(24)
-        time.appendDate(to: &out)
-        out.append(UInt8(ascii: "T"))
-        time.appendClock(to: &out)
-        out.append(UInt8(ascii: "."))
-        DecimalDigits.append(time.millisecond, width: 3, to: &out)
-        out.append(UInt8(ascii: "Z"))
-        return String(decoding: out, as: UTF8.self)
+        return DateTemplate.fill("0000-00-00T00:00:00.000Z") { text in
+            text.set(time.date.year, before: 4)
+            text.set(time.date.month, before: 7)
+            text.set(time.date.day, before: 10)
+            text.setClock(time, at: 11)
+            text.set(time.millisecond, before: 23)
+        }
     }
 
     /// Milliseconds of an instant (full date, time with seconds, zone); digits beyond are cut off.
@@ -29,32 +27,35 @@ package enum Instant {
     }
 }
 
-extension CivilDateTime {
-    func appendDate(to out: inout [UInt8]) {
-        DecimalDigits.append(date.year, width: 4, to: &out)
-        out.append(UInt8(ascii: "-"))
-        DecimalDigits.append(date.month, width: 2, to: &out)
-        out.append(UInt8(ascii: "-"))
-        DecimalDigits.append(date.day, width: 2, to: &out)
-    }
+/// A date's text of fixed length, whose zeros are overwritten with digits.
+struct DateTemplate {
+    private let bytes: UnsafeMutableBufferPointer<UInt8>
 
-    func appendClock(to out: inout [UInt8]) {
-        DecimalDigits.append(hour, width: 2, to: &out)
-        out.append(UInt8(ascii: ":"))
-        DecimalDigits.append(minute, width: 2, to: &out)
-        out.append(UInt8(ascii: ":"))
-        DecimalDigits.append(second, width: 2, to: &out)
-    }
-}
-
-/// Numbers of a fixed width.
-enum DecimalDigits {
-    static func append(_ value: Int, width: Int, to out: inout [UInt8]) {
-        var divisor = 1
-        for _ in 1..<width { divisor *= 10 }
-        while divisor > 0 {
-            out.append(0x30 + UInt8(truncatingIfNeeded: value / divisor % 10))
-            divisor /= 10
+    static func fill(_ template: StaticString, _ body: (DateTemplate) -> Void) -> String {
+        String(unsafeUninitializedCapacity: template.utf8CodeUnitCount) { bytes in
+            let count = template.withUTF8Buffer { bytes.initialize(fromContentsOf: $0) }
+            body(DateTemplate(bytes: bytes))
+            return count
         }
+    }
+
+    /// Writes a number's last four digits at most, without leading zeros.
+    func set(_ number: Int, before end: Int) {
+        var (rest, place) = (number.magnitude % 10_000, end)
+        while rest > 0 {
+            place -= 1
+            bytes[place] = UInt8(ascii: "0") + UInt8(rest % 10)
+            rest /= 10
+        }
+    }
+
+    func setClock(_ time: CivilDateTime, at start: Int) {
+        set(time.hour, before: start + 2)
+        set(time.minute, before: start + 5)
+        set(time.second, before: start + 8)
+    }
+
+    func set(_ name: String, at start: Int) {
+        for (offset, byte) in name.utf8.enumerated() { bytes[start + offset] = byte }
     }
 }

@@ -57,11 +57,11 @@ struct ByteTable: Sendable {
     }
 
     private func equal(_ start: Int, _ bytes: [UInt8], _ range: Range<Int>) -> Bool {
-        for offset in 0..<range.count
-        where pool[start + offset] != bytes[range.lowerBound + offset] {
-            return false
+        pool.withUnsafeBufferPointer { pool in
+            bytes.withUnsafeBufferPointer { bytes in
+                (0..<range.count).allSatisfy { pool[start &+ $0] == bytes[range.lowerBound &+ $0] }
+            }
         }
-        return true
     }
 
     /// FNV-1a. The table is filled from the specification alone, so nobody can choose collisions.

@@ -31,7 +31,8 @@ package enum ServerFields {
 
     private static func quoted(_ text: String) -> [UInt8] {
         var out: [UInt8] = []
-        JSONText.appendQuoted(text.utf8, to: &out)
+        out.reserveCapacity(text.utf8.count + 2)
+        JSONText.appendQuoted(text, to: &out)
         return out
     }
 
@@ -111,9 +112,10 @@ package enum ServerFields {
         /// `"name":value,"name":value`
         private func members(_ fields: [(name: String, value: [UInt8])]) -> [UInt8] {
             var out: [UInt8] = []
+            out.reserveCapacity(128)
             for (name, value) in fields {
                 if !out.isEmpty { out.append(UInt8(ascii: ",")) }
-                JSONText.appendQuoted(name.utf8, to: &out)
+                JSONText.appendQuoted(name, to: &out)
                 out.append(UInt8(ascii: ":"))
                 out.append(contentsOf: value)
             }

@@ -27,7 +27,7 @@ enum JSONStringScanner {
 
     /// Skip printable ASCII but `"` and `\`, eight bytes at a time.
     @inline(__always)
-    private static func skipPlain(
+    static func skipPlain(
         _ base: UnsafePointer<UInt8>, from start: Int, count: Int
     ) -> Int {
         let ones: UInt64 = 0x0101_0101_0101_0101

@@ -49,13 +49,22 @@ enum JSONText {
     }
 
     /// Append `text` as a JSON string, quotation marks included.
-    static func appendQuoted<Bytes: Collection>(_ text: Bytes, to out: inout [UInt8])
-    where Bytes.Element == UInt8 {
+    static func appendQuoted(_ text: String, to out: inout [UInt8]) {
+        var text = text
         out.append(UInt8(ascii: "\""))
-        defer { out.append(UInt8(ascii: "\"")) }
-        guard text.contains(where: { $0 < 0x20 || $0 == 0x22 || $0 == 0x5C }) else {
-            return out.append(contentsOf: text)
+        text.withUTF8 { bytes in
+            guard let base = bytes.baseAddress else { return }
+            if JSONStringScanner.skipPlain(base, from: 0, count: bytes.count) == bytes.count {
+                out.append(contentsOf: bytes)
+            } else {
+                appendEscaped(bytes, to: &out)
+            }
         }
+        out.append(UInt8(ascii: "\""))
+    }
+
+    @inline(never)
+    private static func appendEscaped(_ text: UnsafeBufferPointer<UInt8>, to out: inout [UInt8]) {
         for byte in text {
             switch byte {
             case UInt8(ascii: "\""), UInt8(ascii: "\\"):

@@ -25,7 +25,12 @@ package struct JSONView: Sendable {
 
     /// The text of a string, unescaped; nil for other kinds.
     package var string: String? {
-        kind == .string ? String(decoding: utf8, as: UTF8.self) : nil
+        let node = self.node
+        guard node.kind == .string else { return nil }
+        if node.escaped { return String(decoding: utf8, as: UTF8.self) }
+        return document.bytes.withUnsafeBufferPointer {
+            String(decoding: node.text(in: $0), as: UTF8.self)
+        }
     }
 
     /// The unescaped UTF-8 of a string; empty for other kinds.
@@ -50,17 +55,26 @@ package struct JSONView: Sendable {
 
     /// Whether this is a string of exactly this text.
     package func isString(_ text: StaticString) -> Bool {
-        let node = self.node
-        guard node.kind == .string else { return false }
-        if node.escaped { return string == text.description }
-        let length = text.utf8CodeUnitCount
-        guard Int(node.end - node.start) - 2 == length else { return false }
-        for offset in 0..<length
-        where document.bytes[Int(node.start) + 1 + offset] != text.utf8Start[offset] {
-            return false
-        }
-        return true
+        let (node, length) = (self.node, text.utf8CodeUnitCount)
+        return node.mayHave(length) && node.kind == .string
+            && hasText(UnsafeBufferPointer(start: text.utf8Start, count: length))
     }
+
+    /// Compares a string that `mayHave` the text's length.
+    ///
+    /// Not inlined: most comparisons end at the length, and should not pay for its set-up.
+    @inline(never)
+    private func hasText(_ text: UnsafeBufferPointer<UInt8>) -> Bool {
+        let node = self.node
+        if node.escaped { return unescapes(to: text) }
+        return document.bytes.withUnsafeBufferPointer { bytes in
+            let own = node.text(in: bytes)
+            return text.indices.allSatisfy { own[$0] == text[$0] }
+        }
+    }
+
+    @inline(never)
+    private func unescapes(to text: UnsafeBufferPointer<UInt8>) -> Bool { utf8.elementsEqual(text) }
 
     // MARK: Containers
 
@@ -71,24 +85,21 @@ package struct JSONView: Sendable {
     }
 
     func value(ofKey key: UnsafeBufferPointer<UInt8>) -> JSONView? {
-        let nodes = document.nodes
-        guard nodes[index].kind == .object else { return nil }
-        let end = Int(nodes[index].next)
-        var at = index + 1
-        while at < end {
-            let node = nodes[at]
-            if node.escaped {
-                if JSONView(document: document, index: at).utf8.elementsEqual(key) {
-                    return JSONView(document: document, index: at + 1)
+        let found = document.nodes.withUnsafeBufferPointer { nodes -> Int? in
+            guard nodes[index].kind == .object else { return nil }
+            var at = index + 1
+            let end = Int(nodes[index].next)
+            while at < end {
+                if nodes[at].mayHave(key.count),
+                    JSONView(document: document, index: at).hasText(key)
+                {
+                    return at + 1
                 }
-            } else if Int(node.end - node.start) - 2 == key.count,
-                key.indices.allSatisfy({ document.bytes[Int(node.start) + 1 + $0] == key[$0] })
-            {
-                return JSONView(document: document, index: at + 1)
+                at = Int(nodes[at + 1].next)
             }
-            at = Int(nodes[at + 1].next)
+            return nil
         }
-        return nil
+        return found.map { JSONView(document: document, index: $0) }
     }
 
     /// The members of an object in order; empty for other kinds.
@@ -138,4 +149,14 @@ package struct JSONElements: Sequence, IteratorProtocol, Sendable {
         defer { at = Int(document.nodes[at].next) }
         return JSONView(document: document, index: at)
     }
+}
+
+extension JSONNode {
+    /// The bytes between a string's quotation marks.
+    func text(in source: UnsafeBufferPointer<UInt8>) -> UnsafeBufferPointer<UInt8> {
+        UnsafeBufferPointer(rebasing: source[Int(start) + 1..<Int(end) - 1])
+    }
+
+    /// Whether a string's text can be so many bytes long.
+    fileprivate func mayHave(_ length: Int) -> Bool { Int(end &- start) &- 2 == length || escaped }
 }

@@ -67,8 +67,7 @@ package struct JSONWriter {
     }
 
     private mutating func quote(_ text: String) {
-        var text = text
-        text.withUTF8 { JSONText.appendQuoted($0, to: &bytes) }
+        JSONText.appendQuoted(text, to: &bytes)
     }
 
     private mutating func begin(_ byte: UInt8) {

@@ -82,7 +82,7 @@ final class EditableJSON {
                 !(dropsEmptied && value.isEmptied)
             else { continue }
             if out.count > start { out.append(UInt8(ascii: ",")) }
-            JSONText.appendQuoted(name, to: &out)
+            JSONText.appendQuoted(String(decoding: name, as: UTF8.self), to: &out)
             out.append(UInt8(ascii: ":"))
             value.write(to: &out, dropsEmptied: dropsEmptied)
         }

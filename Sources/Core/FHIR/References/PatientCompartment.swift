@@ -12,6 +12,7 @@ package enum PatientCompartment {
     /// known only from the enclosing bundle.
     package static func subject(of resource: JSONView) -> String? {
         let all = references(of: resource)
+        guard all.count > 1 else { return all.first }
         return all.first { ReferenceTarget($0).typeName == "Patient" } ?? all.first
     }
 

@@ -28,7 +28,7 @@ package struct ReferenceOccurrence: Sendable, Equatable {
     /// The bytes that put `text` in place of this one.
     package func replacement(_ text: String) -> [UInt8] {
         var out: [UInt8] = []
-        JSONText.appendQuoted(text.utf8, to: &out)
+        JSONText.appendQuoted(text, to: &out)
         return kind == .narrative ? Array(out.dropFirst().dropLast()) : out
     }
 }

@@ -59,19 +59,20 @@ package enum ReferenceTarget: Sendable, Equatable {
             }
             return .conditional(type: type, query: String(decoding: query, as: UTF8.self))
         }
-        let parts = bytes.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-        guard parts.count == 2 || parts.count == 4, PrimitiveFormat.isID(parts[1]) else {
+        guard let slash = bytes.firstIndex(of: UInt8(ascii: "/")) else { return .malformed }
+        let end = bytes[(slash + 1)...].firstIndex(of: UInt8(ascii: "/")) ?? bytes.count
+        let type = String(decoding: bytes[..<slash], as: UTF8.self)
+        guard PrimitiveFormat.isID(bytes[slash + 1..<end]),
+            FHIRDefinitions.shared.isResourceType(type)
+        else { return .malformed }
+        let id = String(decoding: bytes[slash + 1..<end], as: UTF8.self)
+        guard end < bytes.count else { return .relative(type: type, id: id, version: nil) }
+        let history = "/_history/".utf8
+        let version = bytes[end...].dropFirst(history.count)
+        guard bytes[end...].starts(with: history), PrimitiveFormat.isID(version) else {
             return .malformed
         }
-        let type = String(decoding: parts[0], as: UTF8.self)
-        guard FHIRDefinitions.shared.isResourceType(type) else { return .malformed }
-        let id = String(decoding: parts[1], as: UTF8.self)
-        guard parts.count == 4 else { return .relative(type: type, id: id, version: nil) }
-        guard parts[2].elementsEqual("_history".utf8), PrimitiveFormat.isID(parts[3]) else {
-            return .malformed
-        }
-        let version = String(decoding: parts[3], as: UTF8.self)
-        return .relative(type: type, id: id, version: version)
+        return .relative(type: type, id: id, version: String(decoding: version, as: UTF8.self))
     }
 
     /// `…/Type/id` or `…/Type/id/_history/version`.

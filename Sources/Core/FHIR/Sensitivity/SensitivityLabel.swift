@@ -37,7 +37,8 @@ package struct SensitivityLabel: Sendable {
             isFixed = false
             isKnown =
                 !SensitivityLabel.isClinical(type) || SensitivityLabel.isJudged(resource, by: rules)
-            sources = SensitivityLabel.sources(of: resource)
+            let mayInherit = walk.hasSource || type == "Provenance" || resource["context"] != nil
+            sources = mayInherit ? SensitivityLabel.sources(of: resource) : []
         }
     }
 
@@ -116,7 +117,7 @@ package struct SensitivityLabel: Sendable {
         "RiskAssessment", "ServiceRequest",
     ]
 
-    private static let surroundings: Set<String> = [
+    fileprivate static let surroundings: Set<String> = [
         "Account", "Appointment", "Binary", "CareTeam", "Coverage", "Device", "Encounter",
         "Endpoint", "EpisodeOfCare", "Group", "HealthcareService", "Location", "Organization",
         "Patient", "Practitioner", "PractitionerRole", "RelatedPerson", "Schedule", "Slot",
@@ -127,6 +128,8 @@ package struct SensitivityLabel: Sendable {
 /// and references.
 private struct SensitivityWalk {
     var codes: Set<String> = []
+    /// Whether a reference was seen that may name more than a record's surroundings.
+    private(set) var hasSource = false
     /// Whether display texts are classified at the current position.
     var readsNames = false
     /// Whether a `display` without a code, or a `title`, counts at the current position.
@@ -160,7 +163,11 @@ private struct SensitivityWalk {
             case .string where key.isString("text"):
                 if !isAsked || SensitivityWalk.isAffirmed(view) { read(value) }
             case .string where key.isString("resourceType"): add(value, types)
-            case .string where key.isString("reference"): add(value, references)
+            case .string where key.isString("reference"):
+                add(value, references)
+                let type = String(
+                    decoding: value.utf8.prefix { $0 != UInt8(ascii: "/") }, as: UTF8.self)
+                hasSource = hasSource || !SensitivityLabel.surroundings.contains(type)
             // `Composition.confidentiality` is a code without a system.
             case .string where key.isString("confidentiality"): add(value, confidentiality)
             default: break
@@ -173,6 +180,7 @@ private struct SensitivityWalk {
     }
 
     private mutating func visit(_ value: JSONView, of key: JSONView) {
+        if value.kind == .array, key.isString("reference") { hasSource = true }
         let before = (readsNames, isNamed, isAsked)
         readsNames = readsNames && !SensitivityWalk.isOther(key)
         isNamed =

@@ -30,6 +30,8 @@ struct EntryCollector {
     var embedded: Set<String> = []
     /// In an embedded resource, the entries by which chains go on to stored resources.
     var outward: [SearchEntry]?
+    /// `false` for the components of a composite, which have no `:text`.
+    var wantsTexts = true
 
     mutating func add(
         _ view: JSONView, _ form: ValueForm, for parameter: SearchParameter, in resource: JSONView
@@ -96,7 +98,7 @@ struct EntryCollector {
         _ root: JSONView, _ name: String, _ components: [SearchParameterDefinition.Component],
         in resource: JSONView
     ) {
-        var group = EntryCollector()
+        var group = EntryCollector(wantsTexts: false)
         // In reverse, to stop early: the last component is most often absent.
         for (position, component) in components.enumerated().reversed() {
             let before = group.entries.count
@@ -120,7 +122,7 @@ struct EntryCollector {
             if let codings = view["coding"] {
                 for coding in codings.elements { addPair(coding, "code", name) }
             }
-            addText(Self.displays(of: view), name)
+            if wantsTexts { addText(Self.displays(of: view), name) }
         case "Coding":
             addPair(view, "code", name)
             addText([view["display"]?.string], name)

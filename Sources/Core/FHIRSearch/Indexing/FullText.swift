@@ -13,6 +13,8 @@ struct FullText {
 
     static func entries(of resource: JSONView) -> [SearchEntry] {
         var text = FullText()
+        text.content.reserveCapacity(24)
+        text.known.reserveCapacity(24)
         text.collect(resource)
         return [(narrative, text.narrative), (content, text.content)].compactMap { name, parts in
             guard !parts.isEmpty else { return nil }

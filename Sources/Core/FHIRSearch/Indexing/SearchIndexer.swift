@@ -23,10 +23,10 @@ package enum SearchIndexer {
         collector.resource = resource
         collector.entries.reserveCapacity(32)
         var node: FHIRPathNode?
-        for parameter in parameters.parameters(of: type) {
+        parameters.forEach(of: type, in: resource) { parameter in
             let start = collector.entries.count
             switch parameter.source {
-            case .elsewhere: continue
+            case .elsewhere: return
             case .paths(let paths):
                 for path in paths {
                     path.forEachValue(in: resource) {
@@ -34,9 +34,9 @@ package enum SearchIndexer {
                     }
                 }
             case .expression(let expression, let member):
-                guard member.map({ resource[$0] != nil }) ?? true else { continue }
+                guard member.map({ resource[$0] != nil }) ?? true else { return }
                 node = node ?? FHIRPathNode(resource: resource)
-                guard let node else { continue }
+                guard let node else { return }
                 for value in evaluate(expression, on: node) {
                     collector.add(value, for: parameter, in: resource)
                 }

@@ -1,4 +1,5 @@
 package import FHIR
+import Glibc
 import LedgerCore
 
 /// Finds the files that a resource references by URL, in any element.
@@ -40,11 +41,13 @@ package enum Attachments {
 
     private static func hasWord(_ json: ArraySlice<UInt8>) -> Bool {
         json.withUnsafeBytes { bytes in
-            var rest = bytes[...]
-            while let start = rest.firstIndex(of: word[0]) {
-                rest = rest[start...]
-                if rest.starts(with: word) { return true }
-                rest = rest.dropFirst()
+            var start = 0
+            while let base = bytes.baseAddress,
+                let found = memchr(base + start, Int32(word[0]), bytes.count - start)
+            {
+                start = UnsafeRawPointer(found) - base
+                if bytes[start...].starts(with: word) { return true }
+                start += 1
             }
             return false
         }
