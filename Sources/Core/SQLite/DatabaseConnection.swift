@@ -13,7 +13,20 @@ package final class DatabaseConnection: Sendable {
     /// Of the `sqlite3`; 0 once it is closed.
     private let address: Atomic<UInt>
     private let access = Mutex(())
-    let statements = Mutex<[String: Statement]>([:])
+    let statements = Mutex<[Key: Statement]>([:])
+
+    /// Hashes only the length and the end: statements begin with long, equal lists of columns.
+    struct Key: Hashable {
+        let sql: String
+
+        func hash(into hasher: inout Hasher) {
+            var sql = sql
+            hasher.combine(sql.utf8.count)
+            sql.withUTF8 {
+                hasher.combine(bytes: .init(UnsafeBufferPointer(rebasing: $0.suffix(16))))
+            }
+        }
+    }
 
     /// Opens a database, and creates it unless `isReadOnly`.
     ///
@@ -65,12 +78,12 @@ package final class DatabaseConnection: Sendable {
     }
 
     func statement(_ sql: String) throws -> Statement {
-        if let cached = statements.withLock({ $0[sql] }) { return cached }
+        if let cached = statements.withLock({ $0[Key(sql: sql)] }) { return cached }
         let statement = try Statement(sql, heldDatabase.handle)
         guard sql.utf8.count <= Self.cachedBytesMax else { return statement }
         statements.withLock { statements in
             if statements.count == Self.cachedStatementsMax { statements = [:] }
-            statements[sql] = statement
+            statements[Key(sql: sql)] = statement
         }
         return statement
     }

@@ -11,18 +11,15 @@ struct IndexWriter {
     private var leftSystems: Set<SIMD3<Int64>> = []
 
     private let lookup: Statement
-    private let into:
-        (
-            tokens: Statement, strings: Statement, dates: Statement, refs: Statement,
-            resources: Statement, versions: Statement, systems: Statement
-        )
+    private let into: (resources: Statement, versions: Statement, systems: Statement)
+    private var rows:
+        (tokens: BufferedRows, strings: BufferedRows, dates: BufferedRows, refs: BufferedRows)
 
     init(_ db: Database, _ names: IndexNames) throws {
-        func insert(_ table: String) throws -> Statement {
-            try db.statement("INSERT OR IGNORE INTO \(table) VALUES (?, ?, ?, ?, ?)")
-        }
+        rows = try (
+            .init("tokens", db), .init("strings", db), .init("dates", db), .init("refs", db)
+        )
         into = try (
-            insert("tokens"), insert("strings"), insert("dates"), insert("refs"),
             db.statement("INSERT INTO resources VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"),
             db.statement("INSERT OR REPLACE INTO versions VALUES (?, ?, ?, ?, ?, ?, ?)"),
             db.statement("INSERT OR IGNORE INTO token_systems VALUES (?, ?, ?)")
@@ -38,6 +35,7 @@ struct IndexWriter {
     mutating func apply(_ batch: IndexBatch) throws {
         for record in batch.erased { try erase(record) }
         for version in batch.versions { try apply(version) }
+        try flush()
         for system in leftSystems { try removeUnused(system) }
         for (key, value) in batch.meta { try set("app." + key, .blob(value)) }
         try set("applied_height", .integer(Int64(clamping: batch.appliedHeight)))
@@ -56,7 +54,15 @@ struct IndexWriter {
                 ])
             try replaceRows(of: stored, with: entries)
         }
+        try flush()
         for system in leftSystems { try removeUnused(system) }
+    }
+
+    private mutating func flush() throws {
+        try rows.tokens.flush()
+        try rows.strings.flush()
+        try rows.dates.flush()
+        try rows.refs.flush()
     }
 
     /// Unlists a system without tokens, because searches without a system seek in each listed one.
@@ -180,23 +186,23 @@ struct IndexWriter {
             if knownSystems.insert([type, parameter, system]).inserted {
                 try into.systems.run([.integer(type), .integer(parameter), .integer(system)])
             }
-            try into.tokens.run([
+            try rows.tokens.add([
                 .integer(type), .integer(parameter), .integer(system), .text(code),
                 .integer(resource),
             ])
         case .string(let parameter, let value):
-            try into.strings.run([
+            try rows.strings.add([
                 .integer(type), .integer(parameter), .text(IndexText.fold(value)),
                 .integer(resource), .text(value),
             ])
         case .text, .group: break
         case .date(let parameter, let low, let high, _):
-            try into.dates.run([
+            try rows.dates.add([
                 .integer(type), .integer(parameter), .integer(low), .integer(high),
                 .integer(resource),
             ])
         case .reference(let parameter, let targetType, let target):
-            try into.refs.run([
+            try rows.refs.add([
                 .integer(type), .integer(parameter), .text(target), .integer(targetType),
                 .integer(resource),
             ])
@@ -204,6 +210,7 @@ struct IndexWriter {
     }
 
     private mutating func delete(_ entry: PackedEntry, type: Int64, resource: Int64) throws {
+        try flush()
         func delete(from table: String, _ parameter: Int64, _ rest: String, _ values: SQLValue...)
             throws
         {

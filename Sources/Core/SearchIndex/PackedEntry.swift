@@ -195,7 +195,14 @@ extension UnsafeRawBufferPointer {
     }
 
     /// Reads a LEB128 number below 2^63 and steps over it.
+    @inline(__always)
     mutating func takeVarint() -> Int64? {
+        guard let first, first < 0x80 else { return takeLongVarint() }
+        self = UnsafeRawBufferPointer(rebasing: self[1...])
+        return Int64(first)
+    }
+
+    private mutating func takeLongVarint() -> Int64? {
         var value: UInt64 = 0
         for index in 0..<Swift.min(count, 9) {
             value |= UInt64(self[index] & 0x7F) << UInt64(7 * index)

@@ -8,6 +8,12 @@ typedef struct {
     cairn_page_cipher cipher;
 } sealed_vfs;
 
+// SQLite's memory statistics take one lock for all threads at each allocation. They can be turned off
+// only before its first use.
+__attribute__((constructor)) static void configure(void) {
+    sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
+}
+
 // MARK: Files
 
 static int file_close(sqlite3_file *file) { return disk(file)->pMethods->xClose(disk(file)); }

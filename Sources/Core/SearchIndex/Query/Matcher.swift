@@ -4,8 +4,10 @@ import SQLite
 /// A row of `resources` while a cursor stands on it. Its columns are read only when needed.
 struct Candidate {
     static let select = "SELECT \(IndexRow.columns), r.entries FROM "
+    static let selectEntries = "SELECT r.id, r.entries FROM "
 
     let row: Row
+    var entriesColumn = IndexRow.entriesColumn
 
     var id: Int64 { row.integer(IndexRow.idColumn) }
     var fhirId: String { row.text(3) }
@@ -14,7 +16,7 @@ struct Candidate {
     /// Whether any value of a parameter passes a test.
     func hasValue(of parameter: Int64, _ test: (PackedView.Value) throws -> Bool) throws -> Bool {
         var found = false
-        let isWhole = try PackedView.forEach(row.buffer(IndexRow.entriesColumn)) { bytes in
+        let isWhole = try PackedView.forEach(row.buffer(entriesColumn)) { bytes in
             var head = bytes
             guard head.takeVarint() == parameter, let entry = PackedView(bytes) else {
                 return true

@@ -2,15 +2,28 @@ import SQLite
 
 /// Where the candidates of a query come from, and what is still to be tested on each.
 struct QueryPlan {
-    let sql: String
+    var sql: String
     let arguments: [SQLValue]
     let remaining: CompiledClause
     /// After this many candidates the next plan is tried from the start.
     var candidatesMax = Int.max
     /// The seek whose rows the plan collects, if they may be too many.
     var collected: ClauseSeek?
+    var entriesColumn = IndexRow.entriesColumn
     /// Whether it is `SortOrder.walk`.
     var followsFirstKey = false
+
+    /// Leaves out the columns that `remaining` does not test, for a count that needs no others.
+    mutating func selectEntriesOnly() {
+        let testsEntries = remaining.conjuncts.allSatisfy {
+            if case .entry = $0 { true } else { false }
+        }
+        guard testsEntries, sql.hasPrefix(Candidate.select) else { return }
+        sql =
+            Candidate.selectEntries
+            + String(Substring(sql.utf8.dropFirst(Candidate.select.utf8.count)))
+        entriesColumn = 1
+    }
 }
 
 /// Chooses how a query is answered.
@@ -134,6 +147,13 @@ struct QueryPlanner {
         try count(seek.cost.sql, seek.cost.arguments, limit)
     }
 
+    /// Whether a seek has more than so many rows. Skipping them costs less than counting them.
+    private func exceeds(_ seek: ClauseSeek, _ rows: Int) throws -> Bool {
+        let cost = seek.cost
+        return try db.integer(cost.sql + " LIMIT 1 OFFSET ?", cost.arguments + [.int(rows)])
+            != nil
+    }
+
     /// Plans that give every match in an order that SQL can produce; the last is never skipped.
     private func plans(_ sort: IndexSort, after cursor: IndexCursor?) -> [QueryPlan] {
         let builder = Builder(type: type, sort: sort, cursor: cursor)
@@ -156,6 +176,10 @@ struct QueryPlanner {
             var best: (index: Int, rows: Int)?
             for index in sought {
                 guard let seek = seeks[index] else { continue }
+                // Few rows are tested quickly, so only far fewer are worth looking for.
+                if let best, best.rows < planning.fewRows, try exceeds(seek, best.rows / 4) {
+                    continue
+                }
                 let rows = try cost(of: seek, min(bound, best?.rows ?? bound))
                 // Of two that have many, the one whose rows already lie in order.
                 let isBetter = best.map { best in

@@ -46,9 +46,12 @@ struct QueryRun {
                     continue
                 }
             }
-            guard let plan = try planner.countPlan() else { continue }
+            guard var plan = try planner.countPlan() else { continue }
+            if matcher.scope.isWhole { plan.selectEntriesOnly() }
+            let parts = plan.remaining.conjuncts
+            let test = parts.count == 1 ? parts[0] : plan.remaining
             let ending = try scan(plan) { candidate in
-                guard try matcher.holds(plan.remaining, candidate),
+                guard try matcher.holds(test, candidate),
                     try matcher.scope.isWhole
                         || matcher.scope.admits(IndexRow(candidate.row, type: planner.query.type))
                 else { return true }
@@ -118,7 +121,8 @@ struct QueryRun {
             candidates += 1
             if candidates == 1 { _ = matcher.isLate() }
             if candidates > plan.candidatesMax { return .usedUp }
-            guard try visit(Candidate(row: row)) else { return .stopped }
+            let candidate = Candidate(row: row, entriesColumn: plan.entriesColumn)
+            guard try visit(candidate) else { return .stopped }
             if candidates % Index.rowsBetween == 0, matcher.isLate() { return .outOfTime }
         }
         return .complete
