@@ -330,6 +330,7 @@ let core: [Target] = [
     target(.core, "Localization", ["CCatalogs", "FHIR"], settings: sizeOptimised),
     target(.core, "QRCodes", ["CQREncode"], settings: unoptimised),
     target(.core, "Compression", ["CZstd"]),
+    target(.core, "ErasureCoding", ["CISAL"]),
     target(.core, "Threads", [nioCore, nioPosix]),
     target(.core, "ChildProcess", [nioPosix]),
     target(.core, "KeyValue", ["CRocksDB"]),
@@ -348,7 +349,10 @@ let core: [Target] = [
     target(.core, "VaultJournal", ["LedgerCore"]),
     target(
         .core, "Vault",
-        ["CISAL", "CivilTime", "Compression", "KeyValue", "Ordering", "Threads", "VaultJournal"]),
+        [
+            "CivilTime", "Compression", "ErasureCoding", "KeyValue", "Ordering", "Threads",
+            "VaultJournal",
+        ]),
     target(.core, "BackendHTTP", ["Vault", httpClient, nioHTTP1]),
     target(.core, "S3Backend", ["BackendHTTP", "FHIRXML"]),
     target(.core, "IPFSBackend", ["BackendHTTP"], settings: sizeOptimised),

@@ -26,9 +26,11 @@ enum Imports {
         "FHIRSearch": ["FHIR", "FHIRPath", "SearchIndex"],
         "KeyValue": ["CRocksDB"],
         "Compression": ["CZstd"],
+        "ErasureCoding": ["CISAL"],
         "QRCodes": ["CQREncode"],
         "Vault": [
-            "Threads", "LedgerCore", "KeyValue", "Compression", "CISAL", "Ordering", "VaultJournal",
+            "Threads", "LedgerCore", "KeyValue", "Compression", "ErasureCoding", "Ordering",
+            "VaultJournal",
         ],
         "VaultJournal": ["LedgerCore"],
         "BackendHTTP": ["Vault"],
@@ -71,7 +73,6 @@ enum Imports {
         "CryptoExtras": ["Identity", "Vault"],
         "Hummingbird": ["API", "Features"],
         "HummingbirdCore": ["API"],
-        "HummingbirdTLS": ["PeerAPI"],
         "AsyncHTTPClient": ["BackendHTTP", "IPFSBackend", "S3Backend", "Etcd", "CairnClient"],
         "NIOCore": [
             "Threads", "Vault", "BackendHTTP", "Etcd", "CairnClient", "API", "Features", "App",

@@ -6,6 +6,9 @@ import Synchronization
 package enum RecordCompression {
     /// Level 3 saves another hundredth of a FHIR resource, and takes a fifth longer or more.
     private static let level: Int32 = 1
+    /// Shorter content gets level -1, which does not Huffman-code literals. The table would take
+    /// most of the time of each write and read, and save some 40 bytes.
+    private static let shortBytes = 1_024
 
     /// The frame of `content`; `nil` unless it is shorter.
     package static func compress(_ content: [UInt8]) -> [UInt8]? {
@@ -13,7 +16,7 @@ package enum RecordCompression {
         let frame = output(atMost: content.count - 1) { contexts, buffer in
             ZSTD_compress_usingCDict(
                 contexts.compressing, buffer.baseAddress, content.count - 1, content, content.count,
-                contexts.digested)
+                content.count < shortBytes ? contexts.digestedForShort : contexts.digested)
         }
         return frame.isEmpty ? nil : frame
     }
@@ -36,6 +39,7 @@ package enum RecordCompression {
         let decompressing = ZSTD_createDCtx()
         /// Indexing the dictionary takes longer than compressing a record.
         let digested = ZSTD_createCDict(dictionary, dictionary.count, level)
+        let digestedForShort = ZSTD_createCDict(dictionary, dictionary.count, -1)
     }
 
     private final class Shared: Sendable {

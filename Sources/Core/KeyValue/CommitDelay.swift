@@ -9,6 +9,7 @@ package final class CommitDelay: Sendable {
     /// a write takes under such load.
     private static let pause = Duration.milliseconds(2)
     private static let pausesMax = 3
+    private static let yieldsMax = 4
 
     private let lastCount = Atomic(0)
 
@@ -24,6 +25,16 @@ package final class CommitDelay: Sendable {
             guard let count = waiting(), count > seen else { return }
             seen = count
             try? await Task.sleep(for: CommitDelay.pause)
+        }
+    }
+
+    /// Lets the tasks that are ready run first, for as long as they add jobs. Busy cores thus make
+    /// larger groups, and idle ones no delay.
+    package static func yield(while waiting: () -> Int?) async {
+        for _ in 0..<yieldsMax {
+            guard let before = waiting() else { return }
+            await Task.yield()
+            if waiting() == before { return }
         }
     }
 

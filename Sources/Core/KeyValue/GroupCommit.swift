@@ -1,26 +1,34 @@
 import Synchronization
 
+// Outside the generic class, where each copy of them would look up type metadata.
+private enum Wake: Sendable {
+    case lead
+    case done(Result<Void, any Error>)
+}
+
+private struct Waiter: Sendable {
+    /// A `GroupCommit.Box`.
+    let job: any AnyObject & Sendable
+    let sizeBytes: Int
+    let continuation: CheckedContinuation<Wake, Never>
+}
+
+private struct State {
+    var waiting: [Waiter] = []
+    var waitingBytes = 0
+    var isLed = false
+}
+
 /// Merges concurrent jobs into one commit each, so that they share its disk writes.
 ///
 /// The first caller leads: it commits its own job together with what waits, wakes everyone it
 /// committed for, and hands the lead to the first that came meanwhile. No task is spawned; a
 /// cancelled caller still waits, for its job may be on disk already.
 package final class GroupCommit<Job: Sendable>: Sendable {
-    private enum Wake: Sendable {
-        case lead
-        case done(Result<Void, any Error>)
-    }
-
-    private struct Waiter: Sendable {
+    private final class Box: Sendable {
         let job: Job
-        let sizeBytes: Int
-        let continuation: CheckedContinuation<Wake, Never>
-    }
 
-    private struct State {
-        var waiting: [Waiter] = []
-        var waitingBytes = 0
-        var isLed = false
+        init(_ job: Job) { self.job = job }
     }
 
     private let state = Mutex(State())
@@ -51,7 +59,7 @@ package final class GroupCommit<Job: Sendable>: Sendable {
                     return .done(.failure(limits.busy))
                 }
                 state.waiting.append(
-                    Waiter(job: job, sizeBytes: sizeBytes, continuation: continuation))
+                    Waiter(job: Box(job), sizeBytes: sizeBytes, continuation: continuation))
                 state.waitingBytes += sizeBytes
                 return nil
             }
@@ -64,14 +72,18 @@ package final class GroupCommit<Job: Sendable>: Sendable {
     }
 
     private func lead(_ job: Job, sizeBytes: Int) async throws {
-        await delay?.wait {
+        func waiting() -> Int? {
             state.withLock { $0.waitingBytes < limits.bytes ? $0.waiting.count : nil }
         }
+        await CommitDelay.yield(while: waiting)
+        await delay?.wait(waiting)
         let others = takeOthers(beside: sizeBytes)
         delay?.note(groupOf: others.count + 1)
         let result: Result<Void, any Error>
         do {
-            try await commit([job] + others.map(\.job))
+            var jobs = [job]
+            for other in others { jobs.append(unsafeDowncast(other.job, to: Box.self).job) }
+            try await commit(jobs)
             result = .success(())
         } catch { result = .failure(error) }
         for other in others { other.continuation.resume(returning: .done(result)) }

@@ -20,6 +20,11 @@ package final class KeyValueStore: Sendable {
     private let writeAheadLog: Bool
     let interceptor = Mutex<(any WriteInterceptor)?>(nil)
 
+    private let writes = Atomic(0)
+
+    /// Grows before any write or `close` returns. What was read is current while it stays the same.
+    package var revision: Int { writes.load(ordering: .acquiring) }
+
     /// The folder.
     package var path: String { connection.path }
 
@@ -98,6 +103,7 @@ package final class KeyValueStore: Sendable {
         var message: UnsafeMutablePointer<CChar>?
         let options = connection.writeOptions(durable: durable)
         rocksdb_write(connection.database, options, batch.pointer, &message)
+        writes.add(1, ordering: .releasing)
         try check(&message)
     }
 
@@ -129,7 +135,10 @@ package final class KeyValueStore: Sendable {
     /// second `close()` does nothing. MUST NOT be called from within a scan's callback.
     ///
     /// Errors of the last flush are not reported; call `flush()` first to see them.
-    package func close() { connection.close() }
+    package func close() {
+        connection.close()
+        writes.add(1, ordering: .releasing)
+    }
 
     private var readOnlyError: KeyValueError {
         KeyValueError(.readOnly, path: path, detail: "the store was opened read-only")
@@ -155,8 +164,10 @@ package final class KeyValueStore: Sendable {
     }
 
     /// Lends one iterator per key segment from `start` on, in order, all over one snapshot.
+    ///
+    /// - Parameter end: where iterators stop, so that they do not step over deleted keys beyond it.
     func withIterators(
-        from start: [UInt8], verifying: Bool,
+        from start: [UInt8], to end: UnsafeRawBufferPointer?, verifying: Bool,
         _ body: (OpaquePointer, Families.Segment) throws -> ScanStep
     ) throws {
         try connection.use {
@@ -168,6 +179,9 @@ package final class KeyValueStore: Sendable {
             defer {
                 rocksdb_readoptions_destroy(options)
                 if let snapshot { rocksdb_release_snapshot(connection.database, snapshot) }
+            }
+            if let end {
+                rocksdb_readoptions_set_iterate_upper_bound(options, end.baseAddress, end.count)
             }
             rocksdb_readoptions_set_verify_checksums(options, 1)
             // A pass over everything must not push out what the point reads need.

@@ -27,10 +27,8 @@ extension KeyValueStore {
 
     /// Visits the entries from `start` (with it) to `end` (without it; to the last one if `nil`).
     package func scan(from start: [UInt8], to end: [UInt8]?, _ visit: ScanVisitor) throws {
-        try walk(from: start) { key, value in
-            if let end, !key.lexicographicallyPrecedes(end) { return .stop }
-            return try visit(key, value)
-        }
+        guard let end else { return try walk(from: start, visit) }
+        try end.withUnsafeBytes { try walk(from: start, to: $0, visit) }
     }
 
     /// Reads every entry from the files and checks every checksum on the way.
@@ -47,8 +45,11 @@ extension KeyValueStore {
         return count
     }
 
-    private func walk(from start: [UInt8], verifying: Bool = false, _ visit: ScanVisitor) throws {
-        try withIterators(from: start, verifying: verifying) { iterator, segment in
+    private func walk(
+        from start: [UInt8], to end: UnsafeRawBufferPointer? = nil, verifying: Bool = false,
+        _ visit: ScanVisitor
+    ) throws {
+        try withIterators(from: start, to: end, verifying: verifying) { iterator, segment in
             withCharacters(segment.start) { rocksdb_iter_seek(iterator, $0, $1) }
             while rocksdb_iter_valid(iterator) != 0 {
                 var keyCount = 0

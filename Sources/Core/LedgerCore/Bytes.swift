@@ -143,9 +143,10 @@ package struct Identifier: Hashable, Sendable, Comparable {
     }
 
     /// The 16 bytes.
-    package var bytes: [UInt8] {
-        withUnsafeBytes(of: (high.bigEndian, low.bigEndian)) { [UInt8]($0) }
-    }
+    package var bytes: [UInt8] { withUnsafeBytes(of: inline) { [UInt8]($0) } }
+
+    /// A value whose memory is the 16 bytes, for `withUnsafeBytes(of:)`.
+    package var inline: (UInt64, UInt64) { (high.bigEndian, low.bigEndian) }
 
     package static func < (left: Identifier, right: Identifier) -> Bool {
         (left.high, left.low) < (right.high, right.low)
@@ -166,7 +167,7 @@ extension Digest: CustomStringConvertible {
 extension Identifier: CustomStringConvertible {
     /// 32 lowercase hexadecimal digits; for a record, its default FHIR id.
     package var description: String {
-        withUnsafeBytes(of: (high.bigEndian, low.bigEndian), Hex.encode(buffer:))
+        withUnsafeBytes(of: inline, Hex.encode(buffer:))
     }
 
     /// Reads 32 hexadecimal digits.

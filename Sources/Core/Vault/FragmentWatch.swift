@@ -15,8 +15,8 @@ final class FragmentWatch: Sendable {
         /// The fragments on the vault's own disk.
         let files: [OwnFragment]
         let data: OwnFragments?
-        /// How many checks found `files` unchanged, and when the last one ran.
-        var looks = (count: 0, last: ContinuousClock.now)
+        /// How many checks found `files` unchanged.
+        var looks = 0
         /// A hash of the files' metadata when they were last verified; `nil` until then.
         var look: Int?
         /// The time of the last failed repair, and the number of consecutive failures.
@@ -41,6 +41,8 @@ final class FragmentWatch: Sendable {
         var waiting: [Identifier] = []
         /// Packs with missing fragments, repaired even if they are not read.
         var lacking: Set<Identifier> = []
+        /// For much-read packs, when a read checks them again.
+        var quietUntil: [Identifier: ContinuousClock.Instant] = [:]
     }
 
     private let inUse: StoreInUse
@@ -82,19 +84,28 @@ final class FragmentWatch: Sendable {
 
     /// A reader for a pack's local fragments, if it has one; the outer `nil` means not watched.
     func ownFragments(of pack: Identifier) -> OwnFragments?? {
-        state.withLock { $0.packs[pack].map(\.data) }
+        state.withLock { state in
+            state.packs.index(forKey: pack).map { state.packs.values[$0].data }
+        }
     }
 
-    /// Checks a pack on every read. `record` is called only if the pack is not yet watched.
+    /// Whether a much-read pack was checked so recently that a read need not `look`.
+    func isRecent(_ pack: Identifier) -> Bool {
+        state.withLock { $0.quietUntil[pack] }.map { .now < $0 } ?? false
+    }
+
+    /// Checks a pack on a read. `record` is called only if the pack is not yet watched.
     func look(_ pack: Identifier, record: () throws -> PackRecord) async {
         let watched: Watched
         if let known = state.withLock({ $0.packs[pack] }) {
-            let now = ContinuousClock.now
-            let isBusy = known.looks.count >= Limits.busyLooks
-            if isBusy, now < known.looks.last + Limits.busyPause { return }
             let look = Self.look(of: known)
             if look != nil, look == known.look || known.look == nil {
-                return state.withLock { $0.packs[pack]?.looks = (known.looks.count + 1, now) }
+                return state.withLock { state in
+                    state.packs[pack]?.looks += 1
+                    guard known.looks + 1 >= Limits.busyLooks else { return }
+                    if state.quietUntil.count >= Limits.watchedPacks { state.quietUntil = [:] }
+                    state.quietUntil[pack] = .now + Limits.busyPause
+                }
             }
             if known.hasFailed(within: Limits.mendRetrySeconds) { return }
             watched = known

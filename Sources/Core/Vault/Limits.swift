@@ -88,6 +88,8 @@ package enum Limits {
     /// costs one system call per fragment, the read itself three.
     static let busyLooks = 64
     static let busyPause = Duration.milliseconds(50)
+    /// Versions whose keys and place stay in memory after a read, at about 1.2 kB each.
+    static let decodedRows = 16_384
     /// Packs whose fragments wait for their first check; further ones wait for their next read.
     package static let waitingChecks = 1_024
     /// Incomplete packs queued for background repair.

@@ -22,27 +22,30 @@ extension Vault {
     package func open(
         _ locator: Identifier, commitment: Commitment? = nil
     ) async throws -> OpenedVersion {
-        try await open(try locate(locator), commitment)
+        let (located, keys) = try find(locator)
+        return try await open(located, keys, commitment)
     }
 
     /// The same; `nil` for a content of more than `limitBytes`, of which nothing is read.
     package func open(
         _ locator: Identifier, atMost limitBytes: Int
     ) async throws -> OpenedVersion? {
-        let located = try locate(locator)
+        let (located, keys) = try find(locator)
         guard located.contentSize <= limitBytes else { return nil }
-        return try await open(located, nil)
+        return try await open(located, keys, nil)
     }
 
-    private func open(_ located: Located, _ commitment: Commitment?) async throws -> OpenedVersion {
+    private func open(_ located: Located, _ keys: RunKeys, _ commitment: Commitment?) async throws
+        -> OpenedVersion
+    {
         var content: [UInt8] = []
-        content.reserveCapacity(located.contentSize)
+        if located.contentSize > Limits.chunkBytes { content.reserveCapacity(located.contentSize) }
         var sidecar: [UInt8] = []
         for location in located.locations {
             let start = content.count
             try await withPack(location.pack) { source in
                 content.removeLast(content.count - start)
-                sidecar = try Self.open(location, located.keys, source, into: &content)
+                sidecar = try Self.open(location, keys, source, into: &content)
             }
         }
         guard
@@ -107,8 +110,10 @@ extension Vault {
         }
     }
 
-    package func locate(_ locator: Identifier) throws -> Located {
-        guard let slot = try keystore.slot(locator) else {
+    package func locate(_ locator: Identifier) throws -> Located { try find(locator).located }
+
+    private func find(_ locator: Identifier) throws -> (located: Located, keys: RunKeys) {
+        guard let keys = try keystore.runKeys(locator) else {
             throw VaultError.unknown(locator: locator)
         }
         let locations = try catalogue.version(locator)
@@ -116,7 +121,7 @@ extension Vault {
             throw VaultError.damaged(
                 place: "locator \(locator)", reason: "it has keys, but no pack in the catalogue")
         }
-        return Located(locator: locator, keys: slot.keys, locations: locations)
+        return (Located(locator: locator, keys: keys.version, locations: locations), keys)
     }
 
     /// Where a part of a version lies now: its pack may have been merged since it was looked up.
@@ -127,7 +132,7 @@ extension Vault {
 
     /// Opens what one pack holds of a version: content is appended, the sidecar returned.
     static func open(
-        _ location: Location, _ keys: VersionKeys, _ source: PackSource, into content: inout [UInt8]
+        _ location: Location, _ keys: RunKeys, _ source: PackSource, into content: inout [UInt8]
     ) throws -> [UInt8] {
         let entry = location.content
         let end = location.sidecar?.range.upperBound ?? entry.range.upperBound
@@ -137,17 +142,15 @@ extension Vault {
         }
         let sealed = try source.read(entry.offset..<end)
         let base = sealed.startIndex - entry.offset
-        let salt = Array(sealed.prefix(Limits.saltBytes))
         try Seal.openChunks(
             0..<entry.chunkCount, of: entry,
-            key: Seal.segmentKey(keys.dataKey, salt: salt, entry.locator, entry.segment),
+            key: keys.key(of: entry, sealed),
             sealed: sealed[
                 (base + entry.offset + Limits.saltBytes)..<(base + entry.range.upperBound)],
             into: &content)
         guard let sidecar = location.sidecar else { return [] }
-        return try Seal.openSidecar(
-            sealed[(base + sidecar.offset)..<(base + sidecar.range.upperBound)],
-            locator: sidecar.locator, dataKey: keys.dataKey)
+        let run = sealed[(base + sidecar.offset)..<(base + sidecar.range.upperBound)]
+        return try Seal.openSidecar(run, locator: sidecar.locator, key: keys.key(of: sidecar, run))
     }
 
     /// The chunks of a segment that a part of the content touches.
@@ -192,6 +195,7 @@ extension Vault {
             return cache.open(pack).flatMap { try? body(.file($0)) }
         }
         if let value = readLocally() {
+            if watched != nil, watch.isRecent(pack) { return value }
             await watch.look(pack) { try record ?? catalogue.record(of: pack) }
             return value
         }

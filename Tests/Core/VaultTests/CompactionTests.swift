@@ -89,7 +89,7 @@ import Testing
         var content: [UInt8] = []
         let sidecar = try await vault.withPack(location.pack) { source in
             content = []
-            return try Vault.open(location, located.keys, source, into: &content)
+            return try Vault.open(location, RunKeys(located.keys), source, into: &content)
         }
         #expect(content == version.content && sidecar == version.sidecar)
         var streamed: [UInt8] = []

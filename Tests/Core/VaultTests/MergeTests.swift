@@ -71,7 +71,7 @@ struct MergeTests {
         let location = located.locations[0]
         _ = try await vault.withPack(location.pack) { source in
             content = []
-            return try Vault.open(location, located.keys, source, into: &content)
+            return try Vault.open(location, RunKeys(located.keys), source, into: &content)
         }
         #expect(content == versions[2].content)
         var streamed: [UInt8] = []

@@ -17,6 +17,9 @@ struct Locations: Sendable {
     /// Days since 1970.
     var today: @Sendable () -> Int = VaultConfiguration.today
 
+    /// The first segments of recently read versions, by locator.
+    let firsts = DecodedRows<Identifier, Location>()
+
     static let positionKey: [UInt8] = [0]
 
     static func options(readOnly: Bool) -> KeyValueOptions {
@@ -96,9 +99,13 @@ struct Locations: Sendable {
 
     /// The listed segments of a version in order; none if the first is missing.
     func segments(_ locator: Identifier) throws -> [Location] {
-        let first = [1] + locator.bytes + [0, 0, 0, 0]
-        guard let bytes = try vaultErrors({ try store.get(first) }) else { return [] }
-        guard let location = Location(bytes) else { throw damaged("locator \(locator)") }
+        let location = try firsts.value(
+            of: locator, in: store, at: [1] + locator.bytes + [0, 0, 0, 0]
+        ) {
+            guard let location = Location($0) else { throw damaged("locator \(locator)") }
+            return location
+        }
+        guard let location else { return [] }
         return location.content.isFinal ? [location] : try scan(locator)
     }
 

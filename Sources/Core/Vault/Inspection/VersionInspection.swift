@@ -94,7 +94,7 @@ extension VaultInspector {
             if size > Limits.inspectedBytes { content.removeAll(keepingCapacity: true) }
             let start = content.count
             let source = PackSource.memory(try await packs.fetch(location.pack))
-            do { sidecar = try Vault.open(location, keys, source, into: &content) } catch {
+            do { sidecar = try Vault.open(location, RunKeys(keys), source, into: &content) } catch {
                 throw VaultError.damaged(
                     place: "locator \(locator), pack \(location.pack)", reason: "decryption failed")
             }

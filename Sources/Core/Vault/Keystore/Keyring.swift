@@ -107,12 +107,8 @@ package enum SealedValue {
     {
         let nonce = try AES.GCM.Nonce(data: Entropy.bytes(12))
         let box = try AES.GCM.seal(value, using: key, nonce: nonce, authenticating: binding)
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(12 + value.count + Limits.tagBytes)
-        box.nonce.withUnsafeBytes { bytes.append(contentsOf: $0) }
-        box.ciphertext.withUnsafeBytes { bytes.append(contentsOf: $0) }
-        box.tag.withUnsafeBytes { bytes.append(contentsOf: $0) }
-        return bytes
+        guard let combined = box.combined else { throw CryptoKitError.incorrectParameterSize }
+        return combined.withUnsafeBytes { [UInt8]($0) }
     }
 
     /// Decrypts a value; `nil` if the key, the binding or any byte differs.

@@ -53,6 +53,10 @@ package final class Keystore: Sendable {
     let renewals = Atomic(0)
     let generation: Mutex<Generation>
     let generationFile: GenerationFile
+    /// The keys of recently read versions, by locator.
+    let opened = DecodedRows<Identifier, RunKeys>()
+    /// Recently named patients, by the key of their row.
+    let patients = DecodedRows<ByteKey, Identifier>()
 
     /// Throws `wrongRootKey` where the folder was made under another storage root key.
     package init(path: String, keys: StorageKeys, readOnly: Bool = false) throws {
@@ -160,6 +164,7 @@ package final class Keystore: Sendable {
             // Last, so that a reader who sees the new count also sees the new keys.
             if !renewed.isEmpty { renewals.add(1, ordering: .releasing) }
         }
+        opened.removeAll()
     }
 
     /// Evicts cached keyrings whose rows were replaced.

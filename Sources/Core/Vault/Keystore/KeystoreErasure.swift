@@ -164,6 +164,7 @@ extension Keystore {
             for place in keys.places(ofName: name) { batch.delete([9] + place) }
             // Durable: the index drops the name next, so this call could not be repeated.
             try vaultErrors { try store.write(batch, durable: true) }
+            patients.removeAll()
         }
     }
 }

@@ -90,6 +90,7 @@ extension Keystore {
                 batch.put(Self.doomedKey(pack.pack), try pack.wire.serializedBytes())
             }
             try vaultErrors { try store.write(batch, durable: true) }
+            if !versions.isEmpty { opened.removeAll() }
         }
     }
 

@@ -33,13 +33,14 @@ extension Keystore {
     }
 
     private func patient(_ row: [UInt8]) throws -> Identifier? {
-        guard let sealed = try vaultErrors({ try store.get(row) }) else { return nil }
-        let opened = keys.wrappings.lazy.compactMap {
-            SealedValue.open(sealed, under: $0, binding: row)
-        }.first
-        guard let patient = opened.flatMap({ Identifier($0) }) else {
-            throw VaultError.damaged(place: store.path, reason: "a patient's row is malformed")
+        try patients.value(of: ByteKey(row), in: store, at: row) { sealed in
+            let opened = keys.wrappings.lazy.compactMap {
+                SealedValue.open(sealed, under: $0, binding: row)
+            }.first
+            guard let patient = opened.flatMap({ Identifier($0) }) else {
+                throw VaultError.damaged(place: store.path, reason: "a patient's row is malformed")
+            }
+            return patient
         }
-        return patient
     }
 }

@@ -78,10 +78,23 @@ extension Keystore {
         }
     }
 
-    private func read(_ locator: Identifier) throws -> OpenedSlot? {
-        guard let bytes = try vaultErrors({ try store.get(Self.slotKey(locator)) }) else {
-            return nil
+    /// The keys of a version for reading it; `nil` where none are kept.
+    func runKeys(_ locator: Identifier) throws -> RunKeys? {
+        do {
+            return try opened.value(of: locator, in: store, at: Self.slotKey(locator)) {
+                RunKeys(try open($0, of: locator).keys)
+            }
+        } catch {
+            // This waits for a rotation, or fails in the same way.
+            return try slot(locator).map { RunKeys($0.keys) }
         }
+    }
+
+    private func read(_ locator: Identifier) throws -> OpenedSlot? {
+        try vaultErrors { try store.get(Self.slotKey(locator)) }.map { try open($0, of: locator) }
+    }
+
+    private func open(_ bytes: [UInt8], of locator: Identifier) throws -> OpenedSlot {
         func damaged(_ reason: String) -> VaultError {
             .damaged(place: "key slot of locator \(locator)", reason: reason)
         }
@@ -104,6 +117,7 @@ extension Keystore {
             var batch = WriteBatch()
             for locator in locators { try delete(locator, in: &batch) }
             try vaultErrors { try store.write(batch, durable: true) }
+            opened.removeAll()
         }
     }
 

@@ -111,6 +111,7 @@ extension Keystore {
     package func mirror(_ rows: [KeyValueRow], durable: Bool) throws {
         try renewing.withLock { _ in
             try vaultErrors { try store.apply(rows, durable: durable) }
+            if rows.contains(where: { $0.key.first == 3 && $0.value == nil }) { opened.removeAll() }
             forgetCached(rows.filter { $0.key.first == 2 }.compactMap { Identifier($0.key[1...]) })
         }
     }

@@ -43,7 +43,7 @@ extension StorageBackend {
     package func isOn(disk: UInt64) -> Bool { true }
 
     /// Whether the backend is a local disk, so that a read may wait for its repair.
-    package var isNear: Bool { localFile(Fragment.name(.zero)) != nil }
+    package var isNear: Bool { self is DirectoryProvider || localFile(Fragment.name(.zero)) != nil }
 
     /// A fragment.
     func get(_ name: String) async throws -> [UInt8]? { try await get(name, nil) }

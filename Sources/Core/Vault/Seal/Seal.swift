@@ -47,7 +47,7 @@ package enum Seal {
                 authenticating: associatedData(
                     locator, number, chunk: firstChunk + UInt64(count), isFinal: isFinal,
                     isCompressed: isCompressed))
-            append(box, to: &pack)
+            try append(box, to: &pack)
             count += 1
         }
     }
@@ -71,7 +71,7 @@ package enum Seal {
         let box = try AES.GCM.seal(
             plaintext, using: key, nonce: nonce(0), authenticating: locator.bytes)
         pack.append(contentsOf: salt)
-        append(box, to: &pack)
+        try append(box, to: &pack)
     }
 
     /// Opens chunks of a segment, appending to `output`. `sealed` starts with the first of them.
@@ -85,22 +85,23 @@ package enum Seal {
         try sealed.withUnsafeBytes { sealed in
             var position = 0
             for index in chunks {
-                let (size, start) = (entry.plaintextSize(ofChunk: index), output.count)
+                let size = entry.plaintextSize(ofChunk: index)
                 let end = position + (entry.compressedSize ?? size) + Limits.tagBytes
                 guard end <= sealed.count else { throw CryptoKitError.incorrectParameterSize }
-                try open(
+                let plaintext = try open(
                     UnsafeRawBufferPointer(rebasing: sealed[position..<end]), key: key,
-                    nonce: nonce(index),
+                    chunk: index,
                     associatedData(
                         entry.locator, entry.segment, chunk: entry.firstChunk + UInt64(index),
                         isFinal: entry.isFinal && index == entry.chunkCount - 1,
-                        isCompressed: entry.compressedSize != nil),
-                    into: &output)
-                if entry.compressedSize != nil {
-                    let content = RecordCompression.decompress(
-                        Array(output[start...]), sizeBytes: size)
-                    output.replaceSubrange(start..., with: content ?? [])
-                    if content == nil { throw CryptoKitError.incorrectParameterSize }
+                        isCompressed: entry.compressedSize != nil))
+                try plaintext.withUnsafeBytes { bytes in
+                    guard entry.compressedSize != nil else {
+                        return output.append(contentsOf: bytes)
+                    }
+                    guard let content = RecordCompression.decompress(Array(bytes), sizeBytes: size)
+                    else { throw CryptoKitError.incorrectParameterSize }
+                    if output.isEmpty { output = content } else { output += content }
                 }
                 position = end
             }
@@ -111,15 +112,17 @@ package enum Seal {
     package static func openSidecar(
         _ sealed: ArraySlice<UInt8>, locator: Identifier, dataKey: SymmetricKey
     ) throws -> [UInt8] {
-        guard sealed.count >= Limits.saltBytes + Limits.tagBytes else {
-            throw CryptoKitError.incorrectParameterSize
-        }
         let key = sidecarKey(dataKey, salt: Array(sealed.prefix(Limits.saltBytes)), locator)
-        var output: [UInt8] = []
+        return try openSidecar(sealed, locator: locator, key: key)
+    }
+
+    /// The same, with the key that its salt gives.
+    static func openSidecar(
+        _ sealed: ArraySlice<UInt8>, locator: Identifier, key: SymmetricKey
+    ) throws -> [UInt8] {
         try sealed.dropFirst(Limits.saltBytes).withUnsafeBytes {
-            try open($0, key: key, nonce: nonce(0), locator.bytes, into: &output)
+            try open($0, key: key, chunk: 0, locator.bytes).withUnsafeBytes { [UInt8]($0) }
         }
-        return output
     }
 
     /// The key of a segment.
@@ -131,7 +134,7 @@ package enum Seal {
         return StorageKeys.derive(dataKey, salt: salt, info: info)
     }
 
-    private static func sidecarKey(
+    static func sidecarKey(
         _ dataKey: SymmetricKey, salt: [UInt8], _ locator: Identifier
     ) -> SymmetricKey {
         StorageKeys.derive(dataKey, salt: salt, info: Domain.sidecarKey.prefix + locator.bytes)
@@ -148,27 +151,35 @@ package enum Seal {
     private static func associatedData(
         _ locator: Identifier, _ segment: UInt32, chunk: UInt64, isFinal: Bool, isCompressed: Bool
     ) -> [UInt8] {
-        var bytes = locator.bytes
+        var bytes = [UInt8]()
+        bytes.reserveCapacity(Identifier.size + 13)
+        withUnsafeBytes(of: locator.inline) { bytes += $0 }
         bytes.append(bigEndian: segment)
         bytes.append(bigEndian: chunk)
         bytes.append((isFinal ? 1 : 0) + (isCompressed ? 2 : 0))
         return bytes
     }
 
-    private static func append(_ box: AES.GCM.SealedBox, to pack: inout [UInt8]) {
-        box.ciphertext.withUnsafeBytes { pack.append(contentsOf: $0) }
-        box.tag.withUnsafeBytes { pack.append(contentsOf: $0) }
+    private static func append(_ box: AES.GCM.SealedBox, to pack: inout [UInt8]) throws {
+        guard let combined = box.combined else { throw CryptoKitError.incorrectParameterSize }
+        combined.withUnsafeBytes { pack += UnsafeRawBufferPointer(rebasing: $0[nonceBytes...]) }
     }
 
+    private static let nonceBytes = 12
+
+    /// Decrypts ciphertext and tag. A box made from its three parts would cost as much again.
     private static func open(
-        _ sealed: UnsafeRawBufferPointer, key: SymmetricKey, nonce: AES.GCM.Nonce,
-        _ associatedData: [UInt8], into output: inout [UInt8]
-    ) throws {
-        let size = sealed.count - Limits.tagBytes
-        let box = try AES.GCM.SealedBox(
-            nonce: nonce, ciphertext: UnsafeRawBufferPointer(rebasing: sealed[..<size]),
-            tag: UnsafeRawBufferPointer(rebasing: sealed[size...]))
-        let plaintext = try AES.GCM.open(box, using: key, authenticating: associatedData)
-        plaintext.withUnsafeBytes { output.append(contentsOf: $0) }
+        _ sealed: UnsafeRawBufferPointer, key: SymmetricKey, chunk: Int, _ associatedData: [UInt8]
+    ) throws -> Data {
+        let box = try withUnsafeTemporaryAllocation(
+            byteCount: nonceBytes + sealed.count, alignment: 8
+        ) { bytes in
+            bytes.storeBytes(of: 0, as: UInt32.self)
+            bytes.storeBytes(of: UInt64(chunk).bigEndian, toByteOffset: 4, as: UInt64.self)
+            UnsafeMutableRawBufferPointer(rebasing: bytes[nonceBytes...]).copyMemory(from: sealed)
+            return try AES.GCM.SealedBox(combined: UnsafeRawBufferPointer(bytes))
+        }
+        return try AES.GCM.open(
+            box, using: key, authenticating: associatedData)
     }
 }

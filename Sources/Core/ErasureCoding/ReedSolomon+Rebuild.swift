@@ -1,6 +1,6 @@
 import CISAL
 
-extension ErasureCode {
+extension ReedSolomon {
     /// Computes lost shards from any k others, without reassembling the data.
     ///
     /// - Parameters:
@@ -8,7 +8,7 @@ extension ErasureCode {
     ///   - shards: by index; all of one size.
     ///   - header: bytes to skip before each shard; zeroed in the output.
     /// - Returns: the shards concatenated; `nil` if too few were given or their sizes differ.
-    func rebuild(
+    package func rebuild(
         _ lost: [Int], from shards: [Int: ArraySlice<UInt8>], header: Int
     ) -> [UInt8]? {
         let present = shards.keys.sorted().prefix(dataShards)
@@ -18,7 +18,7 @@ extension ErasureCode {
             var tables = tables(for: lost, from: Array(present))
         else { return nil }
         var made = [UInt8](repeating: 0, count: lost.count * stride)
-        ErasureCode.withPointers(to: sources[...], []) { pointers in
+        ReedSolomon.withPointers(to: sources[...], []) { pointers in
             var from = pointers.map { start in start.map { $0 + header } }
             made.withUnsafeMutableBufferPointer { buffer in
                 var into = lost.indices.map { position in
@@ -62,29 +62,5 @@ extension ErasureCode {
                 to: slices.dropFirst(),
                 found + [UnsafeMutablePointer(mutating: buffer.baseAddress)], body)
         }
-    }
-}
-
-extension PackRecord {
-    /// Rebuilds fragments from any k others, by index; `nil` if fewer were given or a result does
-    /// not match its digest.
-    func rebuild(
-        _ lost: [Int], from good: [Int: ArraySlice<UInt8>]
-    ) -> [Int: ArraySlice<UInt8>]? {
-        guard var bytes = code.rebuild(lost, from: good, header: Fragment.headerBytes) else {
-            return nil
-        }
-        let stride = bytes.count / max(1, lost.count)
-        for (position, index) in lost.enumerated() {
-            let start = position * stride
-            bytes.replaceSubrange(start..<start + Fragment.headerBytes, with: header(index).encoded)
-        }
-        var made: [Int: ArraySlice<UInt8>] = [:]
-        for (position, index) in lost.enumerated() {
-            let fragment = bytes[position * stride..<(position + 1) * stride]
-            guard Fragment.digest(of: fragment) == fragments[index].digest else { return nil }
-            made[index] = fragment
-        }
-        return made
     }
 }
