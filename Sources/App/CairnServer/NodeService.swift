@@ -91,7 +91,8 @@ struct NodeService: Service {
         var isHalted = false
         var collected = OrphanCollector.Tally()
         var problems = ProblemLog(logger: logger)
-        var keysDue = ContinuousClock.now
+        var due = (queues: ContinuousClock.now, keys: ContinuousClock.now)
+        var unknownKeys: NodeError?
         var waited = false
         var telling = OutsideStatusLogger(logger: logger)
         var machine = MachineStatusLogger(logger: logger)
@@ -104,11 +105,14 @@ struct NodeService: Service {
             ordering.tell(node)
             tellOrphans(&collected, &problems)
             problems.report("an erasure is pending", node.eraser.problem)
-            // This decodes every node's entry in the state, which would keep an idle node busy.
-            if keysDue <= .now {
-                keysDue = .now + .seconds(2)
-                problems.report(
-                    "cannot rotate a key", node.secrets.problem ?? node.unknownKeys?.message)
+            // This derives public keys, which would keep an idle node busy.
+            if due.keys <= .now {
+                (unknownKeys, due.keys) = (node.unknownKeys, .now + .seconds(10))
+            }
+            if due.queues <= .now {
+                due.queues = .now + .seconds(2)
+                problems.report("cannot rotate a key", node.secrets.problem ?? unknownKeys?.message)
+                retries.tell()
                 for channel in node.ledgers.statuses {
                     problems.report("channel \(channel.name) is stuck", channel.problem)
                 }
@@ -125,7 +129,6 @@ struct NodeService: Service {
             FailureLog.attempt("reading the status of reindexing") {
                 try reindex.tell(node, &problems)
             }
-            retries.tell()
             for entry in FailureLog.take() {
                 logger.warning("\(entry.what) failed", metadata: ["why": "\(entry.why)"])
             }
@@ -135,7 +138,7 @@ struct NodeService: Service {
                     "\(halted.message)", metadata: ["hint": "\(halted.hint ?? "")"])
             }
             logDiskSpace(&waited)
-            try? await Task.sleep(for: .milliseconds(200))
+            try? await Task.sleep(for: .milliseconds(500))
         }
         tellOrphans(&collected, &problems)
     }

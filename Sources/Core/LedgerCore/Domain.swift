@@ -138,5 +138,7 @@ extension Digest {
     }
 
     /// Plain SHA-256, for formats that others define (RFC 6962, C2SP, Content-Digest).
-    package static func sha256(_ bytes: [UInt8]) -> Digest { Digest(SHA256.hash(data: bytes)) }
+    package static func sha256(_ bytes: [UInt8]) -> Digest {
+        Digest(bytes.withUnsafeBytes(SHA256.hash(together:)))
+    }
 }

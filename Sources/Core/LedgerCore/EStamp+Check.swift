@@ -29,12 +29,16 @@ extension EStamp {
     ) -> Fault? {
         guard key.id == self.key else { return .signature }
         guard key.scheme == scheme else { return .scheme }
+        var signed: [UInt8]
         if let batch {
             guard previous == nil, receiver == nil, batch.index >= 0, batch.size > 1,
-                MerkleTree.root(
+                let root = MerkleTree.root(
                     leaf: intent, index: UInt64(batch.index), size: UInt64(batch.size),
-                    path: batch.path) != nil
+                    path: batch.path)
             else { return .place }
+            signed = EStamp.batchMessage(root: root, size: batch.size, purpose: purpose)
+        } else {
+            signed = message(intent: intent)
         }
         if scheme == .p256 || scheme == .webauthn {
             guard signature.count == 64 else { return .signature }
@@ -44,7 +48,6 @@ extension EStamp {
             guard signature.count == 64 else { return .signature }
             guard ReducedS.isReduced(signature[32...]) else { return .malleable }
         }
-        var signed = message(intent: intent)
         if scheme == .webauthn {
             // A key without a relying party has no origin to check against.
             guard let webauthn, let party = key.relyingParty else { return .signature }

@@ -14,7 +14,10 @@ package struct ElementTree: Sendable {
     /// By element, in the order in which they were added.
     private var hashes: [Digest] = []
 
-    package init(secret: Digest) { self.secret = secret }
+    package init(secret: Digest) {
+        self.secret = secret
+        hashes.reserveCapacity(2 * ElementTree.leavesMin)
+    }
 
     /// Adds the next element.
     package mutating func add(_ line: [UInt8]) {

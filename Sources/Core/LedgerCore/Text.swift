@@ -71,25 +71,20 @@ package enum Base64 {
     }
 
     private static func text(_ bytes: [UInt8], alphabet: [UInt8], padded: Bool) -> String {
-        var result = [UInt8]()
-        result.reserveCapacity((bytes.count + 2) / 3 * 4)
-        var position = 0
-        while position < bytes.count {
-            let rest = bytes.count - position
-            let first = UInt32(bytes[position]) << 16
-            let second = rest > 1 ? UInt32(bytes[position + 1]) << 8 : 0
-            let third = rest > 2 ? UInt32(bytes[position + 2]) : 0
-            let group = first | second | third
-            result.append(alphabet[Int(group >> 18 & 63)])
-            result.append(alphabet[Int(group >> 12 & 63)])
-            if rest > 1 { result.append(alphabet[Int(group >> 6 & 63)]) }
-            if rest > 2 { result.append(alphabet[Int(group & 63)]) }
-            if padded, rest < 3 {
-                result.append(contentsOf: repeatElement(UInt8(ascii: "="), count: 3 - rest))
+        let (whole, used) = ((bytes.count + 2) / 3 * 4, (4 * bytes.count + 2) / 3)
+        return String(unsafeUninitializedCapacity: whole) { text in
+            for index in 0..<whole / 4 {
+                func byte(_ offset: Int) -> Int {
+                    3 * index + offset < bytes.count ? Int(bytes[3 * index + offset]) : 0
+                }
+                let group = byte(0) << 16 | byte(1) << 8 | byte(2)
+                for digit in 0..<4 {
+                    text[4 * index + digit] = alphabet[group >> (18 - 6 * digit) & 63]
+                }
             }
-            position += 3
+            for index in used..<whole { text[index] = UInt8(ascii: "=") }
+            return padded ? whole : used
         }
-        return String(decoding: result, as: UTF8.self)
     }
 
     private static func bytes(_ text: String, alphabet: [UInt8]) -> [UInt8]? {
@@ -111,5 +106,14 @@ package enum Base64 {
             }
         }
         return result
+    }
+}
+
+extension String {
+    /// Whether the UTF-8 is equal. `==` also accepts equivalents, such as the Kelvin sign for K.
+    package func hasSameBytes(_ other: String) -> Bool {
+        guard utf8.count == other.utf8.count, self == other else { return false }
+        // An equivalent of ASCII text is longer than it.
+        return utf16.count == utf8.count || utf8.elementsEqual(other.utf8)
     }
 }

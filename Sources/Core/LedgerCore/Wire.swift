@@ -121,5 +121,5 @@ extension Identifier {
 
 extension [UInt8] {
     /// The form in which SwiftProtobuf holds a bytes field.
-    package var field: Data { Data(self) }
+    package var field: Data { withUnsafeBufferPointer { Data(buffer: $0) } }
 }

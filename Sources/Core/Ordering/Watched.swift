@@ -1,5 +1,5 @@
 import Dispatch
-import Synchronization
+public import Synchronization
 
 /// Numbers the waits.
 private let tickets = Atomic<UInt64>(0)
@@ -8,25 +8,28 @@ private let tickets = Atomic<UInt64>(0)
 ///
 /// Conditions run under the lock, also on the thread that makes a change. They MUST be cheap and
 /// take no other lock.
+@usableFromInline
 package final class Watched<State: Sendable>: Sendable {
     package typealias Condition = @Sendable (borrowing State) -> Bool
 
-    private struct Waiter {
+    fileprivate struct Waiter {
         let continuation: CheckedContinuation<Void, Never>
-        /// Whether it sleeps through a change.
+        /// Keep waiting while this is true.
         let stays: Condition
         let deadline: DispatchTime
     }
 
-    private struct Guarded {
-        var state: State
+    @usableFromInline
+    struct Guarded {
+        @usableFromInline var state: State
         /// By ticket, so that a cancelled task finds its own.
-        var waiters: [UInt64: Waiter] = [:]
+        fileprivate var waiters: [UInt64: Waiter] = [:]
         /// When the pending timers fire, the earliest last. Waits share them: most end early, and
         /// a timer for each would cost more than the wait.
         var timers: [DispatchTime] = []
 
-        mutating func remove(where isDue: (Waiter, borrowing State) -> Bool) -> [Waiter] {
+        fileprivate mutating func remove(where isDue: (Waiter, borrowing State) -> Bool) -> [Waiter]
+        {
             guard !waiters.isEmpty else { return [] }
             var due = [UInt64]()
             for (ticket, waiter) in waiters where isDue(waiter, state) { due.append(ticket) }
@@ -34,11 +37,12 @@ package final class Watched<State: Sendable>: Sendable {
         }
     }
 
-    private let guarded: Mutex<Guarded>
+    @usableFromInline let guarded: Mutex<Guarded>
 
     package init(_ state: State) { guarded = Mutex(Guarded(state: state)) }
 
     /// Accesses the state without waking waiters.
+    @inlinable
     package func withLock<Result: Sendable>(_ body: (inout State) -> Result) -> Result {
         guarded.withLock { body(&$0.state) }
     }

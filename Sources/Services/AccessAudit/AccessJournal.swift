@@ -13,6 +13,11 @@ package final class AccessJournal: Sendable {
     private let isFree: @Sendable () -> Bool
     /// The number of the newest audit event.
     private let newest: Mutex<UInt64>
+    /// The newest batches, so that the map need not read and decrypt them again.
+    private let recent = Mutex<(batches: [Batch], bytes: Int)>(([], 0))
+
+    /// Some seconds of events at the highest rate.
+    private static let recentBytesMax = 8 << 20
 
     /// Smaller than the chain's, since startup reads the newest segment.
     private static let segmentBytes: UInt64 = 16 << 20
@@ -58,26 +63,46 @@ package final class AccessJournal: Sendable {
     ///
     /// - Throws: `NodeError.storageFull` if the disk and the reserve are full.
     package func append(_ receipts: [WireAccessReceipt]) throws {
+        try append(events: receipts.map { NewEvent($0) })
+    }
+
+    func append(events receipts: [NewEvent]) throws {
         try newest.withLock { newest in
-            var batch = WireAccessBatch()
-            batch.receipts = receipts.enumerated().map { index, receipt in
-                var receipt = receipt
-                receipt.number = newest + UInt64(index) + 1
-                return Wire.encode(receipt).field
+            let events = receipts.enumerated().map { index, receipt in
+                EncodedEvent(receipt, number: newest + UInt64(index) + 1)
             }
+            // A `WireAccessBatch`.
+            var batch = WireWriter(capacity: 320 * events.count)
+            for event in events { batch.add(1, bytes: event.bytes) }
             let number = (log.last ?? 0) + 1
-            try append(seal.seal(Wire.encode(batch), number: number), number)
+            let sealed = try seal.seal(batch.bytes, number: number)
+            let position = try append(sealed, number)
             try log.sync()
             newest += UInt64(receipts.count)
+            recent.withLock { recent in
+                if recent.bytes > AccessJournal.recentBytesMax { recent = ([], 0) }
+                recent.batches.append(Batch(number: number, position: position, receipts: events))
+                recent.bytes += sealed.count
+            }
         }
     }
 
-    private func append(_ sealed: [UInt8], _ number: UInt64) throws {
+    /// Hands over all batches after a number and forgets them; `nil` unless all are in memory.
+    func takeRecent(after number: UInt64) -> [Batch]? {
+        let last = self.last ?? 0
+        let batches = recent.withLock { recent in
+            defer { recent = ([], 0) }
+            return recent.batches.filter { $0.number > number }
+        }
+        return batches.first?.number == number + 1 && batches.last?.number ?? 0 >= last
+            ? batches : nil
+    }
+
+    private func append(_ sealed: [UInt8], _ number: UInt64) throws -> ChainPosition {
         while true {
             do {
                 guard isFree() else { throw ChainLogError.full(height: number) }
-                try log.append(height: number, payload: sealed)
-                return
+                return try log.append(height: number, payload: sealed)
             } catch ChainLogError.full {
                 guard makeRoom() else {
                     throw NodeError(

@@ -1,5 +1,6 @@
 import KeyValue
 import ChainStore
+import Identity
 package import LedgerCore
 package import LedgerRuntime
 import NodeSupport
@@ -23,7 +24,7 @@ package final class AccessLog: Sendable {
     private let begunAt: UInt64
     private let reserve: AccessReserve
     private let commits: AccessCommits
-    private let group: GroupCommit<[WireAccessReceipt]>
+    private let group: GroupCommit<[NewEvent]>
     private let emergencies: EmergencyReads
     private let beside: OfflineAuditSpool
     private let folder: String
@@ -123,15 +124,24 @@ package final class AccessLog: Sendable {
         try allowance.withLock {
             try $0.take(parts.count, of: request.caller, at: commits.identity.member)
         }
-        try await keep(bounded(parts.map { WireAccessReceipt($0, of: request, atMs: now) }))
+        let events = parts.map { NewEvent($0, of: request, atMs: now) }
+        if request.caller.member == commits.identity.member {
+            return try await keep(events: events)
+        }
+        try await keep(bounded(events.map { try $0.receipt }))
     }
 
     /// Durably stores audit events that are already built.
     package func keep(_ receipts: [WireAccessReceipt]) async throws {
-        guard !receipts.isEmpty else { return }
+        try await keep(events: receipts.map { NewEvent($0) })
+    }
+
+    private func keep(events: [NewEvent]) async throws {
+        guard !events.isEmpty else { return }
         do {
-            try await group.submit(receipts, sizeBytes: receipts.count * AccessLog.receiptBytes)
+            try await group.submit(events, sizeBytes: events.count * AccessLog.receiptBytes)
         } catch {
+            let receipts = try events.map { try $0.receipt }
             if emergencies.takes(receipts, atMs: clock()),
                 (try? await emergencies.keep(receipts)) != nil
             {
@@ -147,7 +157,8 @@ package final class AccessLog: Sendable {
         try space.check()
         // Each event also contains the forwarded one.
         let bytes = AccessLog.receiptBytes + WireSignedToldRead.readBytesMax
-        try await group.submit(bounded(receipts), sizeBytes: receipts.count * bytes)
+        try await group.submit(
+            bounded(receipts).map { NewEvent($0) }, sizeBytes: receipts.count * bytes)
     }
 
     /// Stops other members from flooding a patient's list with refusals: those over the rate limit
@@ -184,9 +195,9 @@ package final class AccessLog: Sendable {
 
     /// Blocks on the disk.
     private static func append(
-        _ receipts: [WireAccessReceipt], to journal: AccessJournal
+        _ events: [NewEvent], to journal: AccessJournal
     ) async throws {
-        try journal.append(receipts)
+        try journal.append(events: events)
     }
 
     // MARK: The ledger
@@ -294,6 +305,10 @@ package final class AccessLog: Sendable {
         try space.check()
         var folding = AccessFolding(
             into: map, known: try commits.known()?.receipts, begunAt: begunAt)
+        if let recent = try journal.takeRecent(after: before) {
+            for batch in recent { try folding.add(batch) }
+            return try folding.finish()
+        }
         try journal.forEach(from: try map.position(ofBatch: before)) { batch in
             if batch.number > before { try folding.add(batch) }
             // Stop early at shutdown; the next start resumes.

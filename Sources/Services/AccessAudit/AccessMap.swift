@@ -50,6 +50,27 @@ package struct AccessMap: Sendable {
         get throws { try store.head().map { try Head(bytes: $0.bytes) } ?? Head() }
     }
 
+    /// A subject's hash chain during a fold: `AccessChain.add` without a message for each event.
+    private final class Chain {
+        private(set) var count: UInt64
+        private(set) var isUnchanged = true
+        private var head: Digest
+
+        init(_ access: WireSubjectAccess) {
+            (count, head) = (access.count, Digest(access.head) ?? .zero)
+        }
+
+        func add(_ event: Digest) {
+            (count, head, isUnchanged) = (count + 1, Domain.accessChain.digest(head, event), false)
+        }
+
+        var wire: WireSubjectAccess {
+            var access = WireSubjectAccess()
+            (access.count, access.head) = (count, head.bytes.field)
+            return access
+        }
+    }
+
     /// Adds the next batches as one fold.
     package func fold(_ batches: [AccessJournal.Batch]) throws {
         guard let first = batches.first, let firstReceipt = first.receipts.first else { return }
@@ -58,7 +79,7 @@ package struct AccessMap: Sendable {
         var commit = LedgerCommit(
             height: fold, head: [],
             block: BlockPlace(position: first.position, firstLeaf: firstReceipt.number))
-        var subjects = [ByteKey: WireSubjectAccess]()
+        var subjects = [ByteKey: Chain]()
         for batch in batches {
             guard batch.number == head.batch + 1, let start = batch.receipts.first else {
                 throw AccessMap.damaged
@@ -69,9 +90,9 @@ package struct AccessMap: Sendable {
             for (index, receipt) in batch.receipts.enumerated() {
                 let (keys, digest) = try receipt.chainEntry()
                 for key in keys {
-                    var subject = try subjects[ByteKey(key)] ?? access(of: key)
-                    AccessChain.add(digest, to: &subject)
-                    subjects[ByteKey(key)] = subject
+                    let subject = try subjects[ByteKey(key)] ?? Chain(access(of: key))
+                    if subject.isUnchanged { subjects[ByteKey(key)] = subject }
+                    subject.add(digest)
                     commit.transactions.append(
                         (
                             AccessMap.name(key, subject.count),
@@ -82,7 +103,7 @@ package struct AccessMap: Sendable {
                 head.receipts = receipt.number
             }
         }
-        head.root = try write(subjects.map { ($0.key.bytes, $0.value) }, into: &commit)
+        head.root = try write(subjects.map { ($0.key.bytes, $0.value.wire) }, into: &commit)
         commit.head = head.bytes
         // Folds are looked up by root.
         commit.hash = head.root
@@ -132,7 +153,9 @@ package struct AccessMap: Sendable {
     package func place(
         of key: [UInt8], _ ordinal: UInt64
     ) throws -> (batch: ChainPosition, index: Int) {
-        guard let place = try store.transaction(AccessMap.name(key, ordinal)),
+        guard
+            let place = try store.transaction(AccessMap.name(key, ordinal))
+                ?? store.transaction(AccessMap.hashedName(key, ordinal)),
             let batch = try batch(place.height)
         else { throw AccessMap.damaged }
         return (batch.position, Int(place.index))
@@ -181,7 +204,15 @@ package struct AccessMap: Sendable {
 
     // MARK: Encoding
 
+    /// The key of an event's row. A subject's rows lie together and in order, which the store
+    /// writes and reads fastest.
     private static func name(_ key: [UInt8], _ ordinal: UInt64) -> Digest {
+        let name = withUnsafeBytes(of: (0 as UInt64, ordinal.bigEndian)) { key + $0 }
+        return Digest(name) ?? hashedName(key, ordinal)
+    }
+
+    /// The key of a row that releases up to 0.6.0 wrote.
+    private static func hashedName(_ key: [UInt8], _ ordinal: UInt64) -> Digest {
         Domain.accessChain.digest(key + LedgerEntry.blockKey(ordinal))
     }
 

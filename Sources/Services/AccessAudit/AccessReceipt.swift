@@ -2,46 +2,63 @@ import Contracts
 package import FoundationEssentials
 import Identity
 import LedgerCore
+import RecordStore
 
-extension WireAccessReceipt {
+/// An audit event before the journal numbers it: a `WireAccessReceipt`, encoded without field 1.
+struct NewEvent: Sendable {
+    let fields: [UInt8]
+
     /// Most characters kept of a client or workstation name.
     private static let textMax = 128
 
-    /// The audit event for one part of a note. The journal assigns its number.
+    init(_ receipt: consuming WireAccessReceipt) {
+        receipt.number = 0
+        fields = Wire.encode(receipt)
+    }
+
+    /// The audit event for one part of a note.
     init(_ note: AccessNote, of request: AccessRequest, atMs: UInt64) {
-        self.init()
         let caller = request.caller
-        self.atMs = atMs
-        person = caller.person.bytes.field
-        member = caller.member.bytes.field
-        roles = caller.roles.map(\.rawValue)
-        tier = UInt32(caller.tier.rawValue)
-        evidence = caller.evidence.bytes.field
-        client = WireAccessReceipt.short(caller.scope?.client ?? "")
+        var event = WireWriter(capacity: 256 + 18 * note.records.count)
+        event.add(2, atMs)
+        event.add(3, caller.person)
+        event.add(4, caller.member)
+        for role in caller.roles { event.add(5, role.rawValue) }
+        event.add(6, UInt64(caller.tier.rawValue))
+        event.add(7, bytes: caller.evidence.bytes)
+        event.add(8, Self.short(caller.scope?.client ?? ""))
         // Omit a patient's or guardian's address: they read at home, and others see the event.
         let isPrivate =
             note.step == .own || caller.roles.allSatisfy { $0 == .patient || $0 == .guardian }
-        workstation = isPrivate ? "" : WireAccessReceipt.short(request.workstation)
-        purpose = request.purpose.rawValue
-        kind = note.kind.rawValue
-        rule = note.step?.rawValue ?? ""
-        if let source = note.source { basis = source.bytes.field }
-        if let patient = note.subject { subject = patient.bytes.field }
-        records = note.records.map { $0.bytes.field }
-        salt = WireAccessReceipt.freshSalt()
-        custodian = (note.custodian?.bytes ?? []).field
+        event.add(9, isPrivate ? "" : Self.short(request.workstation))
+        event.add(10, request.purpose.rawValue)
+        event.add(11, note.kind.rawValue)
+        event.add(12, note.step?.rawValue ?? "")
+        if let source = note.source { event.add(13, bytes: source.bytes) }
+        event.add(14, note.subject)
+        for record in note.records { event.add(15, record) }
+        event.add(16, Self.freshSalt())
+        event.add(17, note.custodian)
+        fields = event.bytes
     }
 
-    /// A salt that keeps the reader from being guessed from their hash.
-    package static func freshSalt() -> Data {
+    /// The decoded event.
+    var receipt: WireAccessReceipt { get throws { try EncodedEvent(self, number: 0).receipt } }
+
+    fileprivate static func freshSalt() -> Identifier {
         var random = SystemRandomNumberGenerator()
-        return Identifier(using: &random).bytes.field
+        return Identifier(using: &random)
     }
 
     private static func short(_ text: String) -> String {
         if text.utf8.count <= textMax { return text }
         return String(String.UnicodeScalarView(text.unicodeScalars.prefix(textMax)))
     }
+}
+
+extension WireAccessReceipt {
+    /// A salt that keeps the reader from being guessed from their hash.
+    package static func freshSalt() -> Data { NewEvent.freshSalt().bytes.field }
 }
 
 extension AccessNote {

@@ -38,6 +38,15 @@ package final class AccessTrail: Sendable {
         var notes: [AccessNote] = []
         /// Indices into `notes`, keyed by the note without its records.
         var places: [AccessNote: Int] = [:]
+        /// The last note added, which enters `places` only once a different one follows.
+        var last: (note: AccessNote, place: Int)?
+
+        mutating func place(of note: AccessNote) -> Int? {
+            guard let last else { return nil }
+            if last.note == note { return last.place }
+            places[last.note] = last.place
+            return places[note]
+        }
     }
     private let state = Mutex(State())
     private let keep: Keep
@@ -48,12 +57,10 @@ package final class AccessTrail: Sendable {
     /// events cannot tell the two apart.
     package func add(_ note: AccessNote, record: Identifier? = nil) {
         state.withLock { state in
-            let known = note.kind == .refusal ? nil : state.places[note]
+            let known = note.kind == .refusal ? nil : state.place(of: note)
             let place = known ?? state.notes.count
-            if place == state.notes.count {
-                state.notes.append(note)
-                state.places[note] = place
-            }
+            if known == nil { state.notes.append(note) }
+            if note.kind != .refusal { state.last = (note, place) }
             // Collapse consecutive repeats, as from bundle entries.
             if let record, state.notes[place].records.last != record {
                 state.notes[place].records.append(record)

@@ -8,6 +8,13 @@ package struct EncodedEvent: Sendable {
     package let bytes: [UInt8]
     let number: UInt64
 
+    init(_ event: NewEvent, number: UInt64) {
+        var writer = WireWriter(capacity: event.fields.count + 11)
+        writer.add(1, number)
+        writer.add(fields: event.fields)
+        (bytes, self.number) = (writer.bytes, number)
+    }
+
     init(_ message: UnsafeRawBufferPointer) throws {
         var rest = message
         let first = try WireField(popping: &rest)

@@ -64,8 +64,9 @@ package final class AccessControl: Sendable {
 
     /// The policy environment for all decisions of one request.
     package func house() throws -> PolicyEnvironment {
-        var house = try read().house
-        house.isCurrent = try silence() == nil
+        let known = try read()
+        var house = known.house
+        house.isCurrent = records.hearing.isValid(atMostMs: known.silenceMs)
         return house
     }
 
@@ -162,7 +163,7 @@ package final class AccessControl: Sendable {
         let latestMs = caller.mayBreakGlass ? question.timeMs + 2 * Emergencies.lastsMs : 0
         rules.removeAll { $0.kind == .emergency && $0.untilMs > latestMs }
         // Demographics and files have no clinical date, so date ranges do not apply.
-        question.isTimeless = ["Patient", "Binary"].contains(data.type)
+        question.isTimeless = data.type == "Patient" || data.type == "Binary"
         if rules.contains(where: \.namesTeams) {
             question.caller.teams = try Set(rules.flatMap(\.teams)).sorted().filter {
                 try treatments.isMember(caller.person, of: $0, nowMs: clock())

@@ -63,12 +63,12 @@ extension RecordReader {
             }
         }
         let withheld = warningOfUpgrade(plans, after: try await withheld(from: plan))
-        let matches = Set(shown.map(\.row))
+        let matches = Set(shown.map { $0.row.locator })
         var result = SearchPage(
-            versions: versions.filter { matches.contains($0.row) }, total: page.total,
+            versions: versions.filter { matches.contains($0.row.locator) }, total: page.total,
             nextCursor: page.nextCursor, withheld: withheld,
             sealedDocuments: sealed, unread: unread)
-        result.included = versions.filter { !matches.contains($0.row) }
+        result.included = versions.filter { !matches.contains($0.row.locator) }
         (result.summary, result.elements) = (query.summary, query.elements)
         return result
     }

@@ -173,9 +173,9 @@ package struct RecordReader: Sendable {
     /// - Parameter inForce: shares just found to be in force.
     package func opened(_ row: VersionRow, inForce: Set<Digest> = []) async throws -> StoredVersion
     {
-        _ = try await records.fitting([row], room)
+        if room?.isShared == true { _ = try await records.fitting([row], room) }
         let stored = try await records.open(row, isDecided: true, room: room, inForce: inForce)
-        guard let name = try await medicine(of: stored) else { return stored }
+        guard medicines != nil, let name = try await medicine(of: stored) else { return stored }
         var sidecar = stored.sidecar
         sidecar.edits = Medicine.naming(
             name, in: try JSONDocument(parsing: stored.content).root, sidecar.edits)

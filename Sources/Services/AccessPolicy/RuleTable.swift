@@ -15,6 +15,12 @@ package final class RuleTable: Sendable {
     private struct Asked: Hashable {
         let subject: Identifier
         let caller: AccessCaller
+
+        /// A person's roles and attributes rarely differ, so only `==` looks at them.
+        func hash(into hasher: inout Hasher) {
+            hasher.combine(subject)
+            hasher.combine(caller.person)
+        }
     }
     private struct State {
         /// A two-generation cache.

@@ -16,6 +16,9 @@ package final class Handoff<Element: Sendable>: Sendable {
     /// At most `limit` elements wait.
     package init(limit: Int) { self.limit = limit }
 
+    /// How many elements wait.
+    package var count: Int { state.withLock { $0.waiting.count } }
+
     /// Hands an element over; waits while the queue is full.
     package func give(_ element: Element) async {
         while true {

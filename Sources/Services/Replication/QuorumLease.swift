@@ -75,14 +75,24 @@ package final class QuorumLease: Sendable {
     /// Why copies of other members' records are unavailable; `nil` while the lease is valid.
     package var silence: NodeError? { silence(atMostMs: silenceMaxMs) }
 
+    /// Whether `silence(atMostMs:)` is `nil`.
+    package func isValid(atMostMs ms: UInt64) -> Bool { !isSilent(forMs: durationMs(atMost: ms)) }
+
+    private func durationMs(atMost ms: UInt64) -> UInt64 {
+        ms == 0 ? silenceMaxMs : min(ms, silenceMaxMs)
+    }
+
+    private func isSilent(forMs maxMs: UInt64) -> Bool {
+        let (now, heardMs) = (clock(), times.withLock { $0.heardMs })
+        return isBehind(now, heardMs) || now > heardMs && now - heardMs > maxMs
+    }
+
     /// `silence` with a member's shorter lease duration; 0 uses the network's.
     ///
     /// - Parameter isSensitive: for copies of sensitive records, whose lease is half as long.
     package func silence(atMostMs ms: UInt64, isSensitive: Bool = false) -> NodeError? {
-        let longestMs = ms == 0 ? silenceMaxMs : min(ms, silenceMaxMs)
-        let maxMs = isSensitive ? longestMs / 2 : longestMs
-        let (now, heardMs) = (clock(), times.withLock { $0.heardMs })
-        guard isBehind(now, heardMs) || now > heardMs && now - heardMs > maxMs else { return nil }
+        let maxMs = durationMs(atMost: ms) / (isSensitive ? 2 : 1)
+        guard isSilent(forMs: maxMs) else { return nil }
         return NodeError(
             .unavailable,
             "this node has not heard from a majority of the members for \(maxMs / 1_000) s, "

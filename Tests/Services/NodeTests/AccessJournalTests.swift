@@ -44,6 +44,20 @@ import struct LedgerCore.Digest
         return numbers
     }
 
+    @Test func recentBatchesMatchTheDiskAndHaveNoGap() throws {
+        let journal = try Self.open(SimulatedDisk())
+        for count in 1...3 { try journal.append(Self.receipts(count)) }
+        let recent = try #require(journal.takeRecent(after: 1))
+        #expect(recent.map(\.number) == [2, 3])
+        for batch in recent {
+            #expect(
+                try journal.batch(at: batch.position).receipts.map(\.bytes)
+                    == batch.receipts.map(\.bytes))
+        }
+        try journal.append(Self.receipts(1))
+        #expect(journal.takeRecent(after: 1) == nil)
+    }
+
     /// What was acknowledged is there after a crash at whatever place, with numbers without gaps.
     @Test func acknowledgedReceiptsOutliveEveryCrash() throws {
         for seed in 0..<100 as Range<UInt64> {
@@ -161,6 +175,21 @@ import struct LedgerCore.Digest
         #expect(try parts.batch(holding: head.receipts) == batches.last?.position)
         #expect(try parts.batch(holding: 2) == batches[1].position)
         #expect(try parts.batch(holding: head.receipts + 1) == nil)
+    }
+
+    @Test func anEventIsFoundUnderTheKeyOfEarlierReleases() throws {
+        let (journal, store) = (try Self.open(SimulatedDisk()), MemoryLedgerStore())
+        let (map, key) = (AccessMap(store), [UInt8](repeating: 7, count: 16))
+        try journal.append(Self.receipts(3))
+        let batches = try #require(journal.takeRecent(after: 0))
+        try map.fold(batches)
+        #expect(throws: NodeError.self) { try map.place(of: key, 1) }
+        var commit = LedgerCommit(
+            height: 2, head: [], block: BlockPlace(position: batches[0].position, firstLeaf: 1))
+        let name = Domain.accessChain.digest(key + [0, 0, 0, 0, 0, 0, 0, 1])
+        commit.transactions = [(name, TransactionPlace(height: 1, index: 2, leaf: 3))]
+        try store.commit(commit)
+        #expect(try map.place(of: key, 1).index == 2)
     }
 
     /// After a crash the map meets each root again that the ledger may have taken meanwhile.

@@ -84,7 +84,7 @@ struct StampsAheadTests {
                 own, [1, 2, 3], try submission([forged, unknown, good], by: node.node).bytes,
             ])
         let prepared = await SignaturePreverifier().prepare(
-            batch, state: node.node.engine.state, isOwn: { $0 == Digest.sha256(own) })
+            batch, state: node.node.engine.state, isOwn: { $0 == own })
         #expect(prepared.ordered == batch)
         #expect(prepared.entries.count == 3)
         guard case .own = prepared.entries[0], case .malformed = prepared.entries[1],

@@ -1,6 +1,7 @@
 import Contracts
 import FHIR
 import Foundation
+import Identity
 import LedgerCore
 import NodeSupport
 import Testing
@@ -9,7 +10,7 @@ import Vault
 @testable import AccessAudit
 @testable import RecordStore
 
-/// Messages that are read in place, against what SwiftProtobuf wrote.
+/// Messages that are read and written without SwiftProtobuf, against it.
 struct WireFieldTests {
     private let bare = Sidecar(
         record: .random(), version: 0, type: "", fhirID: "", lastUpdatedMs: 0, form: .raw,
@@ -35,6 +36,35 @@ struct WireFieldTests {
 
     @Test func aSidecarIsReadBack() throws {
         for sidecar in [bare, full()] { #expect(try Sidecar(bytes: sidecar.bytes) == sidecar) }
+    }
+
+    @Test func aSidecarHasItsCanonicalEncoding() throws {
+        for sidecar in [bare, full()] {
+            let wire = try Wire.entry(WireSidecar.self, from: sidecar.bytes)
+            #expect(wire.judgedIn == sidecar.judgedIn && wire.awaited == sidecar.awaited)
+        }
+    }
+
+    @Test func aNewEventHasItsCanonicalEncoding() throws {
+        let caller = Caller(
+            person: .random(), member: .random(), roles: [.nurse, .auditor], tier: .ownKey,
+            key: nil, evidence: .sha256([1]))
+        var note = AccessNote(.opening, of: .random(), nil)
+        (note.step, note.source) = (.emergency, .sha256([2]))
+        (note.records, note.custodian) = ([.random(), .random()], .random())
+        let request = AccessRequest(caller, purpose: .treat, workstation: "ward")
+        let found = try EncodedEvent(NewEvent(note, of: request, atMs: 1 << 41), number: 300)
+            .receipt
+        var wanted = WireAccessReceipt()
+        (wanted.number, wanted.atMs, wanted.tier, wanted.salt) = (300, 1 << 41, 2, found.salt)
+        (wanted.person, wanted.member) = (caller.person.bytes.field, caller.member.bytes.field)
+        (wanted.roles, wanted.evidence) = (["auditor", "nurse"], caller.evidence.bytes.field)
+        (wanted.workstation, wanted.purpose, wanted.kind) = ("ward", "treat", "opening")
+        (wanted.rule, wanted.records) = ("emergency", note.records.map(\.bytes.field))
+        wanted.basis = try #require(note.source).bytes.field
+        wanted.subject = try #require(note.subject).bytes.field
+        wanted.custodian = try #require(note.custodian).bytes.field
+        #expect(found == wanted && found.salt.count == 16)
     }
 
     @Test func aMalformedSidecarIsRefused() {

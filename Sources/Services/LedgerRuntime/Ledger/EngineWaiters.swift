@@ -1,4 +1,5 @@
 import Contracts
+import KeyValue
 package import LedgerCore
 import NodeSupport
 import Ordering
@@ -117,6 +118,20 @@ extension LedgerEngine {
         } else if ordering.decidesElsewhere {
             submitted.step()
         }
+    }
+
+    /// The transactions for the next submission; `nil` once no more can arrive.
+    ///
+    /// Writers who share a signature were resumed together. Those who have yet to run get their
+    /// turn first, since a block for each would cost far more.
+    func takeArrivals() async -> [VerifiedTransaction]? {
+        guard let arrived = await arrivals.takeAll() else { return nil }
+        let signed = arrived.last?.transaction.stamps.first?.batch?.size ?? 1
+        guard arrived.count < signed else { return arrived }
+        await withTaskExecutorPreference(globalConcurrentExecutor) {
+            await CommitDelay.yield { arrivals.count }
+        }
+        return arrivals.count == 0 ? arrived : await arrived + (arrivals.takeAll() ?? [])
     }
 
     func fail(_ digest: Digest, _ error: any Error) {

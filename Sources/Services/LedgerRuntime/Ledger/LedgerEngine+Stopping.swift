@@ -35,7 +35,7 @@ extension LedgerEngine {
             }
             try? await Task.sleep(for: .milliseconds(EngineLimit.expiryPauseMs))
             if Task.isCancelled { return }
-            let forgotten = ordering.takeForgotten().map { Digest.sha256($0) }
+            let forgotten = ordering.takeForgotten().map(HandedIn.key)
             shared.withLock { shared in
                 for digest in forgotten { shared.handedIn.removeValue(forKey: digest) }
             }

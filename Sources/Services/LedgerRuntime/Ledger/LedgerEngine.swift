@@ -63,8 +63,14 @@ package final class LedgerEngine: Sendable {
     }
 
     struct HandedIn {
+        let bytes: [UInt8]
         let submission: Submission
         let verified: [VerifiedTransaction]
+
+        /// A submission ends with its signature, which tells it from this node's others.
+        static func key(_ bytes: [UInt8]) -> Digest {
+            .sha256(Array(bytes[max(bytes.count - 64, 0)...]))
+        }
     }
 
     /// - Parameters:
@@ -120,7 +126,7 @@ package final class LedgerEngine: Sendable {
 
     /// - Returns: `false` once nothing more can arrive.
     private func handInArrivals() async -> Bool {
-        guard let arrived = await arrivals.takeAll() else { return false }
+        guard let arrived = await takeArrivals() else { return false }
         var rest = arrived.map(\.transaction)[...]
         while !rest.isEmpty {
             let group = EngineLimit.group(rest)
@@ -138,9 +144,10 @@ package final class LedgerEngine: Sendable {
                 network: network, node: node, transactions: verified.map(\.transaction),
                 signingWith: stampKey)
             let bytes = submission.bytes
-            let digest = Digest.sha256(bytes)
+            let digest = HandedIn.key(bytes)
             shared.withLock {
-                $0.handedIn[digest] = HandedIn(submission: submission, verified: verified)
+                $0.handedIn[digest] = HandedIn(
+                    bytes: bytes, submission: submission, verified: verified)
             }
             do throws(OrderingError) {
                 try await ordering.submit(bytes, from: [])
@@ -281,8 +288,9 @@ package final class LedgerEngine: Sendable {
         await ahead.run(ordering, state: state, isOwn: isOwn)
     }
 
-    private func isOwn(_ submission: Digest) -> Bool {
-        shared.withLock { $0.handedIn[submission] != nil }
+    private func isOwn(_ bytes: [UInt8]) -> Bool {
+        let key = HandedIn.key(bytes)
+        return shared.withLock { $0.handedIn[key]?.bytes } == bytes
     }
 
     private func apply(_ prepared: PreparedBatch) async throws {
@@ -346,7 +354,8 @@ package final class LedgerEngine: Sendable {
         var stamps = CheckedStamps()
         for (entry, bytes) in zip(prepared.entries, prepared.ordered.entries) {
             switch entry {
-            case .own(let digest):
+            case .own:
+                let digest = HandedIn.key(bytes)
                 let known = shared.withLock { $0.handedIn.removeValue(forKey: digest) }
                 if let known {
                     gate.leave()

@@ -41,6 +41,7 @@ extension LedgerEngine {
                 contract: contract.rawValue, contractVersion: Contracts.version, command: command
             ).bytes)
         let stamp = try EStamp(intent: intent.id, purpose: .author, signingWith: stampKey)
+        onBehalf.recent.add(LastValidSignature(own: stamp, intent: intent.id))
         return try UnverifiedTransaction(intent, stamps: [stamp], attachment: Attachment())
     }
 }

@@ -10,8 +10,8 @@ struct PreparedBatch: Sendable {
     let entries: [Entry]
 
     enum Entry: Sendable {
-        /// This node's own submission, already verified, by the digest of its bytes.
-        case own(Digest)
+        /// This node's own submission, already verified.
+        case own
         case decoded(Submission, CheckedStamps)
         /// Not a valid submission.
         case malformed
@@ -77,7 +77,7 @@ final class SignaturePreverifier: Sendable {
     /// Prepares what comes until the service ends, or `close`.
     func run(
         _ ordering: any OrderingService, state: LedgerState,
-        isOwn: @Sendable (Digest) -> Bool
+        isOwn: @Sendable ([UInt8]) -> Bool
     ) async {
         while let ordered = await ordering.next() {
             await ready.give(await prepare(ordered, state: state, isOwn: isOwn))
@@ -93,14 +93,16 @@ final class SignaturePreverifier: Sendable {
 
     /// Decodes a batch and verifies any unchecked signatures against the applied state's keys.
     func prepare(
-        _ ordered: OrderedBatch, state: LedgerState, isOwn: @Sendable (Digest) -> Bool
+        _ ordered: OrderedBatch, state: LedgerState, isOwn: @Sendable ([UInt8]) -> Bool
     ) async -> PreparedBatch {
         var entries = [PreparedBatch.Entry]()
         for bytes in ordered.entries {
+            if isOwn(bytes) {
+                entries.append(.own)
+                continue
+            }
             let digest = Digest.sha256(bytes)
-            if isOwn(digest) {
-                entries.append(.own(digest))
-            } else if let known = taken.withLock({ $0.remove(digest) }) {
+            if let known = taken.withLock({ $0.remove(digest) }) {
                 entries.append(known)
             } else if let submission = try? Submission(bytes: bytes) {
                 let stamps = await CheckedStamps(submission.transactions, state: state)

@@ -34,7 +34,8 @@ package final class NodeSecrets: Sendable {
     /// Goes over to another storage root key, in vault and index.
     package typealias StorageMove = @Sendable (SymmetricKey) throws -> Void
 
-    private static let pauseMs = 200
+    /// Between the steps of a rotation, and between looks for a request.
+    private static let pauseMs = (rotating: 200, idle: 1_000)
     /// Retry delay after a failure, such as a full disk.
     private static let retryMs = 5_000
     /// The reservation key's lifetime, a month, which bounds the use of a stolen one.
@@ -85,9 +86,10 @@ package final class NodeSecrets: Sendable {
     /// Works in the background until it is cancelled.
     package func run(_ storage: StorageMove) async {
         while !Task.isCancelled {
-            var pauseMs = NodeSecrets.pauseMs
+            var pauseMs = NodeSecrets.pauseMs.idle
             do {
                 try tend(storage)
+                if !keys.next.isEmpty { pauseMs = NodeSecrets.pauseMs.rotating }
                 state.withLock { $0.problem = nil }
             } catch {
                 state.withLock {

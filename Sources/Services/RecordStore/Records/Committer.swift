@@ -109,18 +109,23 @@ package struct Committer: Sendable {
         try requireOpen()
         let intent = try ReceivedIntent(bytes: intentBytes)
         let naming = try naming(intent)
+        // Before the vault's group commit, so that its writers reach the ledger together.
+        let indexed = try writes.filter { $0.satisfiedBy == nil }.map {
+            try IndexedVersion(written: $0, for: indexer.index)
+        }
         return try await ContentFirst.commit {
             try await seal(writes, naming)
         } submit: { sizes in
             try await submit(
-                writes, sizes, intent: intent, stamps: stamps, caller: caller,
+                writes, sizes, indexed, intent: intent, stamps: stamps, caller: caller,
                 idempotency: idempotency, joined: joined)
         }
     }
 
     /// Submits stored writes and waits for their block.
     private func submit(
-        _ writes: [PlannedWrite], _ sizes: [UInt64], intent: ReceivedIntent, stamps: [EStamp],
+        _ writes: [PlannedWrite], _ sizes: [UInt64], _ indexed: [IndexedVersion],
+        intent: ReceivedIntent, stamps: [EStamp],
         caller: Caller, idempotency: IdempotencyReservation?, joined: UnverifiedTransaction?
     ) async throws -> CommittedTransaction {
         let shared =
@@ -129,21 +134,17 @@ package struct Committer: Sendable {
         let transaction = try transaction(
             intent, stamps: stamps, onBehalf: shared,
             attachment: attachment(writes, sizes, idempotency: idempotency), caller: caller)
-        let written = writes.filter { $0.satisfiedBy == nil }
-        indexer.expect(
-            try written.map {
-                try IndexedVersion(written: $0, for: indexer.index)
-            })
+        indexer.expect(indexed)
         let committed: CommittedTransaction
         do {
             let all = joined.map { [transaction, $0] } ?? [transaction]
             committed = try await submit(all, by: caller).map { try $0.get() }[0]
         } catch {
-            indexer.forget(written.map(\.locator))
+            indexer.forget(indexed.map(\.row.locator))
             throw error
         }
         if let refusal = committed.refusal {
-            indexer.forget(written.map(\.locator))
+            indexer.forget(indexed.map(\.row.locator))
             throw LedgerRefusal(reason: refusal.rawValue, receipt: committed.receipt)
         }
         return committed

@@ -16,7 +16,7 @@ package final class ResponseMemoryBudget: Sendable {
 
     package let make: Make?
     /// Whether the answers to the entries of a bundle are in memory at once.
-    let isShared: Bool
+    package let isShared: Bool
     private let taken = Mutex(0)
 
     package init(isShared: Bool = false, _ make: Make? = nil) {

@@ -91,43 +91,46 @@ package struct Sidecar: Equatable, Sendable {
         self.author = author
     }
 
+    /// Encoded as a `WireSidecar`.
     package var bytes: [UInt8] {
-        var wire = WireSidecar()
-        wire.record = record.bytes.field
-        wire.version = version
-        wire.type = type
-        wire.fhirID = fhirID
-        wire.lastUpdatedMs = UInt64(clamping: lastUpdatedMs)
-        wire.form = WireContentForm(rawValue: form.rawValue) ?? .unspecified
-        wire.mediaType = mediaType
-        wire.edits = edits.map { edit in
-            var entry = WireByteEdit()
-            entry.offset = UInt32(edit.offset)
-            entry.deleted = UInt32(edit.deleted)
-            entry.inserted = edit.inserted.field
-            return entry
+        var fields = WireWriter(capacity: 384)
+        fields.add(1, record)
+        fields.add(2, UInt64(version))
+        fields.add(3, type)
+        fields.add(4, fhirID)
+        fields.add(5, UInt64(clamping: lastUpdatedMs))
+        fields.add(6, UInt64(form.rawValue))
+        fields.add(7, mediaType)
+        for edit in edits {
+            var entry = WireWriter(capacity: edit.inserted.count + 16)
+            entry.add(1, UInt64(edit.offset))
+            entry.add(2, UInt64(edit.deleted))
+            if !edit.inserted.isEmpty { entry.add(3, bytes: edit.inserted) }
+            fields.add(8, bytes: entry.bytes)
         }
-        wire.author = author.bytes.field
-        if let patient { wire.patient = patient.bytes.field }
-        wire.claims = claims.map { claim in
+        fields.add(9, author)
+        fields.add(10, patient)
+        for claim in claims {
             var entry = WireHeldClaim()
             entry.id = claim.id.bytes.field
             entry.criteria = claim.criteria
-            return entry
+            fields.add(11, bytes: Wire.encode(entry))
         }
-        wire.contentBytes = contentBytes
-        wire.sensitivity = sensitivity.bits
-        wire.judgedIn = judgedIn
-        wire.awaited = awaited
-        wire.earlierAuthors = earlierAuthors.map(\.bytes.field)
+        fields.add(12, contentBytes)
         if let origin {
-            wire.origin.custodian = origin.custodian.bytes.field
-            wire.origin.share = origin.share.bytes.field
-            wire.origin.transaction = origin.transaction.bytes.field
-            wire.origin.requester = (origin.requester?.bytes ?? []).field
-            wire.origin.contexts = origin.contexts.map(\.bytes.field)
+            var entry = WireSharedOrigin()
+            entry.custodian = origin.custodian.bytes.field
+            entry.share = origin.share.bytes.field
+            entry.transaction = origin.transaction.bytes.field
+            entry.requester = (origin.requester?.bytes ?? []).field
+            entry.contexts = origin.contexts.map(\.bytes.field)
+            fields.add(13, bytes: Wire.encode(entry))
         }
-        return Wire.encode(wire)
+        fields.add(14, UInt64(sensitivity.bits))
+        fields.add(15, UInt64(judgedIn))
+        for name in awaited { fields.add(16, bytes: Array(name.utf8)) }
+        for person in earlierAuthors { fields.add(17, person) }
+        return fields.bytes
     }
 
     /// The resource as it is served: the content with the server's edits.

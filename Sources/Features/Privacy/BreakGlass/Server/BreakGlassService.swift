@@ -196,7 +196,7 @@ package final class BreakGlassService: Sendable {
 
     /// What emergencies open of a patient's records for somebody.
     package func rules(of subject: Identifier, for caller: AccessCaller) -> [AccessRule] {
-        state.withLock { $0.rules[subject] ?? [] }.filter { $0.concerns(caller) }
+        state.withLock { $0.rules[subject] }?.filter { $0.concerns(caller) } ?? []
     }
 
     // MARK: Who is wanted
@@ -281,9 +281,10 @@ package final class BreakGlassService: Sendable {
     package func hold(on person: Identifier) -> NodeError? {
         let now = clock()
         let isHeld = state.withLock { state in
-            state.unreviewed.values.contains {
-                $0.person == person && $0.sinceMs + BreakGlassService.reviewMs <= now
-            }
+            !state.unreviewed.isEmpty
+                && state.unreviewed.values.contains {
+                    $0.person == person && $0.sinceMs + BreakGlassService.reviewMs <= now
+                }
         }
         guard isHeld else { return nil }
         return NodeError(
