@@ -28,7 +28,6 @@ let httpTypes: Target.Dependency = .product(name: "HTTPTypes", package: "swift-h
 let hummingbird: Target.Dependency = .product(name: "Hummingbird", package: "hummingbird")
 let hummingbirdCore: Target.Dependency = .product(name: "HummingbirdCore", package: "hummingbird")
 let nioTLS: Target.Dependency = .product(name: "NIOTLS", package: "swift-nio")
-let hummingbirdTLS: Target.Dependency = .product(name: "HummingbirdTLS", package: "hummingbird")
 let nioSSL: Target.Dependency = .product(name: "NIOSSL", package: "swift-nio-ssl")
 let httpClient: Target.Dependency = .product(name: "AsyncHTTPClient", package: "async-http-client")
 let lifecycle: Target.Dependency = .product(
@@ -40,7 +39,7 @@ let arguments: Target.Dependency = .product(
     name: "ArgumentParser", package: "swift-argument-parser")
 
 let nioHTTPTypes: Target.Dependency = .product(
-    name: "NIOHTTPTypes", package: "swift-nio-extras")
+    name: "NIOHTTPTypesHTTP1", package: "swift-nio-extras")
 
 /// The folders under Sources, from the bottom up. Imports point down only.
 enum Layer: String {
@@ -404,7 +403,7 @@ let api: [Target] = [
         settings: sizeOptimised),
     target(.api, "FHIRAPI", ["HTTPKit"]),
     target(.api, "LedgerAPI", ["HTTPKit"], settings: sizeOptimised),
-    target(.api, "PeerAPI", ["HTTPKit", "MemberCalls", hummingbirdTLS, lifecycle, nioSSL, nioTLS]),
+    target(.api, "PeerAPI", ["HTTPKit", "MemberCalls", lifecycle, nioSSL, nioTLS]),
     target(
         .api, "RecordsCLI", ["CLIKit", "CZlib", "FHIRPath", "FHIRXML"], settings: sizeOptimised),
     target(.api, "AdminCLI", ["QRCodes", "RecordsCLI"], settings: unoptimised),

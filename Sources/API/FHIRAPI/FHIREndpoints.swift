@@ -1,3 +1,6 @@
+import Identity
+import FeatureKit
+import AccessPolicy
 import NodeSupport
 package import HTTPKit
 import HTTPTypes
@@ -160,6 +163,12 @@ package enum FHIREndpoints: EndpointProvider {
 /// Answers the routes of `FHIREndpoints`.
 struct FHIRHandler: RouteHandler {
     let context: RouteContext
+
+    // The protocol's own are generic, and copy the context at each use.
+    var call: Call { context.call }
+    var caller: Caller { get throws { try context.call.requireCaller() } }
+    var reader: RecordReader { get throws { try context.handlers.reader(context.call) } }
+    var services: FeatureServices { context.handlers.node.services }
 
     /// Answers a write under the site's rules, such as required profiles.
     func checked(_ write: (FHIRHandler) async throws -> Response) async rethrows -> Response {

@@ -29,6 +29,7 @@ extension FHIRHandler {
 extension FHIRParameters {
     /// What `_summary` and `_elements` ask for. Refuses any other parameter.
     package func subsetOfRead() throws -> ResourceSubset? {
+        if rest.isEmpty { return nil }
         try requireOnly(ResourceSubset.parameterNames)
         do {
             return try ResourceSubset.requested(by: rest)

@@ -9,10 +9,12 @@ package import RecordStore
 /// Answers that carry one version of a resource, and the headers that name it.
 package enum ResourceResponse {
     static func headers(_ row: VersionRow) -> HTTPFields {
-        [
-            .eTag: row.etag, .lastModified: HTTPDate.format(row.lastUpdatedMs),
-            .cairnRecord: row.record.description,
-        ]
+        var fields = HTTPFields()
+        fields.reserveCapacity(16)
+        fields.append(HTTPField(name: .eTag, value: row.etag))
+        fields.append(HTTPField(name: .lastModified, value: HTTPDate.format(row.lastUpdatedMs)))
+        fields.append(HTTPField(name: .cairnRecord, value: row.record.description))
+        return fields
     }
 
     /// Adds headers for a shared copy's custodian and for the record's sensitivity classes.

@@ -123,10 +123,13 @@ package struct SearchLinks {
     /// - Parameter ignored: parameters that had no effect, and so stand in no link.
     package init(base: String, query: String, without ignored: Set<String> = []) {
         self.base = base
+        guard !ignored.isEmpty else {
+            self.query = query
+            return
+        }
         let kept = query.split(separator: "&", omittingEmptySubsequences: false).filter { pair in
-            ignored.isEmpty
-                || !ignored.contains(
-                    (try? QueryString.decode(pair.prefix { $0 != "=" }.utf8)) ?? "")
+            !ignored.contains(
+                (try? QueryString.decode(pair.prefix { $0 != "=" }.utf8)) ?? "")
         }
         self.query = kept.joined(separator: "&")
     }
@@ -169,7 +172,7 @@ enum SearchBundle {
             for version in versions {
                 writer.append(
                     BundleWriter.Entry(
-                        fullUrl: "\(base)/\(version.row.reference)",
+                        fullUrl: "\(base)/\(version.row.type)/\(version.row.fhirID)",
                         resource: try ResourceResponse.json(version, subset: subset),
                         searchMode: mode))
             }

@@ -3,9 +3,9 @@ import AccessPolicy
 import Console
 import ConsoleKit
 import FeatureKit
-package import HTTPKit
+import HTTPKit
 import HTTPTypes
-package import Hummingbird
+import Hummingbird
 import Identity
 import LedgerCore
 import NIOCore
@@ -16,9 +16,7 @@ import SignIn
 ///
 /// It replaces Hummingbird's router, so nothing can bypass it, and an unauthenticated request gets
 /// 401 whether or not its path exists, unless the route is open.
-package final class GatewayResponder: HTTPResponder {
-    package typealias Context = GatewayContext
-
+package final class GatewayResponder: Sendable {
     let authenticator: Authenticator
     let handlers: Handlers
     let budget: ByteBudget
@@ -46,10 +44,7 @@ package final class GatewayResponder: HTTPResponder {
     }
 
     /// Answers a request; every failure becomes an answer.
-    package func respond(to request: Request, context: GatewayContext) async throws -> Response {
-        try await respond(to: request, on: context.channel, from: nil)
-    }
-
+    ///
     /// - Parameter origin: of a request that another node of the member forwarded.
     func respond(
         to request: Request, on channel: any Channel, from origin: ForwardedOrigin?
@@ -237,9 +232,9 @@ package final class GatewayResponder: HTTPResponder {
     private static func isHostByte(_ byte: UInt8) -> Bool {
         switch byte {
         case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-            UInt8(ascii: "0")...UInt8(ascii: "9"):
+            UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "."), UInt8(ascii: ":"):
             true
-        default: "-._~%!$&'()*+,;=:[]".utf8.contains(byte)
+        default: "-_~%!$&'()*+,;=[]".utf8.contains(byte)
         }
     }
 

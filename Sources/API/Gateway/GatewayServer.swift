@@ -5,13 +5,12 @@ import Crypto
 import FHIRAPI
 package import FeatureKit
 package import HTTPKit
-import Hummingbird
-import HummingbirdCore
 import Identity
 import LedgerAPI
 import LedgerRuntime
 package import Logging
 import NIOCore
+import NIOSSL
 package import NodeSupport
 import ServiceLifecycle
 import SignIn
@@ -100,22 +99,14 @@ package struct GatewayServer: Service {
         try responder.authenticator.applications.open()
         try await Task.sleep(for: .milliseconds(untilStartMs))
         let certificate = responder.handlers.node.services.all(ServerCertificate.self).first
-        let application = Application(
-            responder: responder,
-            server: certificate.map { HTTPSChannel.server($0, channelConfiguration) }
-                ?? .http1(configuration: channelConfiguration),
-            configuration: ApplicationConfiguration(
-                address: .hostname(configuration.host, port: configuration.port),
-                serverName: nil, backlog: GatewayLimits.backlog,
-                availableConnectionsDelegate: MaximumAvailableConnections(
-                    GatewayLimits.connectionsMax, logger: quiet)),
-            onServerRunning: { channel in
-                let port = channel.localAddress?.port ?? configuration.port
-                lifecycle.move(to: .ready)
-                logger.info("serving", metadata: ["port": "\(port)"])
-                await onReady(port)
+        // Each connection takes the current certificate.
+        let server = HTTPServer(
+            connections,
+            tls: certificate.map { certificate in
+                { @Sendable in NIOSSLServerHandler(context: certificate.context) }
             },
-            logger: quiet)
+            isSecure: certificate != nil, clock: clock
+        ) { [responder] in try await responder.respond(to: $0, on: $1, from: nil) }
         do {
             // Also on cancellation after a node failure, or open connections would keep it alive.
             try await withTaskCancellationOrGracefulShutdownHandler {
@@ -123,7 +114,15 @@ package struct GatewayServer: Service {
                     group.addTask { [responder] in await responder.handlers.tendApplications() }
                     group.addTask { [logger] in try await certificate?.follow(logger) }
                     defer { group.cancelAll() }
-                    try await application.run()
+                    try await server.run(
+                        host: configuration.host, port: configuration.port,
+                        backlog: GatewayLimits.backlog,
+                        connectionsMax: GatewayLimits.connectionsMax, logger: logger
+                    ) { port in
+                        lifecycle.move(to: .ready)
+                        logger.info("serving", metadata: ["port": "\(port)"])
+                        await onReady(port)
+                    }
                 }
             } onCancelOrGracefulShutdown: {
                 lifecycle.move(to: .stopping)
@@ -144,22 +143,5 @@ package struct GatewayServer: Service {
         let startMs = UInt64(clamping: replays.startSeconds) * 1_000
         let now = clock()
         return startMs > now ? min(startMs - now, 1_000) : 0
-    }
-
-    /// Hummingbird's own lines are of no use to an operator; its errors are.
-    private var quiet: Logger {
-        var quiet = logger
-        quiet.logLevel = .error
-        return quiet
-    }
-
-    private var channelConfiguration: HTTP1Channel.Configuration {
-        HTTP1Channel.Configuration(
-            additionalChannelHandlers: [ConnectionKeeper(connections)],
-            idleTimeout: GatewayLimits.idleTimeout,
-            httpDecoderConfiguration: .init(
-                maxHeaderFieldSize: GatewayLimits.headerBytesMax,
-                maxHeaderListSize: GatewayLimits.headerBytesMax,
-                maxHeaderFieldCount: GatewayLimits.headerFieldsMax))
     }
 }

@@ -31,6 +31,7 @@ package struct PublicURL: Sendable {
     /// would make applications and browsers send tokens and cookies in the clear.
     func seen(_ head: HTTPRequest) -> String {
         let url = Origin.url(head)
+        guard let said else { return url }
         let secure = "https\(url.dropFirst("http".count))".lowercased()
         return secure == said ? secure : url
     }

@@ -4,6 +4,8 @@ struct RouteTree: Sendable {
     private struct Node {
         /// Indices into `nodes`.
         var literals: [String: Int] = [:]
+        /// No literal has more bytes, so most ids need no look-up.
+        var longest = 0
         var placeholder: Int?
         /// Those whose pattern ends here.
         var endpoints: [Endpoint] = []
@@ -30,6 +32,7 @@ struct RouteTree: Sendable {
             case .literal(let text):
                 place = nodes[parent].literals[text] ?? nodes.count
                 nodes[parent].literals[text] = place
+                nodes[parent].longest = max(nodes[parent].longest, text.utf8.count + "24".count)
                 // Some clients escape the dollar sign of an operation's name.
                 if text.hasPrefix("$") { nodes[parent].literals["%24\(text.dropFirst())"] = place }
             }
@@ -45,7 +48,8 @@ struct RouteTree: Sendable {
     ) -> Endpoint? {
         guard let segment = path.first else { return nodes[place].endpoints.first(where: isWanted) }
         // Literals are ASCII, and strings compare equal to their Unicode equivalents.
-        if let next = nodes[place].literals[segment], segment.utf8.allSatisfy({ $0 < 0x80 }),
+        if segment.utf8.count <= nodes[place].longest, let next = nodes[place].literals[segment],
+            segment.utf8.allSatisfy({ $0 < 0x80 }),
             let found = first(at: path.dropFirst(), below: next, where: isWanted)
         {
             return found

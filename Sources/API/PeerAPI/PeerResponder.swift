@@ -16,9 +16,7 @@ import Replication
 /// The pipeline for peer requests: check the certificate, route and respond.
 ///
 /// An unknown peer can only fetch the genesis and, with an invitation, ask to join.
-package struct PeerResponder: HTTPResponder {
-    typealias Context = GatewayContext
-
+package struct PeerResponder: Sendable {
     package let node: CairnNode
     let closing: PeerClosing
     let connections: OpenConnections
@@ -81,10 +79,10 @@ package struct PeerResponder: HTTPResponder {
         }
     }
 
-    func respond(to request: Request, context: GatewayContext) async throws -> Response {
+    func respond(to request: Request, on channel: any Channel) async throws -> Response {
         var response: Response
         do {
-            response = try await answer(request, context)
+            response = try await answer(request, channel)
         } catch {
             response = PeerProblem.response(error)
             logger.notice(
@@ -96,12 +94,12 @@ package struct PeerResponder: HTTPResponder {
         return response
     }
 
-    private func answer(_ request: Request, _ context: GatewayContext) async throws -> Response {
-        guard let shown = try await context.channel.nioSSL_peerCertificate().get() else {
+    private func answer(_ request: Request, _ channel: any Channel) async throws -> Response {
+        guard let shown = try await channel.nioSSL_peerCertificate().get() else {
             throw PeerRefusal(.malformed, "the peer presented no certificate")
         }
         let der = try shown.toDERBytes()
-        let call = PeerCall(request: request, certificate: der, channel: context.channel)
+        let call = PeerCall(request: request, certificate: der, channel: channel)
         for provider in providers {
             if let response = try await provider.answer(call, self) { return response }
         }
@@ -113,11 +111,11 @@ package struct PeerResponder: HTTPResponder {
             throw NodeError(.notFound, "no peer endpoint exists at this path")
         }
         if route.isForGuests, name == nil { return try await guest(route, der, request) }
-        let peer = try await peer(der, on: context.channel)
+        let peer = try await peer(der, on: channel)
         if case .fragments = route, name == nil {
-            return try await fragments(request, of: peer, on: context.channel)
+            return try await fragments(request, of: peer, on: channel)
         }
-        let ledger = try name.map { try channel($0, for: peer) } ?? node.main
+        let ledger = try name.map { try self.channel($0, for: peer) } ?? node.main
         return try await answer(route, request, from: peer, on: ledger)
     }
 

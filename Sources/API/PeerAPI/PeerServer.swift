@@ -1,9 +1,5 @@
 package import FeatureKit
 import HTTPKit
-import HTTPTypes
-import Hummingbird
-import HummingbirdCore
-import HummingbirdTLS
 import Identity
 import LedgerRuntime
 package import Logging
@@ -50,41 +46,28 @@ package struct PeerServer: Service {
     package func run() async throws {
         let closing = PeerClosing()
         let connections = OpenConnections(comfortable: GatewayLimits.peerConnectionsComfortable)
-        var quiet = logger
-        quiet.logLevel = .error
-        let application = Application(
-            responder: PeerResponder(
-                node: node, closing: closing, connections: connections, logger: logger,
-                clock: clock),
-            server: try .tls(
-                .http1(
-                    configuration: HTTP1Channel.Configuration(
-                        additionalChannelHandlers: [ConnectionKeeper(connections)],
-                        idleTimeout: GatewayLimits.idleTimeout,
-                        httpDecoderConfiguration: .init(
-                            maxHeaderFieldSize: GatewayLimits.headerBytesMax,
-                            maxHeaderListSize: GatewayLimits.headerBytesMax,
-                            maxHeaderFieldCount: GatewayLimits.headerFieldsMax))),
-                configuration: TLSChannelConfiguration(
-                    tlsConfiguration: try tlsConfiguration(),
+        let responder = PeerResponder(
+            node: node, closing: closing, connections: connections, logger: logger, clock: clock)
+        let context = try NIOSSLContext(configuration: tlsConfiguration())
+        let server = HTTPServer(
+            connections,
+            tls: {
+                NIOSSLServerHandler(
+                    context: context,
                     customVerificationCallback: { _, promise in
                         promise.succeed(.certificateVerified)
-                    })),
-            configuration: ApplicationConfiguration(
-                address: .hostname(host, port: port), serverName: nil,
-                backlog: GatewayLimits.peerConnectionsMax,
-                availableConnectionsDelegate: MaximumAvailableConnections(
-                    GatewayLimits.peerConnectionsMax, logger: quiet)),
-            onServerRunning: { channel in
-                let port = channel.localAddress?.port ?? port
-                logger.info("listening for peers", metadata: ["port": "\(port)"])
-                await onReady(port)
-            },
-            logger: quiet)
+                    })
+            }, isSecure: false, clock: clock, respond: responder.respond)
         do {
             // Also on cancellation after a node failure, or open connections would keep it alive.
             try await withTaskCancellationOrGracefulShutdownHandler {
-                try await application.run()
+                try await server.run(
+                    host: host, port: port, backlog: GatewayLimits.peerConnectionsMax,
+                    connectionsMax: GatewayLimits.peerConnectionsMax, logger: logger
+                ) { port in
+                    logger.info("listening for peers", metadata: ["port": "\(port)"])
+                    await onReady(port)
+                }
             } onCancelOrGracefulShutdown: {
                 closing.close()
                 for ledger in node.ledgers.opened + [node.main] { ledger.engine.heads.close() }

@@ -58,9 +58,10 @@ package enum SecretFile {
     static func readAll(
         _ descriptor: Int32, path: String
     ) throws(KeyFileError) -> [UInt8] {
-        var bytes = [UInt8](repeating: 0, count: sizeBytesMax + 1)
+        var bytes = [UInt8](repeating: 0, count: 4_096)
         var length = 0
-        while length < bytes.count {
+        while length <= sizeBytesMax {
+            if length == bytes.count { bytes += repeatElement(0, count: length) }
             let start = length
             let count = bytes.withUnsafeMutableBytes {
                 posixRead(descriptor, UnsafeMutableRawBufferPointer(rebasing: $0[start...]))

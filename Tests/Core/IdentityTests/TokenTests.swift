@@ -223,16 +223,17 @@ import Testing
 
     @Test func theCacheIsBoundedAndForgetsTheOldest() {
         var cache = TokenCache(capacity: 3)
-        func claims(_ seed: UInt64, expires: Int64 = 1_000) -> TokenClaims {
-            TokenClaims(
+        func claims(_ seed: UInt64, expires: Int64 = 1_000) -> TokenCache.Entry {
+            let claims = TokenClaims(
                 network: .zero, person: .test(seed), member: .test(1), node: .test(1),
                 audience: "a", issuedSeconds: 0, expiresSeconds: expires, id: .test(seed))
+            return .init(start: "", token: VerifiedToken(claims: claims, evidence: .zero))
         }
         func name(_ seed: UInt64) -> LedgerCore.Digest { .sha256([UInt8(seed)]) }
         for seed in 1...5 as ClosedRange<UInt64> { cache.insert(name(seed), claims(seed)) }
         #expect(cache.count == 3)
         #expect(cache.find(name(2), nowSeconds: 0) == nil)
-        #expect(cache.find(name(3), nowSeconds: 0)?.person == .test(3))
+        #expect(cache.find(name(3), nowSeconds: 0)?.token.claims.person == .test(3))
         #expect(cache.find(name(5), nowSeconds: 1_000) == nil)
         #expect(cache.count == 2)
         for seed in 6...200 as ClosedRange<UInt64> {
@@ -240,6 +241,19 @@ import Testing
             cache.insert(name(5), claims(5))
             #expect(cache.count <= 3)
         }
+    }
+
+    @Test func aCachedSignatureCoversNoOtherText() throws {
+        _ = try verify(token)
+        let bytes = Array(token.utf8)
+        for place in bytes.indices {
+            var altered = bytes
+            altered[place] ^= 1
+            #expect(throws: TokenError.self) {
+                try verify(String(decoding: altered, as: UTF8.self))
+            }
+        }
+        #expect(!"K".hasSameBytes("\u{212A}") && !"K\u{212A}".hasSameBytes("\u{212A}K"))
     }
 
     @Test func aCachedTokenIsVerifiedOnce() throws {

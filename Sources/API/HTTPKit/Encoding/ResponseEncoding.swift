@@ -10,24 +10,27 @@ import Synchronization
 package struct ResponseEncoding: Sendable {
     private let isXML: Bool
     private let isPretty: Bool
-    private let acceptsGzip: Bool
+    private let acceptEncoding: String?
+    private var acceptsGzip: Bool { ContentNegotiation.acceptsGzip(acceptEncoding) }
     private let target: RequestTarget
 
     /// - Parameter format: the `_format` that the handler saw, which may come from a posted form.
     package init(_ head: HTTPRequest, _ target: RequestTarget, format: String? = nil) {
         self.target = target
         guard target.isFHIR else {
-            (isXML, isPretty, acceptsGzip) = (false, false, false)
+            (isXML, isPretty, acceptEncoding) = (false, false, nil)
             return
         }
         // One by one: an error about another parameter is in the requested format too.
-        let pairs = (target.query ?? "").split(separator: "&")
-            .filter { $0.hasPrefix("_format=") || $0.hasPrefix("_pretty=") }
-            .flatMap { (try? QueryString.pairs(String($0))) ?? [] }
+        let pairs = (target.query ?? "").utf8.split(separator: UInt8(ascii: "&")).map(
+            Substring.init
+        )
+        .filter { $0.hasPrefix("_format=") || $0.hasPrefix("_pretty=") }
+        .flatMap { (try? QueryString.pairs(String($0))) ?? [] }
         let format = format ?? pairs.last { $0.name == "_format" && !$0.value.isEmpty }?.value
         isXML = ContentNegotiation.format(format, accept: head.headerFields.value(.accept)) == .xml
         isPretty = pairs.last { $0.name == "_pretty" }?.value == "true"
-        acceptsGzip = ContentNegotiation.acceptsGzip(head.headerFields.value(.acceptEncoding))
+        acceptEncoding = head.headerFields.value(.acceptEncoding)
     }
 
     /// The response as the client gets it.
@@ -50,7 +53,7 @@ package struct ResponseEncoding: Sendable {
         else { return response }
         if isCompressible { response.vary(by: "Accept-Encoding") }
         let isIndented = isPretty && size <= GatewayLimits.prettyBytesMax
-        let isGzip = acceptsGzip && isCompressible
+        let isGzip = isCompressible && acceptsGzip
         guard isXML || isIndented || isGzip else { return response }
         // The JSON and the XML are in memory together.
         if isXML { try await lease?.reserve(2 * size) }

@@ -39,7 +39,8 @@ package struct JSONLogHandler: LogHandler {
 
     /// Writes one line.
     package func log(event: LogEvent) {
-        var writer = begin(event.level, "\(event.message)")
+        var writer = begin()
+        writer.raw(heading(event.level, "\(event.message)"))
         let all = metadata.merging(metadataProvider?.get() ?? [:]) { _, new in new }
             .merging(event.metadata ?? [:]) { _, new in new }
         for (key, value) in all.sorted(by: { $0.key < $1.key }) {
@@ -50,22 +51,28 @@ package struct JSONLogHandler: LogHandler {
         sink.write(writer.bytes + [UInt8(ascii: "\n")])
     }
 
-    /// Queues a line at level `info`, without the cost of a dictionary of metadata.
-    func logSoon(_ message: String, members: (inout JSONWriter) -> Void) {
-        var writer = begin(.info, message)
+    /// Queues a line without the cost of a dictionary of metadata. A `heading` comes first.
+    func logSoon(members: (inout JSONWriter) -> Void) {
+        var writer = begin()
         members(&writer)
         writer.endObject()
-        sink.writeSoon(writer.bytes + [UInt8(ascii: "\n")])
+        sink.writeSoon(writer.bytes)
     }
 
-    private func begin(_ level: Logger.Level, _ message: String) -> JSONWriter {
+    private func begin() -> JSONWriter {
         var writer = JSONWriter(capacityBytes: 256)
         writer.beginObject()
         writer.member("time", Instant.format(Int64(clamping: clock())))
+        return writer
+    }
+
+    /// The members that follow the time.
+    func heading(_ level: Logger.Level, _ message: String) -> [UInt8] {
+        var writer = JSONWriter()
         writer.member("level", level.rawValue)
         writer.member("logger", label)
         writer.member("message", message)
-        return writer
+        return writer.bytes
     }
 
     /// Numbers and booleans stay what they are.

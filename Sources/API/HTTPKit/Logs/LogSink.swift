@@ -38,10 +38,13 @@ package final class LogSink: Sendable {
 
     deinit { file.withLock { if $0.descriptor >= 0 { _ = close($0.descriptor) } } }
 
-    /// Queues a line, to be written with others on another thread.
+    /// Queues a line without its line break, to be written with others on another thread.
     func writeSoon(_ line: [UInt8]) {
         let waitingBytes = pending.withLock { pending in
-            defer { pending += line }
+            defer {
+                pending += line
+                pending.append(UInt8(ascii: "\n"))
+            }
             return pending.count
         }
         if waitingBytes == 0 {

@@ -37,12 +37,14 @@ package final class RequestObserver: Sendable {
     private let series: RequestSeries
     /// The logger's handler, if it takes the lines of ordinary requests directly.
     private let lines: JSONLogHandler?
+    private let heading: [UInt8]
 
     package init(logger: Logger, metrics: PrometheusRegistry) {
         self.logger = logger
         self.metrics = metrics
         series = RequestSeries(metrics)
         lines = logger.logLevel <= .info ? logger.handler as? JSONLogHandler : nil
+        heading = lines?.heading(.info, "request") ?? []
     }
 
     package func observe(_ record: RequestRecord, took: Duration) {
@@ -54,21 +56,20 @@ package final class RequestObserver: Sendable {
         instruments.seconds.record(seconds)
         instruments.bytesIn.increment(by: Int64(record.bytesIn))
         instruments.bytesOut.increment(by: Int64(record.bytesOut))
-        log(record, ms: (seconds * 100_000).rounded() / 100)
+        log(record, instruments, ms: (seconds * 100_000).rounded() / 100)
     }
 
-    private func log(_ record: RequestRecord, ms: Double) {
-        let person = record.person.map { String($0.description.prefix(8)) }
+    private func log(_ record: RequestRecord, _ kind: RequestSeries.Instruments, ms: Double) {
+        let person = record.person.map { String(Substring($0.description.utf8.prefix(8))) }
         if let lines, record.status < 500, !record.isInterrupted {
-            return lines.logSoon("request") { line in
-                line.member("method", record.methodName)
+            return lines.logSoon { line in
+                line.raw(heading)
+                line.raw(kind.logged.method)
                 line.key("ms")
                 line.raw(ms.description.utf8)
                 if let person { line.member("person", person) }
                 line.member("request", record.id)
-                line.member("route", record.pattern)
-                line.key("status")
-                line.integer(record.status)
+                line.raw(kind.logged.routeAndStatus)
             }
         }
         var metadata: Logger.Metadata = [

@@ -1,3 +1,4 @@
+import FHIR
 import Synchronization
 
 /// The instruments of requests of one kind, looked up by name once.
@@ -15,6 +16,8 @@ final class RequestSeries: Sendable {
         let seconds: HistogramInstrument
         let bytesIn: CounterInstrument
         let bytesOut: CounterInstrument
+        /// The members of its log line that every such request has.
+        let logged: (method: [UInt8], routeAndStatus: [UInt8])
     }
 
     private let metrics: PrometheusRegistry
@@ -26,13 +29,19 @@ final class RequestSeries: Sendable {
     func instruments(_ kind: Kind) -> Instruments {
         if let found = known.withLock({ $0[kind] }) { return found }
         let route = [("route", kind.pattern), ("method", kind.method)]
+        var (method, end) = (JSONWriter(), JSONWriter())
+        method.member("method", kind.method)
+        end.member("route", kind.pattern)
+        end.key("status")
+        end.integer(kind.status)
         let made = Instruments(
             count: metrics.counter(
                 "cairn_http_requests_total", route + [("status", String(kind.status))]),
             seconds: metrics.histogram(
                 "cairn_http_request_seconds", route, bounds: HistogramInstrument.secondsBounds),
             bytesIn: metrics.counter("cairn_http_request_bytes_total"),
-            bytesOut: metrics.counter("cairn_http_response_bytes_total"))
+            bytesOut: metrics.counter("cairn_http_response_bytes_total"),
+            logged: (method.bytes, end.bytes))
         known.withLock { known in
             if known.count < GatewayLimits.metricSeriesMax { known[kind] = made }
         }

@@ -87,7 +87,7 @@ package final class Authenticator: Sendable {
         if fields.count == 1, let token = Authenticator.credentials(fields[0], "dpop") {
             return try applying(token, head, isBound: true, nowMs: nowMs)
         }
-        guard fields.count == 1, let token = Authenticator.credentials(fields[0], "bearer")
+        guard fields.count == 1, var token = Authenticator.credentials(fields[0], "bearer")
         else {
             throw Authenticator.refusal(
                 "authentication is required",
@@ -95,7 +95,7 @@ package final class Authenticator: Sendable {
                     + "the request with a wallet key (RFC 9421)")
         }
         // A person's token is a JWT, an application's is not.
-        return token.utf8.contains(UInt8(ascii: "."))
+        return token.withUTF8 { $0.contains(UInt8(ascii: ".")) }
             ? try bearing(token, nowMs: nowMs)
             : try applying(token, head, isBound: false, nowMs: nowMs)
     }
@@ -218,11 +218,15 @@ package final class Authenticator: Sendable {
 
     /// The credentials of `Bearer …` (RFC 6750 section 2.1) or `DPoP …`; the scheme in any case.
     private static func credentials(_ value: String, _ scheme: String) -> String? {
-        let blank = UInt8(ascii: " ")
-        guard let end = value.utf8.firstIndex(of: blank), value[..<end].lowercased() == scheme
-        else { return nil }
-        let token = value.utf8[end...].drop { $0 == blank }
-        return token.isEmpty ? nil : String(Substring(token))
+        var value = value
+        return value.withUTF8 { bytes in
+            let blank = UInt8(ascii: " ")
+            guard let end = bytes.firstIndex(of: blank),
+                bytes[..<end].elementsEqual(scheme.utf8, by: { $0 | 0x20 == $1 }),
+                let start = bytes[end...].firstIndex(where: { $0 != blank })
+            else { return nil }
+            return String(decoding: bytes[start...], as: UTF8.self)
+        }
     }
 
     /// The `WWW-Authenticate` value for a rejected token; `nil` if none was sent. Some clients

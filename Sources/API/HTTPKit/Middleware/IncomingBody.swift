@@ -41,7 +41,6 @@ package final class IncomingBody: Sendable {
         signature: ParsedRequestSignature?, budget: ByteBudget, transfers: Transfers,
         channel: any Channel, clock: @escaping @Sendable () -> UInt64
     ) {
-        owner = tenant?.description ?? "strangers"
         self.stream = stream
         self.signature = signature
         self.budget = budget
@@ -51,6 +50,7 @@ package final class IncomingBody: Sendable {
         isAwaitingContinue = head.headerFields.value(.expect)?.lowercased() == "100-continue"
         announcedBytes = head.headerFields.value(.contentLength).flatMap { Int($0) }
         isAnnounced = (announcedBytes ?? 0) > 0 || head.headerFields.value(.transferEncoding) != nil
+        owner = isAnnounced ? tenant?.description ?? "strangers" : ""
     }
 
     /// Bytes read so far.

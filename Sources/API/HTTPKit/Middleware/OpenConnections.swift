@@ -16,6 +16,10 @@ package final class OpenConnections: Sendable {
         var idleSince: UInt64?
         /// Whose request that is: a person, or a member's node.
         var holder: Identifier?
+
+        mutating func set(idleSince: UInt64?, holder: Identifier?) {
+            (self.idleSince, self.holder) = (idleSince, holder)
+        }
     }
 
     private struct State {
@@ -66,8 +70,7 @@ package final class OpenConnections: Sendable {
                 let own = state.connections.values.count { $0.holder == holder }
                 guard own < onesMax else { return false }
             }
-            state.connections[ObjectIdentifier(channel)]?.idleSince = nil
-            state.connections[ObjectIdentifier(channel)]?.holder = holder
+            state.connections[ObjectIdentifier(channel)]?.set(idleSince: nil, holder: holder)
             return true
         }
         guard isRoom else {
@@ -91,8 +94,7 @@ package final class OpenConnections: Sendable {
     func rest(_ channel: any Channel) {
         state.withLock { state in
             state.clock += 1
-            state.connections[ObjectIdentifier(channel)]?.idleSince = state.clock
-            state.connections[ObjectIdentifier(channel)]?.holder = nil
+            state.connections[ObjectIdentifier(channel)]?.set(idleSince: state.clock, holder: nil)
         }
     }
 }

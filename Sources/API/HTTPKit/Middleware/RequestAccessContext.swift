@@ -109,7 +109,7 @@ extension PurposeOfUse {
 
     /// The caller's default purpose.
     package static func usual(for caller: Caller) -> PurposeOfUse {
-        own(of: caller).first ?? .treat
+        usual(for: caller.roles) ?? .treat
     }
 
     /// A list of codes as they stand in the header.

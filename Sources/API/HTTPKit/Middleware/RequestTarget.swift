@@ -5,7 +5,10 @@ package struct RequestTarget: Sendable, Equatable {
     package let query: String?
 
     package init(_ target: String) {
-        guard let mark = target.utf8.firstIndex(of: UInt8(ascii: "?")) else {
+        var target = target
+        guard target.withUTF8({ $0.contains(UInt8(ascii: "?")) }),
+            let mark = target.utf8.firstIndex(of: UInt8(ascii: "?"))
+        else {
             (path, query) = (target, nil)
             return
         }

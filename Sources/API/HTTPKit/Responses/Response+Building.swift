@@ -15,13 +15,15 @@ extension Response {
         HTTPField(name: .cacheControl, value: "no-store"),
         HTTPField(name: .xContentTypeOptions, value: "nosniff"),
     ]
+    private static let fhirType = HTTPField(name: .contentType, value: fhirJSON)
     /// Room for the fields that a response gains on its way out.
     private static let addedFields = 7
 
     private static func guarded(_ headers: HTTPFields, mediaType: String) -> HTTPFields {
         var headers = headers
         headers.reserveCapacity(headers.count + addedFields)
-        headers.set(HTTPField(name: .contentType, value: mediaType))
+        headers.set(
+            mediaType == fhirJSON ? fhirType : HTTPField(name: .contentType, value: mediaType))
         for field in guards { headers.set(field) }
         return headers
     }

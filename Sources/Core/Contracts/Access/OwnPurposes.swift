@@ -13,6 +13,11 @@ extension PurposeOfUse {
         ([.administrator, .auditor, .privacyOfficer, .supplyChainOfficer], [.hoperat]),
     ]
 
+    /// The first of `own(of:)`.
+    package static func usual(for roles: [Role]) -> PurposeOfUse? {
+        byRoles.first { roles.contains(where: $0.holders.contains) }?.purposes.first
+    }
+
     /// The purposes of use allowed for these roles, the default first.
     package static func own(of roles: Set<Role>) -> [PurposeOfUse] {
         byRoles.filter { !$0.holders.isDisjoint(with: roles) }.flatMap { $0.purposes }

@@ -20,7 +20,7 @@ package final class TokenVerifier: Sendable {
     package static let sizeBytesMax = 4_096
     /// How far another node's clock may run ahead.
     package static let skewSeconds: Int64 = 5
-    /// About 300 bytes each: 1.3 MB. A member's people at work at the same time.
+    /// About 900 bytes each: 3.7 MB. A member's people at work at the same time.
     package static let cacheCapacityStandard = 4_096
 
     private let network: LedgerCore.Digest
@@ -58,19 +58,28 @@ package final class TokenVerifier: Sendable {
         _ token: String, nowMs: Int64, audience: String
     ) throws(TokenError) -> VerifiedToken {
         guard token.utf8.count <= TokenVerifier.sizeBytesMax else { throw .oversize }
-        let evidence = LedgerCore.Digest.sha256(Array(token.utf8))
-        let nowSeconds = nowMs / 1_000
-        let claims: TokenClaims
-        if let known = cache.withLock({ $0.find(evidence, nowSeconds: nowSeconds) }) {
-            claims = known
-        } else {
-            claims = try check(token)
-            try checkTimes(claims, nowSeconds: nowSeconds)
-            cache.withLock { $0.insert(evidence, claims) }
+        var text = token
+        let (start, name) = text.withUTF8 { bytes in
+            let cut = max(bytes.count - TokenCache.secretCharacters, 0)
+            return (
+                String(decoding: bytes[..<cut], as: UTF8.self),
+                LedgerCore.Digest.sha256(Array(bytes[cut...]))
+            )
         }
-        try checkTimes(claims, nowSeconds: nowSeconds)
-        guard claims.audience.utf8.elementsEqual(audience.utf8) else { throw .wrongAudience }
-        return VerifiedToken(claims: claims, evidence: evidence)
+        let nowSeconds = nowMs / 1_000
+        let verified: VerifiedToken
+        if let known = cache.withLock({ $0.find(name, nowSeconds: nowSeconds) }),
+            known.start.hasSameBytes(start)
+        {
+            verified = known.token
+        } else {
+            verified = VerifiedToken(claims: try check(token), evidence: .sha256(Array(token.utf8)))
+            try checkTimes(verified.claims, nowSeconds: nowSeconds)
+            cache.withLock { $0.insert(name, .init(start: start, token: verified)) }
+        }
+        try checkTimes(verified.claims, nowSeconds: nowSeconds)
+        guard audience.hasSameBytes(verified.claims.audience) else { throw .wrongAudience }
+        return verified
     }
 
     /// The checks that depend on neither the time nor the audience.

@@ -1,0 +1,183 @@
+import HTTPTypes
+import LedgerCore
+import NIOCore
+import NIOHTTP1
+import NIOHTTPTypes
+import NIOHTTPTypesHTTP1
+
+/// A connection on its event loop, behind NIO's HTTP/1.1 parser and encoder: queues the requests,
+/// reports to ``OpenConnections``, and closes when idle or when the server stops.
+final class ConnectionHandler: ChannelDuplexHandler {
+    typealias InboundIn = HTTPServerRequestPart
+    typealias OutboundIn = HTTPResponsePart
+    typealias OutboundOut = HTTPServerResponsePart
+
+    private let requests: RequestQueue
+    private let connections: OpenConnections
+    private let isSecure: Bool
+    /// Writes below the encoder; `nil` once the connection is closed.
+    private var wire: ChannelHandlerContext?
+    /// The last request's header fields. Most come again, and are then not validated again.
+    private var lastFields: [HTTPField] = []
+    private var last: (head: HTTPRequestHead, request: HTTPRequest)?
+    /// Requests whose answers have not ended.
+    private var underWay = 0
+    private var isReading = false
+    private var isStopping = false
+    private var hasAnswered = false
+    private var lastActive = NIODeadline.now()
+    private var timer: Scheduled<Void>?
+
+    init(
+        _ requests: RequestQueue, _ connections: OpenConnections, isSecure: Bool,
+        encoder: ChannelHandlerContext
+    ) {
+        (self.requests, self.connections, self.isSecure) = (requests, connections, isSecure)
+        wire = encoder
+    }
+
+    func handlerAdded(context: ChannelHandlerContext) {
+        connections.opened(context.channel)
+        closeIfIdle(context)
+    }
+
+    func handlerRemoved(context: ChannelHandlerContext) {
+        timer?.cancel()
+        (timer, wire) = (nil, nil)
+        connections.closed(context.channel)
+        requests.close()
+    }
+
+    /// The time that a complete request's answer takes does not count.
+    private func closeIfIdle(_ context: ChannelHandlerContext) {
+        let since = underWay > 0 && !isReading ? .now() : lastActive
+        let deadline = since + GatewayLimits.idleTimeout
+        guard .now() < deadline else { return context.close(promise: nil) }
+        timer = context.eventLoop.assumeIsolated().scheduleTask(deadline: deadline) {
+            self.closeIfIdle(context)
+        }
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if event is ChannelShouldQuiesceEvent {
+            isStopping = true
+            if underWay == 0 { closeWhenSent(.all, within: GatewayLimits.transferGrace) }
+        } else if case ChannelEvent.inputClosed = event {
+            requests.close()
+        }
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        // Complete requests are still answered: TLS reports a half-closed socket as an error.
+        requests.close(isMalformed: error is HTTPParserError)
+    }
+
+    /// Closes once the responses so far are sent, or their time is up.
+    func closeWhenSent(_ mode: CloseMode, within limit: TimeAmount) {
+        guard let wire else { return }
+        guard hasAnswered else { return wire.close(promise: nil) }
+        let channel = wire.channel
+        let timeout = channel.eventLoop.scheduleTask(in: limit) { channel.close(promise: nil) }
+        channel.closeFuture.whenComplete { _ in timeout.cancel() }
+        wire.writeAndFlush(NIOAny(ByteBuffer())).flatMap { channel.close(mode: mode) }
+            .whenFailure { _ in channel.close(promise: nil) }
+    }
+
+    // MARK: Requests
+
+    func read(context: ChannelHandlerContext) { if requests.mayRead() { context.read() } }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        lastActive = .now()
+        switch Self.unwrapInboundIn(data) {
+        case .head(let head):
+            do { requests.add(.head(try request(head))) } catch {
+                return requests.close(isMalformed: true)
+            }
+            // The connection counts as idle until the request is authenticated.
+            if underWay == 0 { connections.rest(context.channel) }
+            underWay += 1
+            isReading = true
+        case .body(let bytes): requests.add(.body(bytes))
+        case .end:
+            isReading = false
+            requests.add(.end)
+        }
+    }
+
+    func channelReadComplete(context: ChannelHandlerContext) { requests.wake() }
+
+    private func request(_ head: HTTPRequestHead) throws -> HTTPRequest {
+        guard head.uri.utf8.first == UInt8(ascii: "/") else {
+            return try HTTPRequest(head, secure: isSecure, splitCookie: false)
+        }
+        if let last, last.head.method == head.method,
+            last.head.headers.elementsEqual(
+                head.headers, by: { $0.name == $1.name && $0.value.hasSameBytes($1.value) })
+        {
+            var request = last.request
+            request.path = head.uri
+            return request
+        }
+        var (authority, fields): (String?, HTTPFields) = (nil, [:])
+        fields.reserveCapacity(head.headers.count)
+        for (place, (name, value)) in head.headers.enumerated() {
+            let field = try field(name, value, at: place)
+            if authority == nil, field.name == .secondHost {
+                authority = value
+            } else {
+                fields.append(field)
+            }
+        }
+        lastFields.removeLast(lastFields.count - head.headers.count)
+        let request = HTTPRequest(
+            method: try .init(head.method), scheme: isSecure ? "https" : "http",
+            authority: authority,
+            path: head.uri, headerFields: fields)
+        last = (head, request)
+        return request
+    }
+
+    private func field(_ name: String, _ value: String, at place: Int) throws -> HTTPField {
+        if place < lastFields.count, lastFields[place].name.rawName == name,
+            lastFields[place].value.hasSameBytes(value)
+        {
+            return lastFields[place]
+        }
+        guard let name = HTTPField.Name(name) else { throw HTTPParserError.invalidHeaderToken }
+        let field = HTTPField(name: name, value: value)
+        if place < lastFields.count { lastFields[place] = field } else { lastFields.append(field) }
+        return field
+    }
+
+    // MARK: Responses
+
+    /// Sends a whole response that is encoded already.
+    func send(_ response: ByteBuffer, promise: EventLoopPromise<Void>?) {
+        guard let wire else { return promise?.fail(ChannelError.ioOnClosedChannel) ?? () }
+        wire.writeAndFlush(NIOAny(response), promise: promise)
+        endResponse(wire)
+    }
+
+    func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
+        switch Self.unwrapOutboundIn(data) {
+        case .head(let head):
+            context.write(Self.wrapOutboundOut(.head(.init(head))), promise: promise)
+        case .body(let bytes):
+            context.write(Self.wrapOutboundOut(.body(.byteBuffer(bytes))), promise: promise)
+        case .end(let trailers):
+            context.writeAndFlush(
+                Self.wrapOutboundOut(.end(trailers.map { .init($0) })), promise: promise)
+            endResponse(context)
+        }
+    }
+
+    private func endResponse(_ context: ChannelHandlerContext) {
+        hasAnswered = true
+        underWay = max(underWay - 1, 0)
+        guard underWay == 0 else { return }
+        lastActive = .now()
+        connections.rest(context.channel)
+        if isStopping { closeWhenSent(.all, within: GatewayLimits.transferGrace) }
+    }
+}
