@@ -156,7 +156,7 @@ timed="^(NodeTests|GatewayTests|$features)\.(?!OrphanModel)|VaultTests\.|CairnHT
 check_benchmarks() {
     step "benchmarks"
     "$products/cairn-micro" no-such-case >/dev/null && Scripts/install-packages.sh --valgrind &&
-        Benchmarks/instructions.py "$products/cairn" 2>&1 | tee -a "$results"
+        Benchmarks/instructions.py --check "$products/cairn" 2>&1 | tee -a "$results"
 }
 
 step "test"
