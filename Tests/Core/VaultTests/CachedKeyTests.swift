@@ -22,7 +22,7 @@ import Testing
         case .deletion: try keystore.delete([locator])
         case .atThePrimary:
             try keystore.mirror(
-                [KeyValueRow(key: Keystore.slotKey(locator), value: nil)], durable: false)
+                [KeyValueRow(Keystore.slotKey(locator), nil)], durable: false)
         }
         #expect(cached == nil)
         await #expect(throws: VaultError.unknown(locator: locator)) {
