@@ -34,8 +34,7 @@ package final class NodeSecrets: Sendable {
     /// Goes over to another storage root key, in vault and index.
     package typealias StorageMove = @Sendable (SymmetricKey) throws -> Void
 
-    /// Between the steps of a rotation, and between looks for a request.
-    private static let pauseMs = (rotating: 200, idle: 1_000)
+    private static let pauseMs = 200
     /// Retry delay after a failure, such as a full disk.
     private static let retryMs = 5_000
     /// The reservation key's lifetime, a month, which bounds the use of a stolen one.
@@ -86,10 +85,9 @@ package final class NodeSecrets: Sendable {
     /// Works in the background until it is cancelled.
     package func run(_ storage: StorageMove) async {
         while !Task.isCancelled {
-            var pauseMs = NodeSecrets.pauseMs.idle
+            var pauseMs = NodeSecrets.pauseMs
             do {
                 try tend(storage)
-                if !keys.next.isEmpty { pauseMs = NodeSecrets.pauseMs.rotating }
                 state.withLock { $0.problem = nil }
             } catch {
                 state.withLock {
