@@ -17,6 +17,7 @@ rich = tester.get_accounts()[0]
 settings = {"price": 2 * 10**9, "holds": False, "down": False, "finalized": None}
 pool = {}
 received = []
+calls = []
 hanging = threading.Event()
 turn = threading.Lock()
 
@@ -29,7 +30,15 @@ def height(name):
 
 def block(name, _):
     found = tester.get_block_by_number(height(name))
-    return {key: hex(found[key]) for key in ("number", "timestamp")}
+    numbers = {key: hex(found[key]) for key in ("number", "timestamp")}
+    return {**numbers, "hash": found["hash"], "baseFeePerGas": hex(found["base_fee_per_gas"])}
+
+
+def state(name):
+    """Like a node that is no archive, it keeps only the newest states."""
+    if tester.get_block_by_number(height(name))["number"] < tester.get_block_by_number()["number"] - 1:
+        raise ValueError("missing trie node")
+    return height(name)
 
 
 def message(call):
@@ -37,12 +46,14 @@ def message(call):
 
 
 def send(raw):
-    nonce, price = (int.from_bytes(n, "big") for n in rlp.decode(bytes.fromhex(raw[2:]))[:2])
-    if nonce in pool and price * 10 < pool[nonce] * 11:
+    typed = raw.startswith("0x02")
+    fields = rlp.decode(bytes.fromhex(raw[4 if typed else 2 :]))
+    nonce, tip, price = (int.from_bytes(fields[n], "big") for n in ((1, 2, 3) if typed else (0, 1, 1)))
+    if any(new * 10 < old * 11 for new, old in zip((tip, price), pool.get(nonce, ()))):
         raise ValueError("replacement transaction underpriced")
     received.append({"nonce": nonce, "price": price, "raw": raw})
     if settings["holds"]:
-        pool[nonce] = price
+        pool[nonce] = (tip, price)
         return "0x"
     pool.clear()
     return tester.send_raw_transaction(raw)
@@ -67,10 +78,10 @@ METHODS = {
     "eth_chainId": lambda: hex(tester.backend.chain.chain_id),
     "eth_gasPrice": lambda: hex(settings["price"]),
     "eth_getBlockByNumber": block,
-    "eth_getBalance": lambda address, at: hex(tester.get_balance(address, height(at))),
-    "eth_getTransactionCount": lambda address, at: hex(tester.get_nonce(address, height(at))),
-    "eth_getCode": lambda address, at: tester.get_code(address, height(at)),
-    "eth_call": lambda call, at: execute(message(call), height(at)),
+    "eth_getBalance": lambda address, at: hex(tester.get_balance(address, state(at))),
+    "eth_getTransactionCount": lambda address, at: hex(tester.get_nonce(address, state(at))),
+    "eth_getCode": lambda address, at: tester.get_code(address, state(at)),
+    "eth_call": lambda call, at: execute(message(call), state(at)),
     "eth_estimateGas": lambda call: hex(tester.estimate_gas(message(call))),
     "eth_sendRawTransaction": send,
     "test_fund": lambda to: tester.send_transaction(
@@ -78,6 +89,7 @@ METHODS = {
     ),
     "test_set": lambda name, value=None: settings.update({name: value}),
     "test_received": lambda: received,
+    "test_calls": lambda: sum(name.startswith("eth_") for name in calls),
     "test_hanging": hanging.is_set,
     "test_freeze": freeze,
     "test_reorganise": reorganise,
@@ -102,12 +114,15 @@ def execute(call, at):
 class Handler(BaseHTTPRequestHandler):
     def do_POST(self):
         request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        calls.append(request["method"])
         if settings["down"] and request["method"].startswith("eth_"):
             if settings["down"] == "hangs":
                 self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n{")
                 hanging.set()
                 self.rfile.read()
                 hanging.clear()
+            elif settings["down"] in (402, 429):
+                self.send_error(settings["down"])
             return
         try:
             with turn:

@@ -43,6 +43,40 @@ import Testing
         }
     }
 
+    @Test func anchorsThroughAPrunedThrottledOrStaleEndpoint() async throws {
+        try await TestChain.with { chain in
+            try await TestNetwork.with(["North"]) { network in
+                let (member, service) = (network[0], chain.connect(network[0], minutes: 60))
+                for (status, words) in [(429, "rate-limiting"), (402, "quota")] {
+                    try await chain("set", "down", status)
+                    #expect(await service.problem().contains(words))
+                }
+                try await chain("set", "down", false)
+                try await member.put("Patient", "a")
+                try await chain("freeze")
+                try await chain("fund", "\(try service.address)")
+                try await service.advance(3)
+                #expect(try service.anchoredSize == nil && service.isDue())
+                #expect(try await chain.received("raw").map { $0.prefix(4) } == ["0x02", "0x02"])
+                try await chain("freeze")
+                try await chain("wait", 1)
+
+                func calls() async throws -> Int {
+                    try #require(Int(await chain("calls").scalarText ?? ""))
+                }
+                let before = try await calls()
+                try await service.advance()
+                #expect(try await (calls() - before) * 24 * 6 < 3_000)
+                #expect(try await verdict("a", member, service) == "valid")
+                try await network.pass(ms: 5 * 60_000)
+                #expect(try !service.isDue())
+                try await network.pass(ms: 30 * 60_000)
+                #expect(try service.isDue())
+                #expect(await service.problem().contains("is stale"))
+            }
+        }
+    }
+
     private func verdict(
         _ id: String, _ member: TestMember, _ service: AnchorService, at address: String? = nil,
         depth: Int? = nil
@@ -100,6 +134,8 @@ import Testing
         try await restarted.advance()
         try await chain("set", "holds", false)
         try await network.pass(ms: 120_000)
+        #expect(await restarted.problem().contains("no new block"))
+        try await chain("wait", 1)
         try await restarted.advance()
         #expect(try await chain.received("price")[before...] == ["9000000001", "10125000002"])
         #expect(try await Set(chain.received("nonce")[before...]).count == 1)

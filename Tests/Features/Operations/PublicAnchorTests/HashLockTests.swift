@@ -117,8 +117,13 @@ private struct PaymentStage {
         #expect(try await pay(id, invoice).shows("nothing is due"))
         #expect(try payee.stores.allPayments().values.allSatisfy { $0.reveal?.nonce == nil })
         #expect(try await confirm(id).shows("has not arrived"))
-        try await payee.advance()
+        try await chain("freeze")
+        try await payee.advance(2)
+        #expect(try await confirm(id).shows("has not arrived"))
+        try await chain("freeze")
+        try await chain("wait", 1)
         #expect(try await confirm(id).status == 200)
+        try await chain("set", "finalized")
         #expect(try await chain.balance(payee.address).hasPrefix("11.9"))
         #expect(try await !chain.received("raw").joined().contains(id))
         #expect(throws: NodeError.self) {
@@ -210,7 +215,7 @@ private struct PaymentStage {
         #expect(try await lock(text.replacing(":1:", with: ":7:")).shows("mistyped"))
         let terms = try Invoice(text)
         for (chain, contract, why) in [
-            (9, terms.contract, "on chain 9"), (terms.chain, try payee.address, "not a final"),
+            (9, terms.contract, "on chain 9"), (terms.chain, try payee.address, "not an anchor"),
             (terms.chain, try await payer.deployed().address, "no member"),
         ] {
             let wrong = Invoice(chain: chain, contract: contract, hash: terms.hash, wei: terms.wei)

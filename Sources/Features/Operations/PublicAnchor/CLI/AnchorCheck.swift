@@ -27,18 +27,21 @@ extension PublicAnchorFeature: PublicAnchorVerifier {
         async throws -> String
     {
         let chain: UInt64 = try await client.number("eth_chainId")
-        let block = try await client.finalBlock(below: client.block())
+        let block = try await client.block()
+        let final = try await client.finality(below: block)
         guard let contract = try await AnchorContract(address, at: block, client) else {
             throw CommandFailure(
                 .checkFailed, "anchor-unknown",
-                "\(address) is not a final anchor contract on chain \(chain)",
+                "\(address) is not an anchor contract on chain \(chain)",
                 hint: "ask the member for the chain and contract in `cairn anchor status`")
         }
         let checkpoint = try Checkpoint(note: String(decoding: proof.checkpoint, as: UTF8.self))
         let since = proof.since.path.compactMap { Digest($0) }
         var finding: String?
         for (size, path) in [(checkpoint.size, []), (proof.since.size, since)] {
-            guard let anchor = try await contract.anchor(size: size) else { continue }
+            guard let anchor = try await contract.anchor(size: size),
+                final.covers(seconds: anchor.seconds)
+            else { continue }
             guard
                 LogConsistency.holds(
                     oldSize: size, oldRoot: anchor.root, newSize: checkpoint.size,
@@ -58,7 +61,8 @@ extension PublicAnchorFeature: PublicAnchorVerifier {
             .checkFailed, "not-anchored",
             "the proof is valid, but leads to no anchor that covers it",
             hint:
-                "the newest final anchor has \(try await contract.size()) leaves; once one covers "
+                "the newest anchor has \(try await contract.size()) leaves; once a final "
+                + "one covers "
                 + "the record, request the proof again with `cairn proof --since LEAVES`. "
                 + "A node that refuses is behind, or has lost anchored blocks")
     }

@@ -10,7 +10,7 @@ extension PublicAnchorFeature: CommandProvider {
 
 struct AnchorCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        "anchor", "Show the public anchor, and pay by hash lock.",
+        "anchor", "Show the public anchor, and pay by hash lock (experimental).",
         discussion: "The node needs --anchor-rpc. See docs/guides/public-anchor.md.",
         examples: "status", "lock 0.25 --claim 9c2e…",
         subcommands: [Status.command, Bill.self, Lock.command, Withdraw.command, Redeploy.command])

@@ -6,9 +6,15 @@ struct AnchorContract: Sendable {
     struct Lock: Sendable {
         enum State: UInt64 { case absent, locked, paid, refunded }
 
-        let state: State
+        var state: State
         let payer: EVMAddress
+        /// 0 for a withdrawal.
         let expirySeconds: UInt64
+        /// Whether it has ended in a block that is not known to be final.
+        var isEnding = false
+
+        /// The contract's `TERM`.
+        static let termSeconds = Duration.days(7).ms / 1_000
     }
 
     let address: EVMAddress

@@ -7,6 +7,19 @@ struct EVMClient: Sendable {
         let number: UInt64
         /// Since 1970.
         let seconds: UInt64
+        let hash: String?
+        /// `nil` on a chain without EIP-1559.
+        let baseFeeWei: UInt64?
+    }
+
+    /// What no reorganisation is expected to remove. Most endpoints no longer have that block's
+    /// state, so the contract is read at the latest one, and its entries are judged by their times.
+    struct Finality: Sendable {
+        let number, seconds: UInt64
+        /// The time of the next block. Several blocks may share a second.
+        let openSeconds: UInt64
+
+        func covers(seconds: UInt64) -> Bool { seconds < openSeconds }
     }
 
     let endpoint: EVMEndpoint
@@ -17,6 +30,14 @@ struct EVMClient: Sendable {
     /// The HTTP client limits only the wait for an answer's head.
     private static let timeout = Duration.seconds(60)
     private static let silence = failure("does not answer")
+    private static let throttled = failure("is rate-limiting this node (HTTP 429)")
+    private static let unpaid = failure("wants payment: the provider's quota is used up (HTTP 402)")
+
+    /// Whether further requests would fail as well.
+    static func isOutage(_ error: any Error) -> Bool {
+        [silence, throttled, unpaid].contains { $0.message == (error as? NodeError)?.message }
+    }
+
     /// How clients say that a transaction needs a higher price to get further.
     static let priceRefusals = [
         "underpriced", "known", "already imported", "fee too low", "replace",
@@ -42,6 +63,10 @@ struct EVMClient: Sendable {
             }
         } catch { throw Self.silence }
         let json = try? JSONDocument(parsing: answer.body).root
+        let code = json?["error"]?["code"]?.scalarText
+        // EIP-1474 has -32005 for an exceeded limit.
+        if answer.status == 429 || code == "429" || code == "-32005" { throw Self.throttled }
+        if answer.status == 402 { throw Self.unpaid }
         if let message = json?["error"]?["message"]?.string?.lowercased() {
             let words = message.replacing("unknown", with: "")
             let reason = Self.refusals.first { words.contains($0) }
@@ -70,17 +95,30 @@ struct EVMClient: Sendable {
     func block(_ name: String = "latest") async throws -> Block {
         let block = try await ask("eth_getBlockByNumber", [name, false])
         let seconds: UInt32 = try Self.number(block["timestamp"])
-        return Block(number: try Self.number(block["number"]), seconds: UInt64(seconds))
+        return Block(
+            number: try Self.number(block["number"]), seconds: UInt64(seconds),
+            hash: block["hash"]?.string,
+            baseFeeWei: block["baseFeePerGas"]?.string == nil
+                ? nil : try Self.number(block["baseFeePerGas"]) as UInt64)
     }
 
-    /// The newest block that no reorganisation is expected to remove.
-    func finalBlock(below latest: Block) async throws -> Block {
+    func finality(below latest: Block) async throws -> Finality {
+        let final = try await finalBlock(below: latest)
+        guard final.number < latest.number else {
+            return Finality(
+                number: latest.number, seconds: latest.seconds, openSeconds: latest.seconds + 1)
+        }
+        let next = try await block((final.number + 1).quantity)
+        return Finality(number: final.number, seconds: final.seconds, openSeconds: next.seconds)
+    }
+
+    private func finalBlock(below latest: Block) async throws -> Block {
         if let depth = endpoint.confirmations {
             return try await block((latest.number - min(depth, latest.number)).quantity)
         }
         do {
             return try await block("finalized")
-        } catch let error as NodeError where error.message != Self.silence.message {
+        } catch  where !Self.isOutage(error) {
             throw Self.failure(
                 "names no finalized block; such a chain needs --anchor-confirmations")
         }

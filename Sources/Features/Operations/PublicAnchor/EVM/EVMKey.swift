@@ -25,15 +25,29 @@ struct EVMKey: Codable, Sendable {
         return EVMAddress(word: keccak256(point.dropFirst()))
     }
 
-    /// A signed EIP-155 transaction, which chains with and without EIP-1559 accept.
-    func sign(_ call: EVMCall, chain: UInt64, nonce: UInt64, gas: UInt128, price: UInt128) throws
-        -> [UInt8]
-    {
-        let fields = [
-            nonce.scalar, price.scalar, gas.scalar, call.to?.bytes ?? [], call.wei.scalar,
-            call.data,
-        ]
-        let hash = keccak256(rlp(fields + [chain.scalar, [], []]))
+    /// A signed transaction: of EIP-1559 if there is a tip, and else of EIP-155.
+    ///
+    /// - Parameter price: the most that a unit of gas may cost, with the tip.
+    func sign(
+        _ call: EVMCall, chain: UInt64, nonce: UInt64, gas: UInt128, price: UInt128,
+        tip: UInt128? = nil
+    ) throws -> [UInt8] {
+        let common = [price.scalar, gas.scalar, call.to?.bytes ?? [], call.wei.scalar, call.data]
+        guard let tip else {
+            let fields = [nonce.scalar] + common
+            return rlp(
+                try fields
+                    + signature(
+                        of: rlp(fields + [chain.scalar, [], []]), base: UInt128(chain) * 2 + 35))
+        }
+        let fields = [chain.scalar, nonce.scalar, tip.scalar] + common + [[]]
+        func typed(_ items: [[UInt8]]) -> [UInt8] { [2] + rlp(items, emptyList: fields.count - 1) }
+        return typed(try fields + signature(of: typed(fields), base: 0))
+    }
+
+    /// The parity plus `base`, r and s.
+    private func signature(of message: [UInt8], base: UInt128) throws -> [[UInt8]] {
+        let hash = keccak256(message)
         var signature = secp256k1_ecdsa_recoverable_signature()
         var (compact, parity) = ([UInt8](repeating: 0, count: 64), Int32(0))
         try withContext {
@@ -41,9 +55,9 @@ struct EVMKey: Codable, Sendable {
                 && secp256k1_ecdsa_recoverable_signature_serialize_compact(
                     $0, &compact, &parity, &signature) == 1
         }
-        let recovery = UInt128(chain) * 2 + 35 + UInt128(parity)
+        let recovery = base + UInt128(parity)
         let halves = [compact[..<32], compact[32...]].map { Array($0.drop { $0 == 0 }) }
-        return rlp(fields + [recovery.scalar] + halves)
+        return [recovery.scalar] + halves
     }
 
     private func withContext(_ succeeds: (OpaquePointer) -> Bool) throws {

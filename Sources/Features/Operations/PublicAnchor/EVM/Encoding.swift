@@ -9,13 +9,17 @@ func keccak256(_ message: some Collection<UInt8>) -> [UInt8] {
 }
 
 /// The recursive length prefix encoding of a list of byte strings.
-func rlp(_ items: [[UInt8]]) -> [UInt8] {
+///
+/// - Parameter emptyList: the place of an item that stands for an empty list.
+func rlp(_ items: [[UInt8]], emptyList: Int? = nil) -> [UInt8] {
     func prefixed(_ bytes: [UInt8], _ base: UInt8) -> [UInt8] {
         guard bytes.count > 55 else { return [base + UInt8(bytes.count)] + bytes }
         let length = bytes.count.scalar
         return [base + 55 + UInt8(length.count)] + length + bytes
     }
-    return prefixed(items.flatMap { $0.count == 1 && $0[0] < 0x80 ? $0 : prefixed($0, 0x80) }, 0xc0)
+    var encoded = items.map { $0.count == 1 && $0[0] < 0x80 ? $0 : prefixed($0, 0x80) }
+    if let emptyList { encoded[emptyList] = [0xc0] }
+    return prefixed(encoded.flatMap(\.self), 0xc0)
 }
 
 extension FixedWidthInteger {

@@ -11,7 +11,7 @@ extension AnchorService {
     }
 
     /// The contract that an invoice names.
-    func contract(of invoice: Invoice, at block: EVMClient.Block, _ round: Round) async throws
+    func contract(of invoice: Invoice, _ round: Round) async throws
         -> AnchorContract
     {
         guard invoice.chain == round.chain else {
@@ -20,16 +20,43 @@ extension AnchorService {
                 "the payee is on chain \(invoice.chain), and this node on \(round.chain)",
                 hint: "both need an --anchor-rpc on one chain")
         }
-        guard let contract = try await AnchorContract(invoice.contract, at: block, client) else {
+        guard let contract = try await AnchorContract(invoice.contract, at: round.latest, client)
+        else {
             throw NodeError(
-                .conflict, "\(invoice.contract) is not a final anchor contract",
+                .conflict, "\(invoice.contract) is not an anchor contract",
                 hint: "ask the payee")
         }
         return contract
     }
 
     func finalLock(_ invoice: Invoice, _ round: Round) async throws -> AnchorContract.Lock {
-        try await contract(of: invoice, at: round.final, round).lock(invoice.hash, wei: invoice.wei)
+        var lock = try await contract(of: invoice, round).lock(invoice.hash, wei: invoice.wei)
+        guard round.final.number < round.latest.number else { return lock }
+        if [.paid, .refunded].contains(lock.state) {
+            if try await isEndFinal(of: invoice, round) { return lock }
+            (lock.state, lock.isEnding) = (.locked, true)
+        }
+        let term = AnchorContract.Lock.termSeconds
+        if lock.expirySeconds < term || !round.final.covers(seconds: lock.expirySeconds - term) {
+            lock.state = .absent
+        }
+        return lock
+    }
+
+    /// The contract does not say when a lock ended. That is final once a block in which it was seen
+    /// to have ended is final, and still on the chain.
+    private func isEndFinal(of invoice: Invoice, _ round: Round) async throws -> Bool {
+        if try stores.allPayments().values.contains(where: {
+            $0.invoice == invoice && [.paid, .refunded].contains($0.state)
+        }) {
+            return true
+        }
+        if let seen = endings.withLock({ $0["\(invoice)"] }) {
+            guard seen.number <= round.final.number else { return false }
+            if try await client.block(seen.number.quantity).hash == seen.hash { return true }
+        }
+        endings.withLock { $0["\(invoice)"] = round.latest }
+        return false
     }
 
     /// Refuses unless a lock is final and leaves time to redeem it. Returns its expiry in seconds.
@@ -117,6 +144,7 @@ extension AnchorService {
         let (hash, wei) = (payment.invoice.hash, payment.invoice.wei)
         let (isIncoming, deadline) = (payment.kind == .incoming, payment.deadlineSeconds)
         let final = try await finalLock(payment.invoice, round)
+        if final.isEnding { return nil }
         let isOver = final.state == .locked && round.final.seconds > final.expirySeconds
         // A payer looks only before a refund: what it has released, it hands over instead.
         let preimage = isIncoming || isOver ? try await preimage(of: payment, name) : nil
@@ -135,7 +163,7 @@ extension AnchorService {
             }
         }
         guard state.isOpen else { return nil }
-        let contract = try await contract(of: payment.invoice, at: round.latest, round)
+        let contract = try await contract(of: payment.invoice, round)
         let lock = try await contract.lock(hash, wei: wei)
         switch lock.state {
         case .locked:

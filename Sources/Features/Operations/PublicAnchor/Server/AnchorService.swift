@@ -11,7 +11,8 @@ final class AnchorService: PrimaryWorker {
         let key: EVMKey
         let address: EVMAddress
         let chain, nonce: UInt64
-        let latest, final: EVMClient.Block
+        let latest: EVMClient.Block
+        let final: EVMClient.Finality
 
         var lackOfFunds: String {
             "the anchor account \(address) on chain \(chain) needs more funds"
@@ -33,10 +34,20 @@ final class AnchorService: PrimaryWorker {
     private let plan: AnchorPlan
     private let finality: Finality
     private let clock: @Sendable () -> UInt64
-    private let sent = Mutex<(nonce: UInt64, price: UInt128, atMs: UInt64)?>(nil)
+    private let sent = Mutex<
+        (nonce: UInt64, price: UInt128, tip: UInt128, atMs: UInt64, block: UInt64)?
+    >(nil)
+    /// By invoice: the first block in which its lock was seen to have ended.
+    let endings = Mutex<[String: EVMClient.Block]>([:])
+    /// When the last round found the newest anchor final, and when the next may follow.
+    private let settled = Mutex<(atMs: UInt64, size: UInt64, nextSeconds: UInt64)?>(nil)
 
     /// A little more than a block of Ethereum.
     private static let pause = Duration.seconds(15)
+    /// Between the rounds of a node that has nothing to send, and at most between failed ones.
+    private static let idlePause = Duration.minutes(10)
+    /// An endpoint whose newest block is older has lost its peers.
+    private static let headAgeMax = Duration.minutes(30)
     /// How long a transaction may wait before it is replaced at a higher price.
     static let patienceMs: UInt64 = 90_000
     /// A chain that cannot run the contract must not use up the account.
@@ -48,7 +59,7 @@ final class AnchorService: PrimaryWorker {
         (ledger, finality, clock) = (node.reader, node.finality, node.records.clock)
         calls = node.services[MemberCalls.self]
         height = { [engine = node.engine] in engine.head.tip.height }
-        retries = RetryQueue("public-anchor", node.services, pauses: Self.pause...(Self.pause * 4))
+        retries = RetryQueue("public-anchor", node.services, pauses: Self.pause...Self.idlePause)
     }
 
     static func of(_ services: FeatureServices) throws -> AnchorService {
@@ -67,18 +78,28 @@ final class AnchorService: PrimaryWorker {
         // A restored node that is behind would refund what it has paid.
         while !environment.servesRecords(), (try? await Task.sleep(for: .seconds(1))) != nil {}
         repeat {
-            await retries.retry("round") { try await advance() }
+            await retries.retry("round") { if try isDue() { try await advance() } }
         } while (try? await Task.sleep(for: Self.pause)) != nil
+    }
+
+    /// Whether a round may have something to do. It asks no endpoint.
+    func isDue() throws -> Bool {
+        guard let last = settled.withLock({ $0 }), try openPayments().isEmpty,
+            (last.atMs..<last.atMs + Self.idlePause.ms).contains(clock())
+        else { return true }
+        return try clock() / 1_000 >= last.nextSeconds && finality.final()?.size ?? 0 > last.size
     }
 
     /// One round. A payment or anchor that fails does not hold back the others.
     func advance() async throws {
+        settled.withLock { $0 = nil }
         let round = try await observe()
         guard let contract = try await contract(round) else {
             return try await send(AnchorContract.creation, round)
         }
         var (failure, hasSent): ((any Error)?, Bool) = (nil, false)
         func attempt(_ next: () async throws -> EVMCall?) async {
+            if failure.map(EVMClient.isOutage) == true { return }
             do {
                 guard let call = try await next(), !hasSent else { return }
                 try await send(call, round)
@@ -95,13 +116,19 @@ final class AnchorService: PrimaryWorker {
     func observe() async throws -> Round {
         let key = try account().key
         let (address, latest) = (try key.address(), try await client.block())
+        guard latest.seconds * 1_000 + Self.headAgeMax.ms >= clock() else {
+            throw EVMClient.failure(
+                "is stale: its newest block is from "
+                    + "\(FHIRTime.minute(Int64(latest.seconds) * 1_000))"
+            )
+        }
         let number = latest.number.quantity
         let balance: UInt128 = try await client.number("eth_getBalance", "\(address)", number)
         balanceWei.withLock { $0 = balance }
         return Round(
             key: key, address: address, chain: try await client.number("eth_chainId"),
             nonce: try await client.number("eth_getTransactionCount", "\(address)", number),
-            latest: latest, final: try await client.finalBlock(below: latest))
+            latest: latest, final: try await client.finality(below: latest))
     }
 
     /// The account sends nothing else before its contract exists, so that has an early nonce.
@@ -137,25 +164,32 @@ final class AnchorService: PrimaryWorker {
     }
 
     private func nextAnchor(_ contract: AnchorContract, _ round: Round) async throws -> EVMCall? {
-        var deployment: AnchorAccount.Deployment?
-        if let final = try await AnchorContract(contract.address, at: round.final, client) {
-            let size = try await final.size()
-            deployment = .init(
-                chain: round.chain, contract: final.address, size: size,
-                root: try await final.anchor(size: size)?.root)
-        }
-        if try account().deployment != deployment {
-            try stores.account.update(member) { $0?.deployment = deployment }
-        }
         let size = try await contract.size()
-        if let last = try await contract.anchor(size: size) {
+        let last = try await contract.anchor(size: size)
+        let isFinal = round.final.covers(seconds: last?.seconds ?? round.latest.seconds)
+        let (known, latest) = (
+            try account().deployment,
+            AnchorAccount.Deployment(
+                chain: round.chain, contract: contract.address, size: size, root: last?.root)
+        )
+        if isFinal
+            ? known != latest
+            : known != nil && (known?.chain, known?.contract) != (latest.chain, latest.contract)
+        {
+            try stores.account.update(member) { $0?.deployment = isFinal ? latest : nil }
+        }
+        if let last {
             guard try finality.root(size: size) == last.root else {
                 throw NodeError(
                     .rolledBack,
                     "this node's log lacks the anchored checkpoint of \(size) leaves; restore a "
                         + "newer backup, or run `cairn anchor redeploy`")
             }
-            guard clock() / 1_000 >= last.seconds + plan.intervalSeconds else { return nil }
+            // One at a time, since only the newest anchor can be found.
+            guard isFinal else { return nil }
+            let nextSeconds = last.seconds + plan.intervalSeconds
+            settled.withLock { $0 = (clock(), size, nextSeconds) }
+            guard clock() / 1_000 >= nextSeconds else { return nil }
         }
         guard let next = try finality.final(), next.size > size else { return nil }
         guard let path = try ledger.tiles(size: next.size).consistency(from: size) else {
@@ -168,12 +202,20 @@ final class AnchorService: PrimaryWorker {
     private func send(_ call: EVMCall, _ round: Round) async throws {
         let pending = sent.withLock { $0?.nonce == round.nonce ? $0 : nil }
         if let pending, (pending.atMs..<pending.atMs + Self.patienceMs).contains(clock()) { return }
+        guard pending?.block != round.latest.number else {
+            throw EVMClient.failure("is stale: it has had no new block since the last transaction")
+        }
         let market = UInt128(try await client.number("eth_gasPrice") as UInt64)
         let tooDear = NodeError(.unavailable, "gas costs more than --anchor-max-gwei allows")
         guard market <= plan.gasPriceWeiMax else { throw tooDear }
         // A base fee rises by up to an eighth a block, and a replacement must offer a tenth more.
-        let base = max(market, pending?.price ?? 0)
-        let price = min(base + base / 8 + min(base, 1), plan.gasPriceWeiMax)
+        func raised(_ wei: UInt128) -> UInt128 {
+            min(wei + wei / 8 + min(wei, 1), plan.gasPriceWeiMax)
+        }
+        let price = raised(max(market, pending?.price ?? 0))
+        let tip = round.latest.baseFeeWei.map {
+            min(price, raised(max(market - min(market, UInt128($0)), pending?.tip ?? 1)))
+        }
         func require(_ wei: UInt128) throws {
             guard wei > balanceWei.withLock({ $0 ?? 0 }) else { return }
             throw NodeError(.unavailable, round.lackOfFunds)
@@ -184,7 +226,7 @@ final class AnchorService: PrimaryWorker {
         let gas = UInt128(estimate) * 5 / 4
         try require(call.wei + gas * price)
         let signed = try round.key.sign(
-            call, chain: round.chain, nonce: round.nonce, gas: gas, price: price)
+            call, chain: round.chain, nonce: round.nonce, gas: gas, price: price, tip: tip)
         do {
             try await client.ask("eth_sendRawTransaction", ["0x" + Hex.encode(signed)])
         } catch let error as NodeError
@@ -193,7 +235,7 @@ final class AnchorService: PrimaryWorker {
             // A transaction from before a restart holds the nonce. The next offer is higher.
         }
         guard price == 0 || pending?.price != price else { throw tooDear }
-        sent.withLock { $0 = (round.nonce, price, clock()) }
+        sent.withLock { $0 = (round.nonce, price, tip ?? 0, clock(), round.latest.number) }
     }
 }
 
