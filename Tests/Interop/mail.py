@@ -3,8 +3,8 @@
 
 usage: mail.py FOLDER [NAME [MECHANISM...]]
 FOLDER gets the server's certificate, server.pem. The first line on stdout has the ports: one that
-speaks TLS from the first byte, one that goes over to it (STARTTLS), one that has none. Then comes one
-line for each mail, as JSON: sender, receivers and lines.
+speaks TLS from the first byte, one that goes over to it (STARTTLS), one that has none, and an OAuth
+token endpoint for XOAUTH2. Then comes one line for each mail, as JSON: sender, receivers and lines.
 
 NAME is the certificate's subject alternative name (DNS:localhost). The MECHANISMs of AUTH are not
 offered. While FOLDER/busy exists, every receiver is refused, with its address in the reply.
@@ -15,6 +15,9 @@ import os
 import ssl
 import subprocess
 import sys
+import threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from urllib.parse import parse_qsl
 
 from aiosmtpd.smtp import SMTP, AuthResult, LoginPassword
 
@@ -30,7 +33,23 @@ context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
 context.load_cert_chain(certificate, key)
 
 
+class Tokens(BaseHTTPRequestHandler):
+    def do_POST(self):
+        form = dict(parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
+        known = form == {
+            "grant_type": "client_credentials", "client_id": "app", "client_secret": "s+c&r=t",
+            "scope": "https://outlook.office365.com/.default"}
+        self.send_response(200 if known else 401)
+        self.end_headers()
+        answer = {"access_token": "t0ken", "expires_in": 3599} if known else {"error": "invalid_client"}
+        self.wfile.write(json.dumps(answer).encode())
+
+
 class Printer:
+    async def auth_XOAUTH2(self, server, arguments):
+        response = await server.challenge_auth("")
+        return AuthResult(success=response == b"user=cairn\1auth=Bearer t0ken\1\1", handled=False)
+
     async def handle_RCPT(self, server, session, envelope, address, options):
         if os.path.exists(f"{folder}/busy"):
             return f"451 <{address}> try again later"
@@ -59,7 +78,9 @@ async def main():
                 auth_require_tls=later is not None, auth_exclude_mechanism=excluded)
         server = await asyncio.get_running_loop().create_server(talk, "127.0.0.1", 0, ssl=first)
         ports.append(server.sockets[0].getsockname()[1])
-    print(*ports, flush=True)
+    tokens = HTTPServer(("127.0.0.1", 0), Tokens)
+    threading.Thread(target=tokens.serve_forever, daemon=True).start()
+    print(*ports, tokens.server_port, flush=True)
     await asyncio.Event().wait()
 
 

@@ -54,13 +54,35 @@ extension ServeConfiguration {
     private static let passwordBytesMax = 1_024
     private static let certificatesBytesMax = 256 * 1_024
 
+    private static func password(in path: String) throws -> String {
+        let bytes = ByteOrderMark.dropped(try FileWriting.read(path, bytesMax: passwordBytesMax))
+        return String(decoding: bytes.prefix { $0 != 0x0a && $0 != 0x0d }, as: UTF8.self)
+    }
+
+    private func mailOAuth() throws -> MailOAuth? {
+        if (mailTokenURL ?? mailClientID ?? mailScope) == nil { return nil }
+        guard let url = mailTokenURL, url.hasPrefix("https://") || isLoopbackURL(url),
+            let mailClientID, let mailPassword
+        else {
+            throw CommandFailure.usage(
+                "XOAUTH2 needs an https mailTokenURL, mailClientID, mailUser and mailPassword",
+                hint: "mailPassword is the path of a file with the client secret")
+        }
+        return MailOAuth(tokenURL: url, clientID: mailClientID, scope: mailScope) {
+            try Self.password(in: mailPassword)
+        }
+    }
+
     /// The mail server that the file names; `nil`: none.
     ///
     /// - Throws: `CommandFailure` with status 2.
     func mail() throws -> MailServer? {
         guard let mailServer else {
             guard mailStartTLS == nil,
-                [mailFrom, mailUser, mailPassword, mailCertificates].allSatisfy({ $0 == nil })
+                [
+                    mailFrom, mailUser, mailPassword, mailCertificates, mailTokenURL, mailClientID,
+                    mailScope,
+                ].allSatisfy({ $0 == nil })
             else {
                 throw CommandFailure.usage(
                     "mail settings require mailServer", hint: "add mailServer")
@@ -81,18 +103,18 @@ extension ServeConfiguration {
         }
         var account: (user: String, password: String)?
         if let mailUser, let mailPassword {
-            let bytes = try FileWriting.read(
-                mailPassword, bytesMax: ServeConfiguration.passwordBytesMax)
-            let line = bytes.prefix { $0 != 0x0a && $0 != 0x0d }
-            account = (mailUser, String(decoding: line, as: UTF8.self))
+            account = (mailUser, try Self.password(in: mailPassword))
         }
+        let oauth = try mailOAuth()
         let certificates = try mailCertificates.map {
             try FileWriting.read($0, bytesMax: ServeConfiguration.certificatesBytesMax)
         }
         do {
-            return try MailServer(
+            var server = try MailServer(
                 host: address.host, port: address.port, startTLS: mailStartTLS, sender: sender,
                 account: account, certificates: certificates)
+            server.oauth = oauth
+            return server
         } catch {
             throw CommandFailure.usage(
                 "the mailCertificates file contains no PEM certificates",

@@ -41,6 +41,8 @@ struct ServeConfiguration: Sendable {
     var mailUser: String?
     var mailPassword: String?
     var mailCertificates: String?
+    /// For XOAUTH2, where `mailPassword` holds the client secret.
+    var mailTokenURL, mailClientID, mailScope: String?
     /// Whether that server begins in the clear and goes over to TLS; not set: as is usual at its
     /// port.
     var mailStartTLS: Bool?
@@ -59,6 +61,7 @@ struct ServeConfiguration: Sendable {
         case receiptSeconds, idleMinutes, logLevel
         case timestampIntervalSeconds, timestampWindowSeconds
         case mailServer, mailStartTLS, mailFrom, mailUser, mailPassword, mailCertificates
+        case mailTokenURL, mailClientID, mailScope
     }
 
     init() {}
@@ -140,13 +143,7 @@ struct ServeConfiguration: Sendable {
                 try values.decodeIfPresent(Int.self, forKey: .timestampIntervalSeconds)
             result.timestampWindowSeconds =
                 try values.decodeIfPresent(Int.self, forKey: .timestampWindowSeconds)
-            result.mailServer = try values.decodeIfPresent(String.self, forKey: .mailServer)
-            result.mailStartTLS = try values.decodeIfPresent(Bool.self, forKey: .mailStartTLS)
-            result.mailFrom = try values.decodeIfPresent(String.self, forKey: .mailFrom)
-            result.mailUser = try values.decodeIfPresent(String.self, forKey: .mailUser)
-            result.mailPassword = try values.decodeIfPresent(String.self, forKey: .mailPassword)
-            result.mailCertificates =
-                try values.decodeIfPresent(String.self, forKey: .mailCertificates)
+            try Strict.readMail(values, into: &result)
             for (name, value) in [
                 ("reserveMiB", result.reserveMiB), ("cacheGiB", result.cacheGiB),
                 ("timestampIntervalSeconds", result.timestampIntervalSeconds),
@@ -165,6 +162,23 @@ struct ServeConfiguration: Sendable {
                 }
             }
             configuration = result
+        }
+
+        private static func readMail(
+            _ values: KeyedDecodingContainer<Key>, into result: inout ServeConfiguration
+        ) throws {
+            func text(_ key: Key) throws -> String? {
+                try values.decodeIfPresent(String.self, forKey: key)
+            }
+            result.mailStartTLS = try values.decodeIfPresent(Bool.self, forKey: .mailStartTLS)
+            result.mailServer = try text(.mailServer)
+            result.mailFrom = try text(.mailFrom)
+            result.mailUser = try text(.mailUser)
+            result.mailPassword = try text(.mailPassword)
+            result.mailCertificates = try text(.mailCertificates)
+            result.mailTokenURL = try text(.mailTokenURL)
+            result.mailClientID = try text(.mailClientID)
+            result.mailScope = try text(.mailScope)
         }
 
         private static func logLevel(

@@ -229,6 +229,16 @@ struct MailTests {
         try #require(try await client.get("/api/v1/people/me").object["id"] as? String)
     }
 
+    @Test func aServerWithoutPasswordsTakesAnOAuthToken() async throws {
+        let service = try await MailService.start(without: ["PLAIN", "LOGIN"])
+        let refusal = await #expect(throws: MailServer.Refusal.self) {
+            try await service.send(clientSecret: "expired")
+        }
+        #expect(refusal?.description == "mailTokenURL refused a token: HTTP 401 invalid_client")
+        try await service.send(clientSecret: "s+c&r=t")
+        #expect(try service.mails().count == 1)
+    }
+
     /// The server takes mail and passwords in the clear as well, and prints what it took.
     @Test func nothingGoesOutWithoutTLS() async throws {
         let service = try await MailService.start()
@@ -285,7 +295,7 @@ private struct MailService {
 
     let folder: TempFolder
     let process: ChildProcess
-    let ports: (tls: Int, startTLS: Int, clear: Int)
+    let ports: (tls: Int, startTLS: Int, clear: Int, token: Int)
 
     /// - Parameters:
     ///   - name: the subject alternative name of its certificate.
@@ -300,9 +310,9 @@ private struct MailService {
             (process.stdout.contains("\n"), process.stderr)
         }
         let ports = process.stdout.split(whereSeparator: \.isWhitespace).compactMap { Int($0) }
-        try #require(ports.count == 3)
+        try #require(ports.count == 4)
         return MailService(
-            folder: folder, process: process, ports: (ports[0], ports[1], ports[2]))
+            folder: folder, process: process, ports: (ports[0], ports[1], ports[2], ports[3]))
     }
 
     /// Starts a node that sends its mail here; each call uses the same data directory.
@@ -322,14 +332,20 @@ private struct MailService {
     /// Sends one mail with implicit TLS or STARTTLS, trusting this server's certificate or not.
     func send(
         host: String = "localhost", startTLS: Bool = true, password: String = "secret",
-        trusts: Bool = true
+        trusts: Bool = true, clientSecret: String? = nil
     ) async throws {
         let sender = try #require(MailAddress("cairn@hospital.example"))
         let own = [UInt8](try Data(contentsOf: folder.url("server.pem")))
-        try await MailServer(
+        var server = try MailServer(
             host: host, port: startTLS ? ports.startTLS : ports.tls, startTLS: startTLS,
-            sender: sender, account: ("cairn", password), certificates: trusts ? own : nil
-        ).send(to: sender, subject: "x", [], date: "Mon, 02 Mar 2026 10:00:00 +0000", id: "1")
+            sender: sender, account: ("cairn", password), certificates: trusts ? own : nil)
+        server.oauth = clientSecret.map { secret in
+            MailOAuth(
+                tokenURL: "http://127.0.0.1:\(ports.token)/token", clientID: "app", scope: nil
+            ) { secret }
+        }
+        try await server.send(
+            to: sender, subject: "x", [], date: "Mon, 02 Mar 2026 10:00:00 +0000", id: "1")
     }
 
     func mails() throws -> [Mail] {

@@ -15,6 +15,8 @@ package struct MailServer: Sendable {
     private let sender: MailAddress
     private let account: (user: String, password: String)?
     private let tls: NIOSSLContext
+    /// If set, the account logs in with its tokens, and the password is never sent.
+    package var oauth: MailOAuth?
 
     /// The submission and relay ports (RFC 6409, RFC 5321).
     private static let startTLSPorts = [587, 25]
@@ -112,7 +114,19 @@ package struct MailServer: Sendable {
             var talk = MailTalk(pieces: inbound.makeAsyncIterator(), outbound: outbound)
             try await talk.expect("220")
             let extensions = try await talk.say("EHLO \(sender.domain)", "250")
-            if let account { try await talk.authenticate(account, extensions: extensions) }
+            if let account, let oauth {
+                let response =
+                    "user=\(account.user)\u{1}auth=Bearer \(try await oauth.token())\u{1}\u{1}"
+                // On a line of its own, since a token is longer than a command may be.
+                try await talk.say("AUTH XOAUTH2", "334")
+                do { try await talk.say(Base64.encode(Array(response.utf8)), "235") } catch {
+                    oauth.forget()
+                    throw Refusal(
+                        description: "the mail server refused the OAuth token of mailUser")
+                }
+            } else if let account {
+                try await talk.authenticate(account, extensions: extensions)
+            }
             try await talk.say("MAIL FROM:<\(sender)>", "250")
             try await talk.say("RCPT TO:<\(receiver)>", "25")
             try await talk.say("DATA", "354")
