@@ -30,7 +30,9 @@ struct AccessListCommand: RouteCommand {
 
     func call() throws -> PrintedCall {
         let query = RequestTarget.query(["patient": patient, "_count": "\(count)"])
-        return APICall.get("/fhir/AuditEvent" + query).printing {
+        let request = ClientRequest(
+            .get, "/fhir/AuditEvent" + query, headers: [("Prefer", "access-log")])
+        return APICall.untyped(request).printing {
             let lines = $0.items("entry").compactMap { $0["resource"] }.map(Self.line)
             return lines.isEmpty ? ["no audit events"] : lines
         }

@@ -34,7 +34,11 @@ struct AccessLogHandler: RouteHandler {
             let home = node.identity.member
             let search = Permissions.decide(
                 .roles(Permissions.readers), caller, subject: nil, home: home)
-            guard search == .permitted else {
+            // `cairn access-log` must not take what clients stored for the log.
+            let wantsLog = call.head.headerFields.contains {
+                $0.name.canonicalName == "prefer" && $0.value == "access-log"
+            }
+            guard search == .permitted, !wantsLog else {
                 throw patient == nil
                     ? NodeError(
                         .badRequest, "the patient parameter is required", hint: "add patient=ID")
