@@ -261,7 +261,7 @@ let features = [
     Feature(.fhir, "Terminology", [.assets, .tests]),
     Feature(.fhir, "Views", [.tests], settings: strict),
     Feature(.operations, "Accounts", uses: ["Governance"], [.assets], settings: unoptimised),
-    Feature(.operations, "Backup", [.tests]),
+    Feature(.operations, "Backup", uses: ["S3Backend"], [.tests]),
     Feature(
         .operations, "Bridges", uses: ["Channels", "ChannelsContract"], [.contract, .tests],
         settings: unoptimised),
@@ -287,7 +287,8 @@ let features = [
     Feature(.operations, "Replicas", uses: ["Erasure"]),
     Feature(.operations, "SampleLogin", [.assets], settings: unoptimised),
     Feature(
-        .operations, "Setup", uses: ["Backup", "CTimex", "ChildProcess", "Erasure", "Terminology"],
+        .operations, "Setup",
+        uses: ["Backup", "CTimex", "ChildProcess", "Erasure", "Inbox", "Terminology"],
         [.assets], settings: unoptimised),
 ]
 

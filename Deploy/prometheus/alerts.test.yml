@@ -167,3 +167,80 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 6m
         exp_samples: [{labels: '{alertname="CairnNoReplicaInSync", instance="bad"}', value: 1}]
+
+  - name: CairnBackupFailing
+    interval: 1m
+    input_series:
+      - {series: 'cairn_check_failed{check="backup", instance="good"}', values: 0x20}
+      - {series: 'cairn_check_failed{check="backup", instance="bad"}', values: 0 1x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="CairnBackupFailing", instance="bad"}', value: 1}]
+
+  - name: CairnRecordsLost
+    interval: 1m
+    input_series:
+      - {series: 'cairn_check_failed{check="records", instance="good"}', values: 0x20}
+      - {series: 'cairn_check_failed{check="records", instance="bad"}', values: 0 1x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="CairnRecordsLost", instance="bad"}', value: 1}]
+
+  - name: CairnOutboxFailing
+    interval: 1m
+    input_series:
+      - {series: 'cairn_check_failed{check="outbox", instance="good"}', values: 0x20}
+      - {series: 'cairn_check_failed{check="outbox", instance="bad"}', values: 0 1x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="CairnOutboxFailing", instance="bad"}', value: 1}]
+
+  - name: CairnMailFailing
+    interval: 1m
+    input_series:
+      - {series: 'cairn_check_failed{check="mail", instance="good"}', values: 0x20}
+      - {series: 'cairn_check_failed{check="mail", instance="bad"}', values: 0 1x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="CairnMailFailing", instance="bad"}', value: 1}]
+
+  - name: CairnCertificateFailing
+    interval: 1m
+    input_series:
+      - {series: 'cairn_check_failed{check="tls", instance="good"}', values: 0x20}
+      - {series: 'cairn_check_failed{check="tls", instance="bad"}', values: 0 1x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="CairnCertificateFailing", instance="bad"}', value: 1}]
+
+  - name: CairnClockFailing
+    interval: 1m
+    input_series:
+      - {series: 'cairn_check_failed{check="clock", instance="good"}', values: 0x20}
+      - {series: 'cairn_check_failed{check="clock", instance="bad"}', values: 0 1x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="CairnClockFailing", instance="bad"}', value: 1}]
+
+  - name: CairnChecksHanging
+    interval: 1m
+    input_series:
+      - {series: 'cairn_check_age_seconds{instance="good"}', values: 0x20}
+      - {series: 'cairn_check_age_seconds{instance="bad"}', values: 0 1000x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="CairnChecksHanging", instance="bad"}', value: 1}]

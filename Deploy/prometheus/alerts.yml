@@ -133,3 +133,59 @@ groups:
         annotations:
           summary: No replica is in sync
           description: New records' keys are on one node only, and no node can take over.
+
+      - alert: CairnBackupFailing
+        expr: cairn_check_failed{check="backup"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The backup is late, failing or unsafe
+          description: Run cairn doctor for the cause and the remedy.
+
+      - alert: CairnRecordsLost
+        expr: cairn_check_failed{check="records"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Charts await a review after lost records
+          description: Run cairn doctor for the cause and the remedy.
+
+      - alert: CairnOutboxFailing
+        expr: cairn_check_failed{check="outbox"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Offline writes wait or are held
+          description: Run cairn doctor for the cause and the remedy.
+
+      - alert: CairnMailFailing
+        expr: cairn_check_failed{check="mail"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Mail is failing
+          description: Run cairn doctor for the cause and the remedy.
+
+      - alert: CairnCertificateFailing
+        expr: cairn_check_failed{check=~"tls|authority"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A certificate is missing or about to expire
+          description: Run cairn doctor for the cause and the remedy.
+
+      - alert: CairnClockFailing
+        expr: cairn_check_failed{check="clock"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The clock is wrong or not synchronised
+          description: Run cairn doctor for the cause and the remedy.
+
+      - alert: CairnChecksHanging
+        expr: cairn_check_age_seconds > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The node's checks do not finish
+          description: The mount of a backup or storage backend may hang.

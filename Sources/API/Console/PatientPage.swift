@@ -211,7 +211,7 @@ enum PatientPage {
             for member in missing where silent.count <= 2 || member.reason != .unreachable {
                 html.element("li") { html in
                     html.element("span", translated(member.sentence))
-                    guard member.reason != .unreachable else { return }
+                    guard member.reason != .unreachable, !member.isLost else { return }
                     if isOwn {
                         html.linkButton(
                             localized("Connect \(member.name)"), "/patients/\(patient)/sharing")

@@ -45,7 +45,8 @@ package struct PatientBanner {
         try await readAllergies(stored.row.record, reader)
         try await readWeight(stored.row.record, reader)
         let silent = missing.filter { $0.reason == .unreachable }.map(\.name)
-        let unshared = missing.filter { $0.reason != .unreachable }.map(\.name)
+        let unshared = missing.filter { $0.reason != .unreachable && !$0.isLost }.map(\.name)
+        gaps += missing.filter(\.isLost).map { translated($0.sentence) }
         if !silent.isEmpty {
             gaps.append(localized("\(silent.joined(separator: ", ")) did not answer in time"))
         }

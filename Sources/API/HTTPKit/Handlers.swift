@@ -1,4 +1,5 @@
 package import FeatureKit
+import HTTPTypes
 package import Hummingbird
 package import Identity
 import LedgerRuntime
@@ -56,7 +57,10 @@ package final class Handlers: Sendable {
     package var tokens: TokenIssuer { node.secrets.issuer }
 
     package func answer(_ call: Call) async throws -> Response {
-        if call.endpoint.traits.contains(.onRecords), let sealed = node.sealedRecords {
+        if call.endpoint.traits.contains(.onRecords),
+            let sealed = call.endpoint.method == .get
+                ? node.sealedReads(for: call.caller) : node.sealedRecords
+        {
             throw sealed
         }
         let (call, waitsForFinal) = try FinalWait.split(call)

@@ -38,7 +38,7 @@ extension PeerResponder {
         guard !request.isProxied || ledger.consortium.canProxy else {
             throw NodeError(.unavailable, "the peer is not connected to etcd itself")
         }
-        node.noteFollower(peer, from: request.height, on: ledger)
+        try node.noteFollower(peer, from: request.height, on: ledger)
         logger.info(
             "a follower connected", metadata: ["node": "\(peer.id)", "from": "\(request.height)"])
         let isOver: @Sendable (UInt64) -> Bool = { [node, closing] next in

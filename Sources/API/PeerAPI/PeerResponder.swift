@@ -163,7 +163,7 @@ package struct PeerResponder: Sendable {
             return Response.empty(.noContent)
         case .lostBlocks:
             try await submissionRoom.budget(of: peer.member).holding(BlockMessage.bytesMax) {
-                try ledger.take(lostBlocks: await body(request, limitBytes: BlockMessage.bytesMax))
+                try await ledger.take(lostBlocks: body(request, limitBytes: BlockMessage.bytesMax))
             }
             return Response.empty(.accepted)
         case .genesis, .knock, .joining, .fragments:

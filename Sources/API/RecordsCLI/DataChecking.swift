@@ -63,7 +63,11 @@ enum DataChecking {
                     + "before \(beginning.firstBody) have only headers and leaves")
         }
         if !report.head.isEmpty { Output.line("head \(report.head)") }
-        Output.line(report.isSound ? "all checks passed" : "some checks failed")
+        let verdict =
+            report.isComplete
+            ? "all checks passed"
+            : "what is stored is intact, but records are or may be missing: see /lost-records"
+        Output.line(report.isSound ? verdict : "some checks failed")
     }
 
     private static func json(_ report: VerificationReport) -> [UInt8] {
@@ -81,6 +85,7 @@ enum DataChecking {
             "blocks": report.blocks, "transactions": report.transactions, "records": report.records,
             "versions": report.versions, "erased": report.erased, "orphans": report.orphans,
             "beginning": beginning, "findings": findings,
+            "complete": report.isComplete, "lostVersions": report.lostVersions,
         ]).bytes
     }
 }

@@ -103,6 +103,8 @@ struct NodeService: Service {
         var retries = RetryStatusLogger(logger: logger, node)
         while !Task.isCancelled {
             ordering.tell(node)
+            FailureLog.attempt("saving the time") { try node.engine.guards.clock?.refresh() }
+            problems.report("the clock is not trusted", node.engine.guards.clock?.problem?.message)
             tellOrphans(&collected, &problems)
             problems.report("an erasure is pending", node.eraser.problem)
             // This derives public keys, which would keep an idle node busy.

@@ -85,6 +85,7 @@ package struct ServeCommand: AsyncParsableCommand {
     @OptionGroup package var mllp: MLLPOptions
     @OptionGroup package var dicom: DICOMOptions
     @OptionGroup var anchor: AnchorOptions
+    @OptionGroup var backup: BackupOptions
 
     private var data: String { dataFolder ?? "./data" }
 
@@ -128,11 +129,7 @@ package struct ServeCommand: AsyncParsableCommand {
         let (mail, hl7) = (try settings.mail(), try mllp.settings(settings.file))
         let (imaging, anchor) = (try dicom.plan(settings.file), try anchor.plan())
         let base = try await nodeConfiguration(settings, directory)
-        if link != nil, member == nil, !FileSystem.exists(DataDirectory(data).membership) {
-            throw CommandFailure.usage(
-                "the joining member needs a name",
-                hint: "add --member NAME; other members see this name")
-        }
+        let backup = try await backup.plan(for: directory)
         try DataFolder.check(data)
         // Before anything is founded: a start that fails leaves nothing behind.
         try await ServeCommand.requireFree(address, option: "--listen")
@@ -154,6 +151,7 @@ package struct ServeCommand: AsyncParsableCommand {
         node.consortium.peers.isLinkSlow = machine.slowLink
         let logger = ServeCommand.logger(node, settings.logLevel)
         try warn(address, directory, settings.unheeded(by: node.identity.genesis), logger)
+        try node.protect(with: backup, logger)
         AccountsFeature.sendInvitations(of: node, through: mail)
         let outside = OutsideClient(notices: notices, mail: mail)
         if let anchor { PublicAnchorFeature.enable(at: node, anchor, through: outside) }
@@ -287,6 +285,11 @@ package struct ServeCommand: AsyncParsableCommand {
                 .usage, "invitation-malformed", "--join must be URL#INVITATION",
                 hint: "copy the whole line that cairn network invite printed, in quotes")
         }
+        if member == nil, !FileSystem.exists(DataDirectory(data).membership) {
+            throw CommandFailure.usage(
+                "the joining member needs a name",
+                hint: "add --member NAME; other members see this name")
+        }
         return link
     }
 
@@ -350,9 +353,8 @@ package struct ServeCommand: AsyncParsableCommand {
         if let blocks = settings.stateHistoryBlocks {
             configuration.stateHistoryBlocks = UInt64(blocks)
         }
-        if let seconds = settings.receiptSeconds {
-            configuration.accessCommitMs = UInt64(seconds) * 1_000
-        }
+        // Each root is a block at every member.
+        configuration.accessCommitMs = UInt64(settings.receiptSeconds ?? 60) * 1_000
         if let size = settings.fileGiB { configuration.files.bytesMax = UInt64(size) << 30 }
         if let hours = settings.uploadHours {
             configuration.files.uploadSeconds = UInt64(Duration.hours(hours).wholeSeconds)

@@ -110,6 +110,7 @@ final class DemoNetwork {
             arguments += ["--config", layout.hospitalConfiguration]
         }
         if member == layout.founder {
+            arguments += ["--backup-to", layout.data(member) + "-backup"]
             return arguments + ["--sample"] + (etcd?.serveArguments ?? [])
         }
         if let link { arguments += ["--join", link] }

@@ -28,6 +28,7 @@ final class Connection: @unchecked Sendable {
     let readOnly: Bool
 
     init(path: String, configuration: KeyValueOptions) throws(KeyValueError) {
+        if !configuration.readOnly { try Connection.requireSpace(at: path) }
         let cache: OpaquePointer = rocksdb_cache_create_lru(
             MemoryProfile.scaled(configuration.blockCacheBytes))
         let options = Connection.makeOptions(configuration, cache: cache)
@@ -56,6 +57,15 @@ final class Connection: @unchecked Sendable {
     }
 
     deinit { close() }
+
+    /// Debian's RocksDB aborts the process if it logs again after a log line did not fit.
+    private static func requireSpace(at path: String) throws(KeyValueError) {
+        var disk = statvfs()
+        guard statvfs(path, &disk) == 0, disk.f_blocks > 0,
+            disk.f_bavail * disk.f_frsize < 512 << 10
+        else { return }
+        throw KeyValueError(.full, path: path, detail: "no space left on its disk")
+    }
 
     func writeOptions(durable: Bool) -> OpaquePointer { write[durable ? 1 : 0] }
 
@@ -121,7 +131,8 @@ final class Connection: @unchecked Sendable {
         rocksdb_options_set_paranoid_checks(options, 1)
         rocksdb_options_set_stats_dump_period_sec(options, 0)
         rocksdb_options_set_keep_log_file_num(options, KeyValueOptions.infoLogFiles)
-        rocksdb_options_set_info_log_level(options, 2)  // warnings
+        // Only the header, so that nothing is logged to a disk that has filled up since.
+        rocksdb_options_set_info_log_level(options, 5)
         setTable(of: options, cache: cache)
         if !configuration.readOnly { configuration.pruning?.register(in: options) }
         return options

@@ -20,6 +20,8 @@ package final class KeyValueStore: Sendable {
     private let writeAheadLog: Bool
     let interceptor = Mutex<(any WriteInterceptor)?>(nil)
 
+    /// Every batch that is written.
+    package let changes = ChangeLog()
     private let writes = Atomic(0)
 
     /// Grows before any write or `close` returns. What was read is current while it stays the same.
@@ -102,9 +104,13 @@ package final class KeyValueStore: Sendable {
         }
         var message: UnsafeMutablePointer<CChar>?
         let options = connection.writeOptions(durable: durable)
-        rocksdb_write(connection.database, options, batch.pointer, &message)
-        writes.add(1, ordering: .releasing)
-        try check(&message)
+        try changes.record {
+            batch.rows
+        } write: {
+            rocksdb_write(connection.database, options, batch.pointer, &message)
+            writes.add(1, ordering: .releasing)
+            try check(&message)
+        }
     }
 
     /// Writes everything held in memory to files and waits for the disk.

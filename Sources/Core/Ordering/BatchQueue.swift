@@ -29,6 +29,9 @@ struct BatchQueue: Sendable {
     private var nextHeight: UInt64
     private var seals: SealSchedule
     private var isClosed = false
+    /// A batch that was ordered before a restore, until it is delivered again.
+    private(set) var replayed: OrderedBatch?
+    private var replayedHeight: UInt64 = 0
 
     /// What the consumer does next.
     enum Next: Equatable {
@@ -95,7 +98,13 @@ struct BatchQueue: Sendable {
         return entries[taken...].map(\.bytes)
     }
 
+    mutating func replay(_ batch: OrderedBatch) {
+        guard batch.height > replayedHeight else { return }
+        (replayed, replayedHeight, nextHeight) = (batch, batch.height, batch.height + 1)
+    }
+
     mutating func next(nowMs: UInt64) -> Next {
+        if let batch = replayed.take() { return .batch(batch) }
         if queuedEntries > 0 { return .batch(cut(nowMs: nowMs)) }
         if isClosed { return .finished }
         let dueMs = seals.emptyBatchDueMs(nowMs: nowMs)

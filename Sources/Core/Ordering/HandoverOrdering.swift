@@ -30,6 +30,8 @@ package final class HandoverOrdering: OrderingService {
 
     package func takeForgotten() -> [[UInt8]] { current.takeForgotten() }
 
+    package func replay(_ batch: OrderedBatch) { local.replay(batch) }
+
     /// What is still queued here goes to the other service.
     package func handOver(at height: UInt64) {
         followed.begin(at: height)

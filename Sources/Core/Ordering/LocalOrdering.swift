@@ -65,6 +65,8 @@ package final class LocalOrdering: OrderingService {
         return nil
     }
 
+    package func replay(_ batch: OrderedBatch) { queue.change { $0.replay(batch) } }
+
     /// Always empty, because every queued entry is delivered.
     package func takeForgotten() -> [[UInt8]] { [] }
 
@@ -78,7 +80,9 @@ package final class LocalOrdering: OrderingService {
 }
 
 extension BatchQueue {
-    fileprivate var isIdle: Bool { status.queuedEntries == 0 && !status.isClosed }
+    fileprivate var isIdle: Bool {
+        status.queuedEntries == 0 && !status.isClosed && replayed == nil
+    }
 
     fileprivate mutating func problem(
         queueing bytes: [UInt8], from source: [UInt8]

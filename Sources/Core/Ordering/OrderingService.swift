@@ -25,8 +25,12 @@ package protocol OrderingService: Sendable {
     func close()
     /// Another service orders from a height on. The consumer calls it between two batches.
     func handOver(at height: UInt64)
+
+    /// Delivers, once, the next batch of those that this node ordered and has lost in a restore.
+    func replay(_ batch: OrderedBatch)
 }
 
 extension OrderingService {
     package func handOver(at height: UInt64) {}
+    package func replay(_ batch: OrderedBatch) {}
 }

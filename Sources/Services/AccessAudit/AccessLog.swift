@@ -205,7 +205,8 @@ package final class AccessLog: Sendable {
     /// Commits roots to the ledger until cancelled. Blocking.
     package func run() async {
         for reserve in [reserve, emergencies.reserve] { reserve.fill() }
-        var due = commitMs.map { ContinuousClock.now + .milliseconds($0) }
+        // A minute early, so that by default a start commits what the last run left.
+        var due = ContinuousClock.now + .milliseconds(commitMs ?? 0) - .seconds(60)
         var committed: (batch: UInt64, height: UInt64)?
         // By a timer, because another process may spool events.
         while !Task.isCancelled {
@@ -219,7 +220,12 @@ package final class AccessLog: Sendable {
             guard let batch = (try? journal)?.last else { continue }
             for reserve in [reserve, emergencies.reserve] { reserve.fill() }
             FailureLog.attempt("updating the access log's map") { try catchUp() }
-            guard let commitMs, let time = due, ContinuousClock.now >= time else { continue }
+            guard let commitMs else { continue }
+            guard ContinuousClock.now >= due else {
+                // While the events are still in memory.
+                FailureLog.attempt("updating the access log's map") { try self.current() }
+                continue
+            }
             let current = (batch, commits.engine.heads.height)
             if let committed, committed == current, !FileSystem.exists(restored) { continue }
             var nextMs = commitMs
@@ -229,8 +235,9 @@ package final class AccessLog: Sendable {
                 trouble.withLock { $0 = nil }
             } catch {
                 trouble.withLock { $0 = error.nodeMessage }
-                nextMs = max(nextMs, AccessLog.retryMs)
+                nextMs = AccessLog.retryMs
             }
+            if FileSystem.exists(restored) { nextMs = min(nextMs, AccessLog.retryMs) }
             due = ContinuousClock.now + .milliseconds(nextMs)
         }
     }

@@ -1,4 +1,5 @@
 import AccessAudit
+import CivilTime
 import Contracts
 package import FHIR
 import Identity
@@ -15,14 +16,23 @@ package protocol MemberLivenessSource: Sendable {
     func isSilent(member: Identifier) throws -> Bool
 }
 
+/// A service that knows whose records this node has lost.
+package protocol RecordLossSource: Sendable {
+    /// The start of a loss that staff have not reviewed for this patient, in ms since 1970: 0 if
+    /// that is unknown, and `nil` if there is no such loss.
+    func unreviewedLoss(ofSubject subject: Identifier) throws -> UInt64?
+}
+
 /// A member whose records of a patient are absent from what a reader sees, or may be.
 package struct MissingMember: Sendable, Hashable {
     /// Why. An objection at that member looks like a share that was never made.
-    package enum Reason: Sendable {
+    package enum Reason: Sendable, Hashable {
         case notShared
         /// The reader has some records, such as an order, but no access to the whole.
         case partlyShared
         case unreachable
+        /// This member's own; see ``RecordLossSource``.
+        case lost(sinceMs: UInt64)
     }
 
     package let member: Identifier
@@ -31,6 +41,9 @@ package struct MissingMember: Sendable, Hashable {
     /// The ledger id of its Patient; `nil` if it did not say whether it has one.
     package let patient: Identifier?
 
+    /// Whether the records are gone, so that no request for access helps.
+    package var isLost: Bool { if case .lost = reason { true } else { false } }
+
     /// What is missing and why.
     package var sentence: String {
         switch reason {
@@ -38,12 +51,20 @@ package struct MissingMember: Sendable, Hashable {
         case .partlyShared: "\(name) has shared only part of its records with you."
         case .unreachable:
             "\(name) did not answer in time. Its records may be missing or out of date."
+        case .lost(0): "\(name) has lost records. Entries may be missing or out of date."
+        case .lost(let sinceMs):
+            """
+            \(name) was restored from a backup as of \(FHIRTime.minute(Int64(clamping: sinceMs))). \
+            Later records and changes may be missing.
+            """
         }
     }
 
     /// The same as an OperationOutcome issue.
     package var issue: Issue {
-        Issue(reason == .unreachable ? .transient : .suppressed, severity: .warning, sentence)
+        Issue(
+            isLost || reason == .unreachable ? .transient : .suppressed, severity: .warning,
+            sentence)
     }
 }
 
@@ -89,6 +110,12 @@ package struct MissingMemberFinder: Sendable {
             reader.heard.mayReadCurrent)
         for case (let member?, let patients) in Dictionary(grouping: copies, by: access.custodian) {
             gaps[member] = try gap(in: patients, of: member)
+        }
+        for source in access.services.all((any RecordLossSource).self) {
+            let own = person.patients.filter { $0.data.share == nil }.compactMap(\.data.subject)
+            if let sinceMs = try own.compactMap(source.unreviewedLoss).min() {
+                gaps[access.member] = (.lost(sinceMs: sinceMs), nil)
+            }
         }
         guard !gaps.isEmpty else { return [] }
         if let patient = person.patients.first { _ = try reader.note(.listing, patient) }

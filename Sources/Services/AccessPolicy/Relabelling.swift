@@ -182,7 +182,7 @@ struct Relabelling {
         let target = Planner.Target(
             record: row.record, previous: records.index.newest(row), type: row.type,
             fhirID: row.fhirID, position: 0,
-            lastUpdatedMs: max(Int64(clamping: records.clock()), row.lastUpdatedMs + 1))
+            lastUpdatedMs: max(Int64(clamping: records.writeTimeMs), row.lastUpdatedMs + 1))
         var write = planner.write(target, resource: resource, references: [])
         // Keep the original author.
         write.sidecar.author = stored.sidecar.author

@@ -1,5 +1,6 @@
 package import FoundationEssentials
 package import NodeSupport
+package import Proofs
 
 /// A feature that keeps files of its own in the data directory.
 ///
@@ -11,14 +12,16 @@ package protocol BackupParticipant: Feature {
     /// Called before anything is copied into the folder `target`.
     static func willBackUp(_ source: DataDirectory, to target: String) throws
     /// Called when all files of a node's backup are in `draft`, before that becomes usable.
-    static func didRestore(_ draft: DataDirectory, from backup: String, of node: Data) throws
+    ///
+    /// - Parameter backup: its folder; `nil` for a continuous backup.
+    static func didRestore(_ draft: DataDirectory, from backup: String?, of node: Data) throws
 }
 
 extension BackupParticipant {
     package static func willBackUp(_ source: DataDirectory, to target: String) throws {}
 
     package static func didRestore(
-        _ draft: DataDirectory, from backup: String, of node: Data
+        _ draft: DataDirectory, from backup: String?, of node: Data
     ) throws {}
 }
 
@@ -42,4 +45,10 @@ package struct BackupFolder: Sendable {
         self.filesMayVanish = filesMayVanish
         self.includes = includes
     }
+}
+
+/// A feature that adds findings to `cairn verify --data`.
+package protocol DataChecker: Feature {
+    /// Looks at the stores of a stopped node.
+    static func findings(in stores: FeatureStores) throws -> [VerificationReport.Finding]
 }

@@ -1,7 +1,7 @@
 import Contracts
 import Crypto
 import FoundationEssentials
-import Identity
+package import Identity
 import LedgerCore
 package import LedgerRuntime
 package import NodeSupport
@@ -83,16 +83,16 @@ extension CairnNode {
     /// prove it with `take(lost:from:)`.
     package func noteFollower(
         _ peer: PeerDirectory.Node, from height: UInt64, on channel: ChannelLedger? = nil
-    ) {
+    ) throws {
         let ledger = channel ?? main
         let engine = ledger.engine
         guard ledger.isLeader, height <= engine.head.tip.height + 1 else { return }
-        guard ledger.restored.heard(peer.member) else { return }
+        guard try ledger.restored.heard(peer.member, at: engine.heads.height) else { return }
         if let lacked = secrets.lacked { engine.hold(because: lacked) } else { engine.letGo() }
     }
 
-    /// Halts if a peer presents a block that this node signed but has lost, because nothing may be
-    /// ordered in its place. A claim without the signed header never halts the ledger.
+    /// Stops ordering if a peer presents a block that this node signed but has lost, because
+    /// nothing may be ordered in its place. A claim without the signed header never does.
     package func take(
         lost bytes: [UInt8], from peer: PeerDirectory.Node, on channel: ChannelLedger? = nil
     ) throws {
@@ -111,6 +111,10 @@ extension CairnNode {
             throw PeerRefusal(
                 .otherLog, "the header is not that of a block that this node ordered and lost")
         }
+        try ledger.restored.hold()
+        if let problem = ledger.restored.problem { engine.hold(because: problem) }
+        // Only a node that started as a restored one expects blocks whose records it lacks.
+        guard ledger.isMain, !restored.isBehind else { return }
         engine.halt(because: RestoredLedger.lost(peer.id, from: height + 1, head: head))
     }
 
@@ -135,12 +139,24 @@ extension CairnNode {
 extension CairnNode {
     /// Why this node does not serve or write records yet; `nil` if it does.
     package var sealedRecords: NodeError? {
-        let sealed = restored.sealed {
-            guard let status = followStatus else { return nil }
+        let sealed = restored.sealed { height in
+            guard let status = followStatus else {
+                return observers.allSatisfy { $0.isDone(through: height) }
+            }
             return status.isConnected && status.height >= status.leaderHeight
                 && observers.allSatisfy { $0.isDone(through: status.leaderHeight) }
         }
         // Prefer the more specific error if the ledger has halted over lost blocks.
         return sealed.map { engine.halted ?? $0 } ?? role?.unavailable
+    }
+
+    /// Why a caller may not read records; `nil` if they may. Until a restored node has caught up,
+    /// the member's staff read the backup's records, which are marked as such.
+    package func sealedReads(for caller: Caller?) -> NodeError? {
+        guard let sealed = sealedRecords else { return nil }
+        guard let caller, caller.member == identity.member,
+            caller.roles.contains(where: Role.recordAuthors.contains)
+        else { return sealed }
+        return role?.unavailable
     }
 }

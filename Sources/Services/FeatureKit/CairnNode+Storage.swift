@@ -1,3 +1,5 @@
+import ChainStore
+import Contracts
 import Identity
 import LedgerRuntime
 package import NodeSupport
@@ -49,6 +51,29 @@ extension CairnNode {
                 hint: "put the latest catalogue back, or move this one away and run "
                     + "cairn vault rebuild")
         }
+    }
+
+    /// Builds a restored directory's state and index as its first start would, without a network.
+    package static func rebuild(_ directory: DataDirectory, features: [any Feature.Type])
+        async throws
+    {
+        let (configuration, identity) = (
+            NodeConfiguration(directory: directory), try NodeIdentity.open(directory)
+        )
+        let recovery = try Recovery(configuration, identity, channel: channel)
+        defer { recovery.state.store.close() }
+        let tip = try await recovery.applyChain().tip
+        let vault = try vault(ProvidersFile.configuration(directory), configuration, identity)
+        defer { vault.close() }
+        let index = try RecordIndex(
+            directory, identity, contributors: features.all((any IndexContributor.Type).self))
+        try await recovery.applyIndex(
+            tip: tip, index: index,
+            indexer: Indexer(
+                directory, identity, index: index, vault: vault, state: recovery.state),
+            reader: LedgerReader(state: recovery.state, chain: recovery.chain))
+        try index.close()
+        try recovery.state.store.flush()
     }
 
     /// What works on the vault in the background.

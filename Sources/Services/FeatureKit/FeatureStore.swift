@@ -86,7 +86,12 @@ package struct FeatureStore<Value>: Sendable {
 extension FeatureStore where Value: Codable & Sendable {
     /// Opens a store whose values are kept as JSON.
     package init(_ declaration: StoreDeclaration, _ context: NodeContext) throws {
-        try self.init(declaration, context) {
+        try self.init(declaration, in: context.services[FeatureStores.self])
+    }
+
+    /// The same without a node.
+    package init(_ declaration: StoreDeclaration, in stores: FeatureStores) throws {
+        self.init(try stores.folder(declaration)) {
             try canonicalJSON($0)
         } decode: {
             try JSONDecoder().decode(Value.self, from: Data($0))

@@ -29,7 +29,7 @@ package struct FeatureStores: Sendable {
     }
 
     /// Decrypts every file.
-    fileprivate func verify() -> [VerificationReport.Finding] {
+    fileprivate func verify(_ features: [any Feature.Type]) -> [VerificationReport.Finding] {
         var findings: [VerificationReport.Finding] = []
         func check(_ place: String, _ body: () throws -> Void) {
             do { try body() } catch {
@@ -43,6 +43,11 @@ package struct FeatureStores: Sendable {
                     check("\(folder.path)/\(name)") { _ = try folder.verifiedFile(name) }
                 }
             }
+        }
+        for checker in features.all((any DataChecker.Type).self) where findings.isEmpty {
+            var found: [VerificationReport.Finding] = []
+            check("\(checker)") { found = try checker.findings(in: self) }
+            findings += found
         }
         return findings
     }
@@ -64,7 +69,7 @@ extension DataVerifier {
         _ directory: DataDirectory, features: [any Feature.Type], peers: FragmentPeers? = nil
     ) {
         self.init(directory, indexing: features, peers: peers) {
-            FeatureStores(features, directory, $0).verify()
+            FeatureStores(features, directory, $0).verify(features)
         }
     }
 }

@@ -17,6 +17,7 @@ package final class ReservationKeys: Sendable {
     }
 
     private let keys: Mutex<Keys>
+    private let losses = Mutex<(any LostReservations)?>(nil)
 
     /// How long an idempotency key is remembered: 400 days.
     package static let idempotencyMs = Duration.days(400).ms
@@ -54,7 +55,16 @@ package final class ReservationKeys: Sendable {
     }
 
     private func taken(_ kind: Attachment.Claim.Kind, _ parts: [UInt8]...) -> [Digest] {
-        keys.withLock { $0.taking }.map { ReservationKeys.id($0, kind, parts) }
+        keys.withLock { $0.taking }.map { usable(ReservationKeys.id($0, kind, parts)) }
+    }
+
+    /// Has the reservations of lost writes passed over from now on.
+    package func skip(_ lost: any LostReservations) { losses.withLock { $0 = lost } }
+
+    /// An id is succeeded by its hash. Releasing it instead would let two resent writes both pass.
+    private func usable(_ id: Digest) -> Digest {
+        guard losses.withLock({ $0 })?.isLost(reservation: id) == true else { return id }
+        return usable(.sha256(id.bytes))
     }
 
     /// The ids for a conditional create, from its type and canonical criteria. A write takes all of
@@ -77,7 +87,8 @@ package final class ReservationKeys: Sendable {
         let keys = keys.withLock { $0 }
         func ids(_ keys: [SymmetricKey]) -> [Digest] {
             keys.map {
-                ReservationKeys.id($0, .idempotency, [author.bytes, Array(key.utf8), entry])
+                usable(
+                    ReservationKeys.id($0, .idempotency, [author.bytes, Array(key.utf8), entry]))
             }
         }
         return IdempotencyReservation(taken: ids(keys.taking), earlier: ids(keys.earlier))
@@ -90,4 +101,10 @@ package struct IdempotencyReservation: Sendable {
     package let taken: [Digest]
     /// The ids that may have been reserved under earlier keys.
     package let earlier: [Digest]
+}
+
+/// Knows which reservations were taken by writes whose content is gone.
+package protocol LostReservations: Sendable {
+    /// Whether the ledger holds this reservation for such a write.
+    func isLost(reservation id: Digest) -> Bool
 }

@@ -12,6 +12,7 @@ extension LostVersions {
             $0.versions.values.sorted { ($0.record, $0.number) < ($1.record, $1.number) }
         }
         for version in all where try !isErased(version.record) {
+            report.lostVersions += 1
             report.warn(
                 "records", "record \(version.record) version \(version.number)",
                 "the version is lost: it was written after the restored backup, or is damaged")

@@ -23,6 +23,10 @@ package final class LostVersions: Sendable {
         var newest: [Identifier: UInt32] = [:]
 
         var consents: Set<Digest> = []
+        /// The record of each lost version, in the order of the file.
+        var records: [Identifier] = []
+        /// Records whose first version is lost.
+        var created: Set<Identifier> = []
 
         mutating func add(_ version: Version, _ locator: Identifier) {
             guard version.number > 0 else {
@@ -30,6 +34,8 @@ package final class LostVersions: Sendable {
                 return
             }
             versions[locator] = version
+            records.append(version.record)
+            if version.number == 1 { created.insert(version.record) }
             newest[version.record] = max(newest[version.record] ?? 0, version.number)
         }
     }
@@ -75,6 +81,18 @@ package final class LostVersions: Sendable {
 
     /// The newest lost version of a record; `nil` where none is.
     func newest(_ record: Identifier) -> UInt32? { known.withLock { $0.newest[record] } }
+
+    /// Whether a write is lost, or the whole record that satisfied its condition.
+    func includes(_ write: Attachment.WriteAttachment) -> Bool {
+        known.withLock {
+            $0.versions[write.locator] != nil || write.satisfiedBy.map($0.created.contains) == true
+        }
+    }
+
+    /// The record of each lost version, in the order in which they were found.
+    package func records(from position: Int) -> [Identifier] {
+        known.withLock { Array($0.records.dropFirst(position)) }
+    }
 
     /// How many versions are lost.
     package var count: Int { known.withLock { $0.versions.count } }

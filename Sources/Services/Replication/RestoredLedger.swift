@@ -6,50 +6,69 @@ import Synchronization
 
 /// `DIR/restored`: this ledger came from a backup, and other nodes may be ahead of it.
 ///
-/// An ordering node accepts nothing until a node of every other member has reported its height,
-/// since replacing blocks that others hold would fork the ledger. A follower reads no records until
-/// it has caught up.
+/// An ordering node accepts nothing until it is level with a node of every other member, since
+/// replacing blocks that others hold would fork the ledger.
 package final class RestoredLedger: Sendable {
+    private struct State {
+        var missing: Set<Identifier> = []
+        var heard: Set<Identifier> = []
+        /// The height at which the last member was heard.
+        var height: UInt64 = 0
+    }
+
     private let path: String
-    private let missing: Mutex<Set<Identifier>>
+    private let member: Identifier
+    private let members: PeerDirectory
+    private let isMain: Bool
+    private let state = Mutex(State())
     /// Whether it is known what was erased since the backup was made.
-    private let isCurrent: Atomic<Bool>
-    /// Whether the node may not order yet, as of the start.
-    package let isHeld: Bool
+    private let isCurrent = Atomic(false)
 
     /// - Parameter creator: the node that proposed a private channel.
     package init(
         _ directory: DataDirectory, _ identity: NodeIdentity, _ members: PeerDirectory,
         creator: Identifier? = nil
     ) throws {
-        path = directory.restored
-        var others = Set<Identifier>()
-        let orders = try identity.isLeader(creator: creator) && !members.isOrderedByEtcd()
-        if FileSystem.exists(path), orders {
-            // Only active members with a node in service can be ahead and report it.
-            let active = try members.members().filter { $0.until == nil }.map(\.id)
-            for node in try members.nodes() where !node.isRetired && node.member != identity.member
-            {
-                if active.contains(node.member) { others.insert(node.member) }
-            }
+        (path, member, isMain) = (directory.restored, identity.member, creator == nil)
+        self.members = members
+        if FileSystem.exists(path), identity.isLeader(creator: creator),
+            try !members.isOrderedByEtcd()
+        {
+            try hold()
+            // No other member can be ahead.
+            if !isHeld { unlink(path) }
         }
-        missing = Mutex(others)
-        isHeld = !others.isEmpty
-        // No other member can be ahead.
-        let isAlone = !isHeld && orders
-        if isAlone, FileSystem.exists(path) { unlink(path) }
-        isCurrent = Atomic(!FileSystem.exists(path))
+        isCurrent.store(!FileSystem.exists(path), ordering: .releasing)
     }
 
-    /// Why records are not read yet; `nil` where they are. Something in them may have been erased
-    /// since the backup was made, and must not come back.
+    /// Whether the node may not order yet.
+    package var isHeld: Bool { state.withLock { !$0.missing.isEmpty } }
+
+    /// Whether the node has yet to catch up with what happened after its backup.
+    package var isBehind: Bool { !isCurrent.load(ordering: .acquiring) }
+
+    /// Only active members with a node in service can be ahead and report it.
+    private func others() throws -> Set<Identifier> {
+        let active = try members.members().filter { $0.until == nil && $0.id != member }.map(\.id)
+        return Set(try members.nodes().filter { !$0.isRetired }.map(\.member)).intersection(active)
+    }
+
+    /// Begins to wait for every other member, also after a restart.
+    package func hold() throws {
+        let others = try others()
+        if !FileSystem.exists(path) { try FileSystem.writePrivate([], to: path) }
+        state.withLock { if $0.missing.isEmpty { $0 = State(missing: others) } }
+    }
+
+    /// Why records are not written or sent out yet; `nil` where they are. Something in them may
+    /// have been erased since the backup was made.
     ///
-    /// - Parameter follows: whether this node has caught up with the one that orders and carried
-    ///   out all that was decided; `nil` where it orders itself.
-    package func sealed(follows: () -> Bool?) -> NodeError? {
-        if isCurrent.load(ordering: .acquiring) { return nil }
+    /// - Parameter isDone: whether this node has caught up and carried out all that was decided.
+    ///   An ordering node must have reached the height that it is given.
+    package func sealed(isDone: (_ height: UInt64) -> Bool) -> NodeError? {
+        guard isBehind else { return nil }
         if let problem { return problem }
-        guard follows() ?? true else {
+        guard isDone(state.withLock { $0.height }) else {
             return NodeError(
                 .unavailable,
                 "this node was restored from a backup and does not yet know of later erasures",
@@ -62,7 +81,7 @@ package final class RestoredLedger: Sendable {
 
     /// Why transactions are refused; `nil` if the node may order.
     package var problem: NodeError? {
-        let missing = missing.withLock { $0.sorted() }
+        let missing = state.withLock { $0.missing.sorted() }
         guard !missing.isEmpty else { return nil }
         let names = missing.map(\.description).joined(separator: ", ")
         return NodeError(
@@ -75,20 +94,24 @@ package final class RestoredLedger: Sendable {
     }
 
     /// Records that a member's node is not ahead. Returns whether it was the last one awaited.
-    package func heard(_ member: Identifier) -> Bool {
-        missing.withLock { missing in
-            guard missing.remove(member) != nil, missing.isEmpty else { return false }
-            unlink(path)
-            return true
+    package func heard(_ member: Identifier, at height: UInt64) throws -> Bool {
+        guard isHeld else { return false }
+        // Returned blocks may have admitted or removed members.
+        let others = try others()
+        return state.withLock { state in
+            state.heard.insert(member)
+            (state.missing, state.height) = (others.subtracting(state.heard), height)
+            if state.missing.isEmpty, !isMain { unlink(path) }
+            return state.missing.isEmpty
         }
     }
 
-    /// The error that halts a node that has lost blocks.
+    /// The error that halts a node that has lost blocks, but did not start as a restored one.
     package static func lost(_ node: Identifier, from height: UInt64, head: UInt64) -> NodeError {
         NodeError(
             .halted,
             "halted at height \(head): node \(node) has blocks up to \(height - 1) that this node "
                 + "ordered and has lost; this data directory is older than the members' ledger",
-            hint: "restore a newer backup; ordering from here would fork the ledger")
+            hint: "restart the node: it then fetches them from the other members")
     }
 }

@@ -107,8 +107,9 @@ import Testing
                     let isOwn =
                         [.patient, .guardian].contains(role) && subject == "mine"
                         && route.pattern.hasPrefix("/patients/{id}")
-                        // Staff record a paper form there.
+                        // Staff record a paper form or a review there.
                         && !route.pattern.hasSuffix("/research-form")
+                        && !route.pattern.hasSuffix("/lost-records")
                         // Only staff invite and restore.
                         && !route.pattern.hasPrefix("/patients/{id}/accounts")
                     let expected = isOwn || Self.isPermitted(row.who, role, tier: .bound)

@@ -40,6 +40,7 @@ struct CommandTests {
         ["seal"], ["open"], ["fhirpath"], ["wallet", "card"], ["wallet", "print"],
         ["wallet", "restore"],
         ["network", "status"], ["network", "usage"], ["hand-over"], ["doctor"],
+        ["clock"], ["clock", "confirm"], ["backup", "verify"],
         ["hand-over", "accept"], ["access-log", "report"],
         ["client"], ["client", "add"], ["client", "list"], ["client", "remove"],
         ["guest"], ["guest", "add"], ["guest", "list"], ["guest", "link"], ["guest", "stop"],

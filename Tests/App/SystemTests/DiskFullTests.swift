@@ -111,6 +111,20 @@ struct DiskFullTests {
         try await endsWell(server, writer)
     }
 
+    @Test func aRestartOnAFullDiskNamesTheCause() async throws {
+        let disk = try await SmallDisk(mebibytes: 120)
+        let (data, writer) = (disk.path + "/data", Writer("restart", seed: 35))
+        let server = try await RunningServer.start(data)
+        try await writer.write(server.client(), limit: 5)
+        try await server.kill()
+        try disk.fill("filler", leavingMebibytes: 0)
+        let result = try await RunningServer.spawn(data).result(timeoutSeconds: 60)
+        #expect(
+            result.exit == 1 && result.stderr.lowercased().contains("no space left"), "\(result)")
+        try disk.remove("filler")
+        try await endsWell(RunningServer.start(data), writer)
+    }
+
     /// A start without space fails in words, and succeeds later.
     @Test(.soak) func foundingOnAFullDiskIsToldAndCanBeRepeated() async throws {
         let disk = try await SmallDisk(mebibytes: 40)

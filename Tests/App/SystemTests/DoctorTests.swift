@@ -82,7 +82,10 @@ import Testing
         }
         let otherDisk = folder.path.hasPrefix("/dev/shm") ? "/var/tmp" : "/dev/shm"
         let (keys, away) = (folder.path + "/keys", try TempFolder("doctor", in: otherDisk))
-        try await follow("backup", server, ["FOLDER": folder.path + "/backup", "KEYFILE": keys])
+        #expect(try await step("backup", server).contains("serve --backup-to"))
+        _ = try await CairnBinary.run(
+            ["backup", "--data", server.data, "--to", folder.path + "/backup", "--keys", keys],
+            environment: ["CAIRN_PASSPHRASE": "for the backup"])
         try await expect(.failed, "same disk")
         try await follow("backup", server, ["FOLDER": away.path, "KEYFILE": keys])
         try await expect(.passed, "was made on")

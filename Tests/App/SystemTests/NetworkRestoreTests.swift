@@ -29,61 +29,80 @@ struct NetworkRestoreTests {
         return data
     }
 
-    @Test func anOlderOneStopsAndNamesWhatItLost() async throws {
-        let network = try await Network.pair()
-        let client = try await network.hospital.client()
-        let kept = try await client.send("POST", "/fhir/Patient", Self.patient)
-        try await network.agree()
-        try await backup(network)
-        for _ in 0..<3 {
-            #expect(try await client.send("POST", "/fhir/Patient", Self.patient).status == 201)
+    private func load(_ network: Network) async throws {
+        let message = """
+            MSH|^~\\&|LIS|LAB|CAIRN|HOSP|20260301120000+0100||ORU^R01|M1|P|2.5.1
+            PID|1||4711^^^HIS^MR||Okafor^Ada||19800203|F
+            OBR|1||F1|2823-3^Potassium^LN
+            OBX|1|NM|2823-3^Potassium^LN||6.9|mmol/L|||||F
+            """
+        for (name, text) in [
+            ("result.hl7", message), ("ward.json", #"{"resourceType":"Location"}"#),
+        ] {
+            try network.folder.write(Data(text.utf8), to: name)
+            let loaded = try await network.hospital.run(["load", network.folder.url(name).path])
+            #expect(loaded.exit == 0, "\(loaded)")
         }
+    }
+
+    @Test func anOlderOneFetchesItsBlocksAndWarnsUntilTheReview() async throws {
+        let network = try await Network.pair()
+        var client = try await network.hospital.client()
+        for id in ["ada", "bo"] { try await client.put(resource: "Patient/\(id)") }
+        let warfarin =
+            #""medicationCodeableConcept":{"text":"warfarin"},"#
+            + #""subject":{"reference":"Patient/ada"}"#
+        try await client.put(resource: "MedicationStatement/w", warfarin + #","status":"active""#)
+        try await backup(network)
+        try await client.put(resource: "MedicationStatement/w", warfarin + #","status":"stopped""#)
+        try await client.put(resource: "Patient/lost")
+        try await load(network)
         try await network.agree()
-        let head = try await client.get("/api/v1/ledger/main/head")
-        let height = try #require(head.object["height"] as? Int)
         try await network.hospital.kill()
         let data = try await restore(network)
 
-        // Nobody reaches it: it waits, and orders nothing, not even an empty block.
+        // Nobody reaches it: it shows the backup, and orders nothing.
         try await network.startHospital(data: data, alone: true)
-        let held = try await network.hospital.client()
-        let waiting = try await held.send("POST", "/fhir/Patient", Self.patient)
-        #expect(waiting.status == 503, "\(waiting)")
-        #expect(waiting.issue?.text.contains("restored from a backup") == true, "\(waiting)")
-        // Nor does it read: something may have been erased since the backup was made.
-        let id = try #require(kept.object["id"] as? String, "\(kept)")
-        for path in ["/\(id)", "/\(id)/_history", "?_count=1"] {
-            let read = try await held.get("/fhir/Patient\(path)")
-            #expect(read.status == 503, "\(path): \(read)")
-        }
-        let ready = try await HTTPClient(url: network.hospital.url).get("/readyz")
-        #expect(ready.status == 200 && ready.text.contains("ledger only"), "\(ready)")
-        let before = try await held.get("/api/v1/ledger/main/head").object["height"] as? Int
-        try await Task.sleep(for: .milliseconds(1_500))
-        let after = try await held.get("/api/v1/ledger/main/head").object["height"] as? Int
-        #expect(before == after)
-        #expect(try #require(after) < height)
+        client = try await network.hospital.client()
+        let waiting = try await client.send("POST", "/fhir/Patient", Self.patient)
+        #expect(
+            waiting.status == 503 && waiting.text.contains("restored from a backup"), "\(waiting)")
+        #expect(try await client.warnsOfLoss("/patients/bo"))
         _ = try await network.hospital.stop()
 
-        // The clinic reaches it, and is ahead.
         try await network.startHospital(data: data)
-        try await Network.eventually("the hospital notices") {
-            let ready = try await HTTPClient(url: network.hospital.url).get("/readyz")
-            return (ready.status == 503 && ready.text.contains("has lost"), ready.text)
-        }
-        let refused = try await network.hospital.client().send(
-            "POST", "/fhir/Patient", Self.patient)
-        #expect(refused.status == 503, "\(refused)")
-        #expect(refused.issue?.text.contains("blocks up to \(height)") == true, "\(refused)")
-        let clinic = try network.second()
-        try await Network.eventually("the clinic says it, too") {
-            let text = clinic.stderr
-            return (text.contains("has lost blocks up to \(height)"), String(text.suffix(2_000)))
-        }
-        // No evidence: nobody cheated.
+        client = try await network.hospital.client()
+        try await client.waitUntilItWrites()
+        try await network.second().client().waitUntilItWrites()
+        #expect(try await client.put(resource: "Patient/lost").status == 201)
+        for _ in 0..<2 { try await load(network) }
+        for type in ["Observation", "Location"] { #expect(try await client.count(type) == 1) }
+        try await review(client)
+        try await network.agree()
         #expect(!FileManager.default.fileExists(atPath: network.clinicData + "/evidence"))
-        let reads = try await clinic.client().get("/fhir/Patient")
-        #expect(reads.status == 200)
+        _ = try await network.hospital.stop()
+        let verified = try await CairnBinary.run(["verify", "--data", data])
+        #expect(verified.exit == 0 && verified.stdout.contains("may be missing"), "\(verified)")
+    }
+
+    private func review(_ client: HTTPClient) async throws {
+        for path in [
+            "/patients/bo", "/fhir/Patient/ada/$summary",
+            "/fhir/Patient/ada/$everything", "/fhir/AllergyIntolerance?patient=ada",
+        ] {
+            #expect(try await client.warnsOfLoss(path), "\(path)")
+        }
+        let check = try await client.send(
+            "POST", "/api/v1/prescriptions/check",
+            Data(#"{"patient":"ada","medicine":"amoxicillin"}"#.utf8), type: "application/json")
+        #expect(check.text.contains("restored from a backup"), "\(check)")
+        #expect(try await client.get("/lost-records").text.contains(#"href="/patients/ada""#))
+        _ = try await client.submitEmptyForm("/lost-records/end")
+        #expect(try await !client.warnsOfLoss("/patients/bo"))
+        #expect(try await client.warnsOfLoss("/patients/ada"))
+        #expect(try await client.get("/api/v1/checks").text.contains("Charts to review: 1"))
+        _ = try await client.submitEmptyForm("/patients/ada/lost-records")
+        #expect(try await !client.warnsOfLoss("/patients/ada"))
     }
 
     @Test(.soak) func aNewEnoughOneGoesOnOnceTheOthersWereHeard() async throws {

@@ -188,7 +188,7 @@ struct CheatingTests {
         try await nodes.connect()
         let (leader, member) = (nodes.first.node, nodes.node.identity.member)
         let peer = try required(leader.peers.nodes().first { $0.member == member })
-        leader.noteFollower(peer, from: 1 << 40)
+        try leader.noteFollower(peer, from: 1 << 40)
         // That it has.
         let newest = try SignedHeader(
             headerBytes: leader.engine.head.headerBytes, node: leader.identity.node,

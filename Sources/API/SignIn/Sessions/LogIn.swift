@@ -126,7 +126,7 @@ extension Handlers {
         }
         let hasHome =
             caller.member == node.identity.member && !caller.roles.isEmpty
-            && node.sealedRecords == nil && node.access.hold(on: caller.person) == nil
+            && node.sealedReads(for: caller) == nil && node.access.hold(on: caller.person) == nil
         return hasHome ? Response.redirect("/home") : try await startingPlace(call)
     }
 

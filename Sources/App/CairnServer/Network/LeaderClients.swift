@@ -72,6 +72,7 @@ extension PeerWiring {
                 _ = try await client.post("/peer/v1/lost", Wire.encode(block.wire))
             })
         transport.isSlow = leader.isSlow
+        transport.returnBlocks = { _ = try await client.post("/peer/v1/lost-blocks", $0) }
         return transport
     }
 

@@ -1,5 +1,5 @@
 import Glibc
-import KeyValue
+package import KeyValue
 package import LedgerCore
 import Synchronization
 
@@ -8,6 +8,8 @@ package final class Catalogue: Sendable {
     let log: CatalogueLog
     let locations: Locations
     let slot = MirrorSlot()
+    /// Packs that were added, by id with their records, or removed.
+    package let changes = ChangeLog()
     /// Keeps the lookup store in the catalogue's order.
     let order = Mutex(())
     /// Packs that may be merged.
@@ -130,11 +132,15 @@ package final class Catalogue: Sendable {
         at position: CataloguePosition
     ) throws {
         do {
-            try locations.apply(record, isCollected: isCollected, replacing: old, at: position)
-            guard let mirror = slot.mirror else { return }
-            let gone = isCollected ? [record] : old.filter { $0.pack != record.pack }
-            let added = isCollected ? [] : [try record.row]
-            mirror.note(packs: added + gone.map { KeyValueRow($0.pack.bytes, nil) })
+            func rows() throws -> [KeyValueRow] {
+                let gone = isCollected ? [record] : old.filter { $0.pack != record.pack }
+                let added = isCollected ? [] : [try record.row]
+                return added + gone.map { KeyValueRow($0.pack.bytes, nil) }
+            }
+            try changes.record(rows) {
+                try locations.apply(record, isCollected: isCollected, replacing: old, at: position)
+            }
+            try slot.mirror?.note(packs: rows())
         } catch {
             log.end()
             throw error

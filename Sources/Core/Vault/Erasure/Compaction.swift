@@ -51,7 +51,7 @@ extension Vault {
     }
 
     /// Reads a whole pack from the cache or fragments, without caching it or marking it used.
-    private func bytes(of record: PackRecord) async throws -> [UInt8] {
+    func bytes(of record: PackRecord) async throws -> [UInt8] {
         let copy = try? await BlockingPool.run { [cache, own = fragments.ownFragments(record)] in
             try (try? own?.read(0..<record.size))
                 ?? cache.peek(record.pack)?.read(at: 0, count: record.size)

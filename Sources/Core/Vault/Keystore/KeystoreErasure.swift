@@ -43,7 +43,7 @@ extension Keystore {
 
     /// Compacts deleted and superseded rows out of the store's files. They are already
     /// undecryptable, so large stores are left to normal compaction. Blocking.
-    func compactAndPurge() throws {
+    package func compactAndPurge() throws {
         try vaultErrors { try store.compactAndPurge(upTo: Limits.scouredBytes) }
     }
 

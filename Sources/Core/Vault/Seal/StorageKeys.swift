@@ -23,7 +23,7 @@ package final class StorageKeys: Sendable {
     private let roots: Mutex<[Root]>
 
     /// - Parameter earlier: roots before it, the newest first.
-    init(root: SymmetricKey, earlier: [SymmetricKey] = []) {
+    package init(root: SymmetricKey, earlier: [SymmetricKey] = []) {
         roots = Mutex(([root] + earlier).map(Root.init))
     }
 

@@ -34,7 +34,7 @@ package enum AbroadFeature: NodeFeature, StoreOwner, NoticeKindProvider {
 extension AbroadFeature: BackupParticipant {
     package static let backupFolders: [BackupFolder] = []
 
-    package static func didRestore(_ draft: DataDirectory, from backup: String, of node: Data)
+    package static func didRestore(_ draft: DataDirectory, from backup: String?, of node: Data)
         throws
     {
         try PassService.noteRestore(of: draft)

@@ -20,6 +20,7 @@ package enum InboxFeature: NodeFeature {
         services.add(RecentActs(context.records.state, services), as: (any BlockObserver).self)
         services.add(ErasurePages(), as: (any RecordNoticeSource).self)
         let subscriptions = try await Subscriptions(context)
+        services.add(subscriptions)
         services.add(
             NoticeDelivery(subscriptions), as: (any BackgroundWorker).self,
             (any BlockObserver).self, (any ErasureParticipant).self, (any PendingWriteObserver).self
@@ -42,7 +43,7 @@ extension InboxFeature: StoreOwner, BackupParticipant {
         }
     ]
 
-    package static func didRestore(_ draft: DataDirectory, from backup: String, of node: Data)
+    package static func didRestore(_ draft: DataDirectory, from backup: String?, of node: Data)
         throws
     {
         try Subscriptions.noteRestore(draft.notices)
@@ -66,7 +67,7 @@ extension InboxFeature: CommandProvider {
 
 extension CairnNode {
     /// Who is told outside of this node.
-    package var subscriptions: Subscriptions { services[NoticeDelivery.self].subscriptions }
+    package var subscriptions: Subscriptions { services[Subscriptions.self] }
 }
 
 /// Sends notifications while the node runs, and mails patients before their records are erased.

@@ -1,6 +1,16 @@
-import CairnKit
+package import CairnKit
 
-/// Backup and restore of a data directory.
-package enum BackupFeature: Feature {
-    package static let extensionPoints: [Any.Type] = [(any CommandProvider.Type).self]
+/// Backup and restore of a data directory, and the review of what a restore has lost.
+package enum BackupFeature: NodeFeature, StoreOwner {
+    package static let extensionPoints: [Any.Type] = [
+        (any CommandProvider.Type).self, (any DataChecker.Type).self,
+        (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self, (any PageContributor.Type).self, (any StoreOwner.Type).self,
+    ]
+    package static let stores = [LostRecords.Period.declaration, LostRecords.Review.declaration]
+
+    package static func open(_ context: NodeContext) throws {
+        context.services.add(
+            try LostRecords(context), as: (any HealthSource).self, (any RecordLossSource).self)
+    }
 }

@@ -1,30 +1,44 @@
+import Backup
 package import CairnKit
+import Inbox
 import Terminology
 
 /// A new node's checklist, and `cairn doctor`. Both store nothing: they look at the node each time.
-package enum SetupFeature: EndpointProvider {
+package enum SetupFeature: EndpointProvider, NodeFeature {
     package static let extensionPoints: [Any.Type] = [
         (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
-        (any PageContributor.Type).self,
+        (any NodeFeature.Type).self, (any PageContributor.Type).self,
     ]
 
-    package static let requiredServices: [any Sendable.Type] = [TermStore.self]
+    package static let requiredServices: [any Sendable.Type] = [
+        LostRecords.self, Subscriptions.self, TermStore.self,
+    ]
 
-    /// Findings name paths and weaknesses of the machine.
+    package static func open(_ context: NodeContext) {
+        context.services.add(HealthMetrics(), as: (any BackgroundWorker).self)
+    }
+
+    package static func prepare(_ handlers: Handlers) {
+        handlers.node.services[HealthMetrics.self].install(handlers)
+    }
+
     private static let administrators = Permissions.Rule.roles([.administrator])
 
     package static let endpoints: [Endpoint] =
         [
             .json(
-                CheckReport.route, name: "checks", permission: administrators,
+                CheckReport.route, name: "checks", permission: Permissions.operations,
                 summary: "Checks of the node's installation, each finding with its remedy."
-            ) { CheckReport(checks: await Doctor(context: $0).all()) },
+            ) {
+                CheckReport(
+                    checks: await $0.services[HealthMetrics.self].check(with: Doctor(context: $0)))
+            },
             .page(
                 "/setup", name: "checklist", permission: administrators, traits: [],
                 summary: "The steps from a new node to a working clinic.", problems: [404]
             ) { try await SetupPages($0).checklist() },
             .page(
-                "/setup/checks", name: "checksPage", permission: administrators, traits: [],
+                "/setup/checks", name: "checksPage", permission: Permissions.operations, traits: [],
                 summary: "The findings of cairn doctor.", problems: [404]
             ) { try await SetupPages($0).checks() },
         ]
@@ -44,7 +58,8 @@ extension SetupFeature: PageContributor {
     ]
 
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
-        caller.holds(.administrator) ? [PageLink("Setup", "/setup")] : []
+        if caller.holds(.administrator) { return [PageLink("Setup", "/setup")] }
+        return caller.holds(.auditor) ? [PageLink("Node checks", "/setup/checks")] : []
     }
 
     /// Points to the checklist until a backup was made. The checks themselves are not run here,
@@ -56,6 +71,8 @@ extension SetupFeature: PageContributor {
         guard case .home = slot, let caller = call.caller, caller.holds(.administrator),
             caller.member == node.identity.member, !node.identity.genesis.body.parameters.sample,
             FileSystem.isAbsent(node.configuration.directory.backups)
+                && node.services.all(ContinuousBackup.self).isEmpty
+                || FileSystem.exists(node.configuration.directory.recoveryKey)
         else { return nil }
         return { html in
             html.section("Finish setting up", id: "setup") { html in

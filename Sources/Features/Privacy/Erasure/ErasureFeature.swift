@@ -42,9 +42,10 @@ extension ErasureFeature: BackupParticipant {
         try BackupPlaces(source).note(target)
     }
 
-    package static func didRestore(_ draft: DataDirectory, from backup: String, of node: Data)
+    package static func didRestore(_ draft: DataDirectory, from backup: String?, of node: Data)
         throws
     {
+        guard let backup else { return }
         try ErasedSince(backup).replay(in: draft, of: node)
         // The backup may be needed again.
         try BackupPlaces(draft).note(backup)
@@ -71,6 +72,6 @@ private struct ErasureValidator: IntentValidator {
     let records: Records
 
     func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?) async throws {
-        try await ErasureRules(records).requireAllowed(intent, reader)
+        try await ErasureRules(records).requireAllowed(intent, isCosigned: stamps.count > 1, reader)
     }
 }

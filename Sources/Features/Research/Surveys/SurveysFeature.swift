@@ -28,7 +28,7 @@ package enum SurveysFeature: NodeFeature, StoreOwner {
 extension SurveysFeature: BackupParticipant {
     package static let backupFolders: [BackupFolder] = []
 
-    package static func didRestore(_ draft: DataDirectory, from backup: String, of node: Data)
+    package static func didRestore(_ draft: DataDirectory, from backup: String?, of node: Data)
         throws
     {
         guard FileSystem.exists(folder(draft)) else { return }

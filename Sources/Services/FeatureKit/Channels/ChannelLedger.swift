@@ -17,13 +17,12 @@ package final class ChannelLedger: Sendable {
     /// Ordering on etcd, once the ledger says so, and the other nodes' addresses.
     package let consortium: Consortium
     let checkpoints: CheckpointSigner
-    let restored: RestoredLedger
+    /// Whether other members may be ahead of it.
+    package let restored: RestoredLedger
     /// What follows the ordering node; `nil` on that node itself.
     let leaderFollower: Follower?
     let clock: @Sendable () -> UInt64
     private let forwarding = Forwarding()
-    /// Lost blocks that a follower has returned, until the engine has stopped.
-    let returned = Mutex<[BlockMessage]>([])
 
     /// Opens a private channel's folder and recovers it; writes block 0 into an empty one.
     package static func open(
@@ -42,10 +41,12 @@ package final class ChannelLedger: Sendable {
         let identity = context.identity
         let recovery = try Recovery(configuration, identity, channel: name)
         let (tip, headerBytes, _) = try await recovery.applyChain(founding: founding)
-        return try ChannelLedger(
+        let ledger = try ChannelLedger(
             configuration, identity, LedgerReader(state: recovery.state, chain: recovery.chain),
             head: (tip, headerBytes), name: name, passkeys: context.ledgers.main.engine.passkeys,
             parent: parent, clock: context.clock)
+        ledger.engine.guards = context.ledgers.main.engine.guards
+        return ledger
     }
 
     /// - Parameter head: where the recovered chain and state stand.

@@ -1,5 +1,6 @@
 package import Identity
 package import LedgerCore
+package import LedgerRuntime
 import NodeSupport
 package import Proofs
 import Synchronization
@@ -79,6 +80,12 @@ package final class Ledgers: Sendable {
             defer { state.members = members }
             return state.members != members
         }
+    }
+
+    /// Changes the guards of every ledger, before the node runs.
+    package func changeGuards(_ change: (inout WriteGuards) throws -> Void) rethrows {
+        try change(&main.engine.guards)
+        for ledger in opened { ledger.engine.guards = main.engine.guards }
     }
 
     /// Adds an open channel, or removes it.

@@ -13,12 +13,19 @@ extension LedgerEngine {
         min(nowMs, head.tip.timeMs + LedgerEngine.aheadMs)
     }
 
+    /// The newest block's time as a cosigner judges it: 0 if the operator has accepted it.
+    package var unconfirmedTimeMs: UInt64 {
+        let timeMs = head.tip.timeMs
+        return timeMs <= guards.clock?.ledgerUntilMs ?? 0 ? 0 : timeMs
+    }
+
     /// Ten years, the lifetime of a member's certificate authority; no ledger idles longer.
     private static let restMs = Duration.days(3_652).ms
 
     /// Why this node's clock is unfit for ordering; `nil` if it is fit. Block times never decrease,
     /// so one far in the future would expire every later transaction.
     func clockProblem(_ ordered: OrderedBatch, after tip: LedgerTip) -> NodeError? {
+        if !ordered.isDecided, let jump = guards.clock?.problem { return jump }
         guard !ordered.isDecided, ordered.timeMs > tip.timeMs + LedgerEngine.restMs else {
             return nil
         }

@@ -4,6 +4,7 @@ import Synchronization
 /// Why the engine is temporarily refusing transactions, if it is.
 final class EngineHold: Sendable {
     private let reason = Mutex<NodeError?>(nil)
+    let guards = Mutex(WriteGuards())
 
     var current: NodeError? {
         get { reason.withLock { $0 } }
@@ -13,7 +14,13 @@ final class EngineHold: Sendable {
 
 extension LedgerEngine {
     /// Why transactions are temporarily refused; `nil` if they are not.
-    package var held: NodeError? { holding.current }
+    package var held: NodeError? { holding.current ?? guards.clock?.problem }
+
+    /// Set before the engine runs.
+    package var guards: WriteGuards {
+        get { holding.guards.withLock { $0 } }
+        set { holding.guards.withLock { $0 = newValue } }
+    }
 
     /// Refuses transactions until `letGo`.
     package func hold(because error: NodeError) { holding.current = error }

@@ -64,7 +64,7 @@ extension LedgerEngine {
     package func submit(
         _ transactions: [UnverifiedTransaction]
     ) async -> [Result<CommittedTransaction, any Error>] {
-        await submit(transactions, checksPasskeys: true)
+        await confirm(submit(transactions, checksPasskeys: true), of: transactions)
     }
 
     func submit(
@@ -102,7 +102,7 @@ extension LedgerEngine {
 
     private func enqueue(_ valid: [(VerifiedTransaction, Waiter)]) {
         let problem: (any Error)? = shared.withLock { shared in
-            if let stopped = shared.stopped ?? held { return stopped }
+            if let stopped = shared.stopped ?? holding.current { return stopped }
             for (verified, waiter) in valid {
                 shared.waiters[verified.transaction.digest, default: []].append(waiter)
             }

@@ -32,6 +32,8 @@ package struct VerificationReport: Sendable {
     package var records = 0
     /// Versions that were erased for good; they are in no other number.
     package var erased = 0
+    /// Versions that the ledger has and this node has lost.
+    package var lostVersions = 0
     /// Sealed versions that the ledger does not name, or not yet; each is collected once its window
     /// has ended.
     package var orphans = 0
@@ -48,6 +50,14 @@ package struct VerificationReport: Sendable {
     package var network = ""
     /// The head that was reached: height and hash.
     package var head = ""
+
+    /// The `part` of findings about records that are gone, or may be.
+    package static let lostPart = "lost"
+
+    /// Whether no record is known or suspected to be lost.
+    package var isComplete: Bool {
+        lostVersions == 0 && !findings.contains { $0.part == Self.lostPart }
+    }
 
     /// No damage.
     package var isSound: Bool { !findings.contains { $0.severity == .damage } }

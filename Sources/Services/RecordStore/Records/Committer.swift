@@ -48,6 +48,7 @@ package struct Committer: Sendable {
     ///
     /// - Throws: `NodeError`: `storageFull`, or `unavailable` where a required timestamp is late.
     func requireOpen() throws {
+        if let wrong = engine.guards.clock?.problem { throw wrong }
         try space.check()
         try timestamps.requireInTime()
     }

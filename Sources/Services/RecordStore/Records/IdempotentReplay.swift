@@ -21,7 +21,10 @@ struct IdempotentReplay {
     /// - Throws: `busy` if the index stays behind.
     func outcomes(under claim: IdempotencyReservation) async throws -> [WriteOutcome] {
         for _ in 0..<Self.indexLooks {
-            if let earlier = try indexed(claim) { return earlier }
+            if let earlier = try indexed(claim) {
+                if !earlier.isEmpty { try await records.committer.engine.guards.barrier?.flush() }
+                return earlier
+            }
             try await Task.sleep(for: .milliseconds(Self.indexLookMs))
         }
         throw NodeError(

@@ -148,7 +148,8 @@ package struct IntentSubmitter: Sendable {
         var target = Planner.Target(
             record: write.record, previous: write.previous, type: current?.type ?? "Binary",
             fhirID: current?.fhirID ?? write.record.description, position: 0,
-            lastUpdatedMs: max(Int64(clamping: records.clock()), (current?.lastUpdatedMs ?? 0) + 1))
+            lastUpdatedMs: max(
+                Int64(clamping: records.writeTimeMs), (current?.lastUpdatedMs ?? 0) + 1))
         let form = self.form(content)
         var resource: JSONView?
         if form == .fhirJSON {

@@ -30,7 +30,8 @@ package struct PrivateRecordWriter: Sendable {
             record: record, previous: current.map(records.index.newest) ?? 0,
             type: PrivateRecord.type,
             fhirID: "\(record)", position: 0,
-            lastUpdatedMs: max(Int64(clamping: records.clock()), (current?.lastUpdatedMs ?? 0) + 1))
+            lastUpdatedMs: max(
+                Int64(clamping: records.writeTimeMs), (current?.lastUpdatedMs ?? 0) + 1))
         var json = JSONWriter()
         json.beginObject()
         json.member("resourceType", PrivateRecord.type)

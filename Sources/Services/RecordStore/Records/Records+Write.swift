@@ -1,3 +1,4 @@
+import Contracts
 import FHIR
 import Identity
 import LedgerCore
@@ -78,6 +79,15 @@ extension Records {
         }
     }
 
+    /// The date of a new version, in ms since 1970: never before the newest block.
+    package var writeTimeMs: UInt64 { max(clock(), committer.engine.head.tip.timeMs) }
+
+    /// Throws while `--backup-wait` cannot be kept. It comes before the search for an earlier
+    /// attempt, which may be stored and not backed up.
+    private func requireBackup() throws {
+        if let refusal = committer.engine.guards.barrier?.refusal { throw refusal }
+    }
+
     func parse(_ body: [UInt8]) throws -> JSONView {
         do {
             let document = try JSONDocument(input: body)
@@ -119,11 +129,12 @@ extension Records {
     /// - Parameter isCommitted: whether the author has already committed to the content, so the
     ///   write tier and commitment format need no lookup.
     package func planner(_ request: WriteRequest, isCommitted: Bool = false) throws -> Planner {
+        try requireBackup()
         let isStamped = isCommitted || request.stamp != nil || request.caller.tier == .ownKey
         let patients = KnownPatients(committer.indexer)
         return Planner(
             index: index, state: state, reservationKeys: reservationKeys, request: request,
-            nowMs: clock(),
+            nowMs: writeTimeMs,
             leastTier: isStamped ? 0 : try state.accessPolicy(of: request.caller.member).writeTier,
             byElements: try request.stamp?.byElements ?? (!isCommitted && state.takesElements()),
             patient: { try patients.patient(named: $0) },
@@ -150,7 +161,10 @@ extension Records {
             guard let write = try await plan(planner) else {
                 return WriteOutcome(effect: .unchanged, row: nil, receipt: nil)
             }
-            if write.satisfiedBy != nil { return self.outcome(write, nil) }
+            if write.satisfiedBy != nil {
+                try await committer.engine.guards.barrier?.flush()
+                return self.outcome(write, nil)
+            }
             let intent = committer.intentBytes([write], request)
             do {
                 let committed = try await committer.commit(

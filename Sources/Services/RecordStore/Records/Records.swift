@@ -53,6 +53,7 @@ package final class Records: Sendable {
         files = configuration.files
         sensitivity = try SensitivityFile.read(configuration.directory)
         uploadTable = try UploadTable(committer.vault)
+        reservationKeys.skip(LostWrites(lost: index.lost, reader: reader, member: committer.member))
     }
 
     /// The queue of records that are about to get their patient.

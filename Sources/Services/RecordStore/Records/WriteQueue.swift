@@ -29,7 +29,7 @@ extension Committer {
         -> [Result<CommittedTransaction, any Error>]
     {
         guard let queue = indexer.queue else { return await engine.submit(transactions) }
-        return await queue.submit(transactions, by: caller)
+        return await engine.confirm(queue.submit(transactions, by: caller), of: transactions)
     }
 }
 

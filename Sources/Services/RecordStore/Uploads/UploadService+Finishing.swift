@@ -139,7 +139,7 @@ extension UploadService {
     ) async throws -> (PlannedWrite, ReceivedIntent) {
         var sidecar = draft.sidecar
         sidecar.contentBytes = draft.sizeBytes
-        sidecar.lastUpdatedMs = max(sidecar.lastUpdatedMs, Int64(clamping: records.clock()))
+        sidecar.lastUpdatedMs = max(sidecar.lastUpdatedMs, Int64(clamping: records.writeTimeMs))
         let sealed = try await draft.upload.seal(sidecar: sidecar.bytes)
         do {
             let write = write(draft, sidecar, sealed)

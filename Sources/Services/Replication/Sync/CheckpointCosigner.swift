@@ -61,7 +61,7 @@ package struct CheckpointCosigner: Sendable {
         var cosigned = checkpoint
         // A time outside the network's bound is applied, but not cosigned.
         let drift = try engine.state.parameters().driftMaxMs
-        if signer.isTimely(engine.head.tip.timeMs, driftMaxMs: drift),
+        if signer.isTimely(engine.unconfirmedTimeMs, driftMaxMs: drift),
             !isNewestMisdated(byMs: drift + UInt64(waitedMs))
         {
             cosigned.signatures.append(try signer.cosign(checkpoint, height: height))

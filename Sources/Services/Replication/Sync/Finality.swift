@@ -137,7 +137,8 @@ package final class Finality: Sendable {
         }
         let drift = try engine.state.parameters().driftMaxMs
         let lines = try signer.sign(
-            checkpoint, height: height, isTimely: signer.isTimely(tip.timeMs, driftMaxMs: drift))
+            checkpoint, height: height,
+            isTimely: signer.isTimely(engine.unconfirmedTimeMs, driftMaxMs: drift))
         shared.withLock { $0.own = (checkpoint, lines, .now) }
         return lines
     }
@@ -148,7 +149,7 @@ package final class Finality: Sendable {
         let tip = engine.head.tip
         let tree = tip.log
         let drift = try engine.state.parameters().driftMaxMs
-        let isTimely = signer.isTimely(tip.timeMs, driftMaxMs: drift)
+        let isTimely = signer.isTimely(engine.unconfirmedTimeMs, driftMaxMs: drift)
         if orders {
             let own = try signer.checkpoint(
                 of: tree, height: tip.height, isTimely: isTimely)
@@ -207,7 +208,7 @@ package final class Finality: Sendable {
     /// for this member to vouch for it; `nil` where it is not.
     package var aheadMs: UInt64? {
         get throws {
-            let timeMs = engine.head.tip.timeMs
+            let timeMs = engine.unconfirmedTimeMs
             let drift = try engine.state.parameters().driftMaxMs
             return signer.isTimely(timeMs, driftMaxMs: drift) ? nil : signer.aheadMs(timeMs)
         }

@@ -24,8 +24,8 @@ package struct PeerTransport: Sendable {
     package var showLost: @Sendable (_ block: SignedHeader) async throws -> Void
     /// Whether the operator has declared the link slow.
     package var isSlow = false
-    /// On a private channel: gives the ordering node blocks that it has lost, as framed messages.
-    var returnBlocks: (@Sendable ([UInt8]) async throws -> Void)?
+    /// Gives the ordering node blocks that it has lost, as framed messages.
+    package var returnBlocks: (@Sendable ([UInt8]) async throws -> Void)?
 
     package init(
         follow:

@@ -1,7 +1,7 @@
 extension FeatureRoutes {
     static let setup = FeatureRoutes(
         permissions: [
-            ("GET /api/v1/checks", "a"), ("GET /setup", "a"), ("GET /setup/checks", "a"),
+            ("GET /api/v1/checks", "au"), ("GET /setup", "a"), ("GET /setup/checks", "au"),
             ("GET /setup/name", "a"), ("POST /setup/name", "a"),
             ("GET /setup/introduction", "a"), ("POST /setup/introduction", "a"),
         ],

@@ -8,7 +8,8 @@ struct FeatureRoutes: Sendable {
     var apart: Set<String> = []
 
     static let all: [FeatureRoutes] = [
-        .results, .resourceOperations, .questionnaires, .setup, .accounts, .patientHome, .hosting,
+        .results, .resourceOperations, .questionnaires, .setup, .backup, .accounts, .patientHome,
+        .hosting,
         .models, .extracts, .trials, .peerSupport, .genomes, .publicHealth, .intake, .hl7v2,
         .imaging, .devices, .signals, .documentExchange, .clinicalDocuments, .medications,
         .offline, .channels, .bridges, .abroad, .crossBorder,

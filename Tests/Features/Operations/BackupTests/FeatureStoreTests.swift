@@ -150,7 +150,11 @@ import Vault
     @Test func everyStoreIsVerifiedAndBackedUp() async throws {
         try await withNode { _, _ in }
         let stores = Self.features.stores + [GrantFiles.declaration]
-        for store in stores { try plant("{}", as: first, in: store.path) }
+        // Only the store of restores is decoded.
+        let value =
+            #"{"number":0,"sinceMs":0,"untilMs":0,"lostBefore":0,"#
+            + #""hasAllAcknowledged":true,"isUncertain":false}"#
+        for store in stores { try plant(value, as: first, in: store.path) }
         func damaged() async throws -> Set<String> {
             let report = try await DataVerifier(directory, features: Self.features).run()
             return Set(report.findings.filter { $0.severity == .damage }.map(\.place))

@@ -227,7 +227,7 @@ struct Participant: Sendable {
         // These store, copy or carry the others' data, which the steps and checks exercise.
         .init(withoutPatientData: PrivateRecordsFeature.self),
         .init(withoutPatientData: MemberCallsFeature.self),
-        .init(withoutPatientData: BackupFeature.self),
+        .init(withoutPatientData: BackupFeature.self, stores: ["restores", "restore-reviews"]),
         .init(withoutPatientData: ReplicasFeature.self),
         .init(withoutPatientData: ReindexingFeature.self),
         // It has no routes. DICOMNetworkTests hides and erases what it serves.

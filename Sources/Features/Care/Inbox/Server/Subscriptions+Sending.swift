@@ -248,6 +248,8 @@ package struct MailFailures: Sendable {
     package var attempts = 0
     /// Why the last attempt failed; never an address or patient data.
     package var reason = ""
+    /// When that was.
+    package var last: ContinuousClock.Instant?
     /// Mails that were given up.
     package var dropped = 0
 }
@@ -259,7 +261,7 @@ extension Subscriptions {
     func countFailedMail(_ reason: String) {
         failures.withLock {
             $0.attempts += 1
-            $0.reason = reason
+            ($0.reason, $0.last) = (reason, .now)
         }
     }
 

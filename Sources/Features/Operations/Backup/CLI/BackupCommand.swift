@@ -1,5 +1,18 @@
 package import CairnKit
 
+/// A group, so that `backup verify` gets what its parent command has parsed.
+struct BackupNodeOptions: ParsableArguments {
+    @Option(help: "The node's data directory.") var data = "./data"
+}
+
+/// A group for the same reason.
+struct BackupKeyOptions: ParsableArguments {
+    @Option(help: "The encrypted key file of a periodic backup, outside its directory.") var keys:
+        String?
+    @Option(help: "The offline key: its public half to back up, its private half to read a backup.")
+    var offlineKey: String?
+}
+
 struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "backup", "Back up a node's data and, separately, its keys, even while it runs.",
@@ -12,38 +25,44 @@ struct BackupCommand: AsyncParsableCommand {
             destroyed keys disappear from it. With --offline-key, the keys are encrypted to that \
             key without a prompt. With --escrow, they go to the escrow holders (`cairn escrow`) \
             and no file is written. The state and index are not copied; the first start after a \
-            restore rebuilds them.
+            restore rebuilds them. `cairn serve --backup-to` backs up continuously instead.
 
             """, examples: "--data ./data --to ../backup --keys ../safe/cairn.keys",
-        "--data ./data --to ../backup --escrow")
+        "--data ./data --to ../backup --escrow", "verify --from ../backup",
+        subcommands: [BackupVerifyCommand.self])
 
-    @Option(help: "The node's data directory.") var data = "./data"
-    @Option(help: "The backup directory, created if absent.") var to: String
-    @Option(help: "The encrypted key file, outside the backup directory.") var keys: String?
-    @Option(help: "With --keys: the public offline key to use instead of a passphrase.")
-    var offlineKey: String?
+    @OptionGroup var source: BackupNodeOptions
+    @Option(help: "The backup directory, created if absent.") var to: String?
+    @OptionGroup var files: BackupKeyOptions
     @Flag(help: "Instead of --keys: send the current keys to the escrow holders.")
     var escrow = false
     @OptionGroup var node: KeyOptions
     @OptionGroup var output: OutputOptions
 
-    func validate() throws {
+    private var keys: String? { files.keys }
+    private var offlineKey: String? { files.offlineKey }
+
+    /// Not in `validate`, which also runs before a subcommand.
+    private func validatedTarget() throws -> String {
+        guard let to else { throw ValidationError("specify the backup directory: --to TARGET") }
         guard (keys == nil) == escrow else {
             throw ValidationError("specify where to back up the keys: --keys FILE or --escrow")
         }
         guard offlineKey == nil || keys != nil else {
             throw ValidationError("--offline-key requires --keys")
         }
+        return to
     }
 
     func run() async throws {
+        let to = try validatedTarget()
         OpenFiles.raiseLimit()
         let target = DataDirectory(to).path
         guard keys?.hasPrefix(target + "/") != true else {
             throw CommandFailure.usage(
                 "--keys is inside the backup directory", hint: "store keys and data separately")
         }
-        let summary = try make()
+        let summary = try make(to: to)
         guard output.json else {
             Output.line(
                 "\(to): \(Counted.text(summary.files, "file")), \(summary.bytes) bytes, of which "
@@ -63,9 +82,10 @@ struct BackupCommand: AsyncParsableCommand {
         ])
     }
 
-    private func make() throws -> BackupWriter.Summary {
+    private func make(to: String) throws -> BackupWriter.Summary {
         let backup = BackupWriter(
-            of: node.directory(data), to: to, keys: keys ?? "", features: Installation.current,
+            of: node.directory(source.data), to: to, keys: keys ?? "",
+            features: Installation.current,
             clock: WallClock.nowMs)
         if escrow { return try CommandFailure.telling { try backup.runEscrowed() } }
         if let offlineKey {
@@ -79,46 +99,6 @@ struct BackupCommand: AsyncParsableCommand {
             throw CommandFailure.usage("the passphrase is empty", hint: "choose a long one")
         }
         return try CommandFailure.telling { try backup.run(passphrase: passphrase) }
-    }
-}
-
-struct RestoreCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        "restore", "Restore a node's data directory from a backup and its keys.",
-        discussion: """
-            Every file is checked against its digest. The directory appears atomically, and \
-            nothing is overwritten. The next start replays the whole chain, which takes time. An \
-            ordering node accepts writes only once a node of every other member has connected and \
-            none is ahead.
-
-            """, examples: "--from ../backup --keys ../safe/cairn.keys --data ./data")
-
-    @Option(help: "The backup directory.") var from: String
-    @Option(help: "The encrypted key file.") var keys: String
-    @Option(help: "The private offline key that decrypts the key file.") var offlineKey: String?
-    @Option(help: "The data directory to create; it must be absent or empty.") var data: String
-    @OptionGroup var output: OutputOptions
-
-    func run() async throws {
-        let restore = Restore(
-            from: from, keys: keys, to: DataDirectory(data), features: Installation.current)
-        let summary = try CommandFailure.telling {
-            if let offlineKey { return try restore.run(offline: try OfflineKey.read(offlineKey)) }
-            return try restore.run(
-                passphrase: try WalletOpening.passphrase(
-                    "passphrase of \(keys): ", for: "the keys are encrypted"))
-        }
-        guard output.json else {
-            Output.line(
-                "\(data): \(Counted.text(summary.files, "file")), \(summary.bytes) bytes, as of "
-                    + "\(FHIRTime.minute(Int64(clamping: summary.createdMs))), "
-                    + "network \(summary.network)")
-            return Output.line("start it with cairn serve --data \(data)")
-        }
-        Output.report([
-            "network": "\(summary.network)", "createdMs": summary.createdMs, "files": summary.files,
-            "bytes": summary.bytes,
-        ])
     }
 }
 

@@ -120,8 +120,9 @@ package struct BackupWriter: Sendable {
     }
 
     /// Files that hold secrets, or say who this node is.
-    private static let keyFiles = [
+    static let keyFiles = [
         "keys/membership", "keys/knock", "keys/invitations", "keys/escrow.plan", "keys/added",
+        "keys/backup.pub",
     ]
 
     /// Writes the file of sealed keys; gives the number of the keystore's rows in it.

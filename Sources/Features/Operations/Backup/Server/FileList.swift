@@ -20,46 +20,24 @@ struct FileList {
             (before?.files ?? []).map { ($0.path, $0) }, uniquingKeysWith: { first, _ in first })
     }
 
-    /// Adds everything but keys, in the order that ``Backup`` promises.
+    /// Adds everything but keys.
     mutating func addAll(of features: [any Feature.Type]) throws {
-        let folders = features.all((any BackupParticipant.Type).self).flatMap { $0.backupFolders }
-        // First, so that the copy has the founding and the secret of each.
-        let channels = try channelNames()
-        try add("genesis.cairn", isFixed: true)
-        // Before the chain, so that none covers more than the copy has.
-        try addFolder("timestamps", mayLack: true) { _ in true }
-        // Before the chain, which has every write that has left it.
-        try addFolder("outbox", mayLack: true) { _ in false }
-        for folder in folders where folder.precedesChain { try add(folder) }
-        for store in FeatureStores(features, source, identity).folders
-        where store.declaration.isBackedUp {
-            try add(store)
+        let stores = FeatureStores(features, source, identity)
+        for item in BackupItem.all(features, stores, channels: try channelNames()) {
+            switch item {
+            case .file(let path, let isFixed, let mayLack):
+                try add(path, isFixed: isFixed, mayLack: mayLack)
+            case .log(let path, let mayLack): try addLog(path, mayLack: mayLack)
+            case .folder(let folder, let isFixed): try add(folder, isFixed: isFixed)
+            case .store(let store): try add(store)
+            case .site(let file): try add(file)
+            case .vault:
+                try addLog("catalogue", mayLack: false)
+                for folder in try ProvidersFile.folders(source) {
+                    try addProvider(folder.path, mayLack: folder.isDraining)
+                }
+            }
         }
-        for file in features.siteFiles { try add(file) }
-        // Before all that it names.
-        try addFolder("chain") { !$0 }
-        try add("snapshot.cairn", isFixed: true, mayLack: true)
-        // Behind the chain, which has their anchors.
-        for name in channels { try addChannel("channels/\(name)") }
-        // Before the journal that takes them over: some may then be in both, and none is lost.
-        for name in try names(
-            in: "access/beside", mayLack: true, where: { !$0.hasSuffix(FileSystem.draftSuffix) })
-        {
-            try add("access/beside/\(name)", isFixed: true, mayLack: true)
-        }
-        // Behind the chain, which has a root over them.
-        try addFolder("access/log", mayLack: true) { !$0 }
-        try addFolder("catalogue") { !$0 }
-        // Whose word a restore has lost follows from nothing else.
-        try add("lost", isFixed: false, mayLack: true)
-        for folder in try ProvidersFile.folders(source) {
-            try addProvider(folder.path, mayLack: folder.isDraining)
-        }
-        try add("peer/signatures", isFixed: false, mayLack: true)
-        for folder in ["evidence", "witness"] {
-            try addFolder(folder, mayLack: true) { _ in false }
-        }
-        for folder in folders where !folder.precedesChain { try add(folder) }
     }
 
     /// A node never removes a channel, so one that the last backup has must still be there.
@@ -69,17 +47,9 @@ struct FileList {
         return Set(try source.channelNames() + earlier).sorted()
     }
 
-    /// Adds a private channel without its state, which is rebuilt from the chain.
-    private mutating func addChannel(_ path: String) throws {
-        try addFolder("\(path)/chain") { !$0 }
-        try add("\(path)/peer/signatures", isFixed: false, mayLack: true)
-        try addFolder("\(path)/evidence", mayLack: true) { _ in false }
-    }
-
-    /// Adds a feature's files.
-    private mutating func add(_ folder: BackupFolder) throws {
+    private mutating func add(_ folder: BackupFolder, isFixed: Bool) throws {
         for name in try names(in: folder.path, mayLack: true, where: folder.includes) {
-            try add("\(folder.path)/\(name)", isFixed: false, mayLack: folder.filesMayVanish)
+            try add("\(folder.path)/\(name)", isFixed: isFixed, mayLack: folder.filesMayVanish)
         }
     }
 
@@ -141,17 +111,11 @@ struct FileList {
         list(path, bytes: taken.bytes, taken.digest)
     }
 
-    /// Adds the files of a folder in the order of their names, but for what is being written.
-    ///
-    /// - Parameter isFixed: whether a file never changes once it has its length, by whether it is
-    ///   the last one.
-    private mutating func addFolder(
-        _ path: String, mayLack: Bool = false, isFixed: (_ isLast: Bool) -> Bool
-    ) throws {
+    private mutating func addLog(_ path: String, mayLack: Bool) throws {
         let names = try names(in: path, mayLack: mayLack) {
             !$0.hasSuffix(FileSystem.draftSuffix) && $0 != Vault.journalMarker
         }
-        for name in names { try add("\(path)/\(name)", isFixed: isFixed(name == names.last)) }
+        for name in names { try add("\(path)/\(name)", isFixed: name != names.last) }
     }
 
     /// Adds a provider's fragments, each named by its digest. Those in its journal become files.

@@ -42,32 +42,13 @@ package struct Restore: Sendable {
         try Restore.requirePlace(for: directory)
         let (sealed, file) = try KeysBackup.read(keys)
         try requirePair(manifest, sealed.head)
-        let draft = DataDirectory("\(directory.path).restoring-\(Identifier.random())")
-        do {
-            try FileSystem.makeDirectory(draft.path, mode: 0o700)
-            try draft.create()
-            // The keys first: a wrong passphrase should not cost the time of all the rest.
-            try restoreKeys(sealed, file, passphrase, to: draft)
-            for file in manifest.files { try restore(file, to: draft) }
-            for file in siteFiles { try file.decrypt(in: draft) }
-            try Witness.noteRestore(draft.witness)
-            try AccessLog.noteRestore(draft)
-            for participant in participants {
-                try participant.didRestore(draft, from: source.path, of: manifest.node)
-            }
-            for ledger in try [draft] + draft.channelNames().map(draft.channel) {
-                try FileSystem.write(
-                    Array("\(manifest.createdMs)\n".utf8), to: ledger.restored, mode: 0o600)
-            }
-            try FileSystem.syncFolders(draft.path)
-            guard rename(draft.path, directory.path) == 0 else {
-                throw FileStream.failure("cannot write", directory.path)
-            }
-            try FileSystem.syncParent(of: directory.path)
-        } catch {
-            FileSystem.removeTree(draft.path)
-            throw error
-        }
+        let draft = try RestoreDraft(for: directory)
+        defer { draft.discard() }
+        // The keys first: a wrong passphrase should not cost the time of all the rest.
+        try restoreKeys(sealed, file, passphrase, to: draft.directory)
+        for file in manifest.files { try restore(file, to: draft.directory) }
+        for file in siteFiles { try file.decrypt(in: draft.directory) }
+        try draft.finish(RestorePoint(timeMs: manifest.createdMs), from: source.path, participants)
         return Summary(
             network: Digest(manifest.network) ?? .zero, createdMs: manifest.createdMs,
             files: manifest.files.count, bytes: manifest.files.reduce(0) { $0 + $1.bytes })
@@ -206,7 +187,7 @@ package struct Restore: Sendable {
         return parts.count == 2 && (parts[0] == "keys" || parts[0] == "wallets")
     }
 
-    private static func parts(_ path: String) -> [String] {
+    static func parts(_ path: String) -> [String] {
         let parts = path.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
         // People name wallets and folders as they like, and a backup takes them all.
         let isPlain = parts.allSatisfy { part in

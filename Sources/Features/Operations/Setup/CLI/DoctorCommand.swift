@@ -2,7 +2,7 @@ package import CairnKit
 
 extension SetupFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .operators: [DoctorCommand.self]
+        .operators: [ClockCommand.self, DoctorCommand.self]
     ]
 }
 
@@ -10,10 +10,10 @@ struct DoctorCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "doctor", "Check a running node, and say how to fix each finding.",
         discussion: """
-            The node checks TLS, key protection, the last backup, storage, its clock, etcd's \
-            alarms, the programs that it runs, and whether it accepts writes. Needs an \
-            administrator's wallet. Exits with 1 if a check failed or could not be made. See \
-            docs/operations/first-run.md.
+            The node checks TLS, key protection, its backup, lost records, storage, its clock, \
+            etcd's alarms, mail, the programs that it runs, and whether it accepts writes. Needs \
+            an administrator's or auditor's wallet. Exits with 1 if a check failed or could not be \
+            made. See docs/operations/first-run.md.
             """, examples: "", "--json")
 
     @OptionGroup var server: ServerOptions

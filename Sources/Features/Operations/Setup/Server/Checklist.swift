@@ -13,7 +13,7 @@ struct Checklist: RouteHandler {
 
     let context: RouteContext
 
-    private var commands: ShellCommands { ShellCommands(context: context) }
+    private var commands: ShellCommands { ShellCommands(node: node, origin: call.origin) }
 
     /// A passkey is bound to the HTTPS host name, and signs the name and the invitations.
     func steps() async throws -> [Step] {

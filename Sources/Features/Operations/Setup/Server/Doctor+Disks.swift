@@ -23,6 +23,9 @@ extension Doctor {
 
     /// Passes if any backup is recent, whole and on another disk.
     func backup() async throws -> Check {
+        if let continuous = services.all(ContinuousBackup.self).first {
+            return try check(continuous)
+        }
         var latest: Check?
         for path in try BackupPlaces(directory).paths.reversed() {
             let check = await Check.run("backup") { try backup(at: path) }
@@ -31,9 +34,63 @@ extension Doctor {
         }
         return latest
             ?? Check(
-                .failed, "This node has never been backed up.",
-                remedy: "Back up daily to a folder on another disk, and keep the key file in a "
-                    + "third place.", command: backupCommand(to: "FOLDER"))
+                .failed, "This node is not being backed up.",
+                remedy:
+                    "Restart it with a folder on another machine, or an s3:// URL, keeping "
+                    + "your other options.",
+                command: commands.local("serve --backup-to TARGET"))
+    }
+
+    private func check(_ backup: ContinuousBackup) throws -> Check {
+        let (location, (lag, problem)) = (backup.plan.location, backup.status)
+        let state = "The backup in \(location.name) is \(lag.wholeSeconds) s behind"
+        if let problem {
+            return Check(
+                .failed, "The backup in \(location.name) is not current: \(problem).",
+                remedy: "The node keeps trying. See docs/operations/backup.md.")
+        }
+        guard FileSystem.isAbsent(directory.recoveryKey) else {
+            let target = Machine.resolved(location.name) ?? "TARGET"
+            return Check(
+                .failed, "\(state), but its only key would be lost with this machine.",
+                remedy:
+                    "Copy \(directory.recoveryKey) to a safe place, test the copy, and "
+                    + "delete the file here.",
+                command: commands.local(
+                    "backup verify --from \(commands.quoted(target)) --offline-key COPY"
+                ))
+        }
+        if location.isFolder,
+            try Machine.disk(of: location.name) == Machine.disk(of: directory.path)
+        {
+            return Check(
+                .failed, "\(state), but on the same disk as the data.",
+                remedy: "Mount its disk, or back up to another machine.")
+        }
+        return Check(
+            .passed, state + (backup.plan.waits ? ", and has every acknowledged write." : "."))
+    }
+
+    func lostRecords() throws -> Check {
+        let lost = services[LostRecords.self]
+        let (site, patients) = (try lost.siteLoss, try lost.subjects().count)
+        let versions = "Versions known to be lost: \(node.lostVersions)."
+        guard site != nil || patients > 0 else {
+            return Check(.passed, versions + " No chart awaits a review.")
+        }
+        return Check(
+            .failed,
+            "\(versions) Charts to review: "
+                + "\(site == nil ? "\(patients)" : "any patient's may lack records").",
+            remedy: "Have clinical staff go through /lost-records.")
+    }
+
+    func disk() -> Check {
+        let free =
+            "The data directory's disk has "
+            + "\((FileSystem.freeBytes(at: directory.path) ?? 0) >> 20) MiB free."
+        return node.spaceLeft == .enough
+            ? Check(.passed, free) : Check(.failed, free, remedy: "Free space on it.")
     }
 
     private func backup(at path: String) throws -> Check {

@@ -3,21 +3,29 @@ import ChildProcess
 import EtcdOrdering
 
 /// The checks of `cairn doctor`. The node makes them, since its view of the machine is what counts.
-struct Doctor: RouteHandler {
-    let context: RouteContext
+struct Doctor {
+    let handlers: Handlers
+    /// `nil` for the metrics.
+    var call: Call?
 
-    var commands: ShellCommands { ShellCommands(context: context) }
+    var node: CairnNode { handlers.node }
+    var records: Records { node.records }
+    var services: FeatureServices { node.services }
+    var clock: @Sendable () -> UInt64 { handlers.clock }
+    var commands: ShellCommands { ShellCommands(node: node, origin: call?.origin ?? "URL") }
     var directory: DataDirectory { node.configuration.directory }
 
     /// On a thread of their own, because a network mount can hang.
     func all() async -> [Check] {
         await withTaskExecutorPreference(SerialThread("cairn.doctor")) {
             await [
-                Check.run("tls", tls), .run("keys", keys), .run("backup", backup),
-                .run("storage", storage), .run("clock", time),
+                Check.run("tls", tls), .run("keys", keys), .run("authority", authority),
+                .run("backup", backup),
+                .run("records", lostRecords), .run("storage", storage), .run("disk", disk),
+                .run("clock", time),
                 .run("etcd") { Self.etcd(node.consortium.status) },
                 .run("programs") { Self.programs(in: ChildProcess.searchPath) },
-                .run("writes", writes),
+                .run("mail", mail), .run("jobs", jobs), .run("writes", writes),
             ] + (node.outbox.isActive ? [Check.run("outbox", outbox)] : [])
         }
     }
@@ -35,7 +43,7 @@ struct Doctor: RouteHandler {
                     "serve --listen 0.0.0.0:8443 --public-url https://HOST:8443 "
                         + "--tls-certificate CERTIFICATE --tls-key KEY"))
         }
-        guard call.isSecure else {
+        guard call?.isSecure != false else {
             return Check(
                 .unknown, "This request did not come through the TLS proxy at \(url).",
                 remedy: "Check through the proxy.", command: commands.signed("doctor", server: url))
@@ -68,10 +76,23 @@ struct Doctor: RouteHandler {
     }
 
     private func time() throws -> Check {
-        var faults: [String] = []
-        if let ms = try node.finality.aheadMs {
-            faults.append("The newest block is dated \(ms / 1_000) s ahead of this clock.")
+        if let jump = node.engine.guards.clock?.problem {
+            return Check(
+                .failed, ConsolePage.sentence(jump.message),
+                remedy: "Correct it, or confirm it if it is right.",
+                command: commands.local("clock confirm"))
         }
+        if let ms = try node.finality.aheadMs {
+            let day = FHIRTime.date(Int64(clamping: clock() + ms + Duration.days(1).ms))
+            return Check(
+                .failed, "The newest block is dated \(ms / 1_000) s ahead of this clock.",
+                remedy:
+                    "If this clock is right, nothing becomes final until then, or until "
+                    + "the members accept the ledger's date. See "
+                    + "docs/operations/running.md#clocks.",
+                command: commands.local("clock confirm --ledger-until \(day)"))
+        }
+        var faults: [String] = []
         if let status = node.consortium.status, status.isClockSkewed {
             faults.append("This clock and etcd's differ by \(abs(status.clockOffsetMs) / 1_000) s.")
         }
@@ -174,4 +195,8 @@ struct Doctor: RouteHandler {
         }
         return Check(.passed, "The site is online. \(counts)")
     }
+}
+
+extension Doctor {
+    init(context: RouteContext) { self.init(handlers: context.handlers, call: context.call) }
 }

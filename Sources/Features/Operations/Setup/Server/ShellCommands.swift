@@ -1,8 +1,10 @@
 import CairnKit
 
 /// Command lines for this node that work from any folder on its machine.
-struct ShellCommands: RouteHandler {
-    let context: RouteContext
+struct ShellCommands {
+    let node: CairnNode
+    /// The URL at which the node was reached.
+    let origin: String
 
     private var directory: DataDirectory {
         let path = node.configuration.directory.path
@@ -14,7 +16,7 @@ struct ShellCommands: RouteHandler {
 
     /// A command that calls the node as an administrator.
     func signed(_ words: String, server: String? = nil) -> String {
-        Self.signed(words, server: server ?? call.origin, directory)
+        Self.signed(words, server: server ?? origin, directory)
     }
 
     static func signed(_ words: String, server: String, _ directory: DataDirectory) -> String {

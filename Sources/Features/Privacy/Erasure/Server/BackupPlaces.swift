@@ -108,9 +108,12 @@ struct ErasedSince {
             }
         }
         guard !locators.isEmpty else { return }
-        try RestoredKeys.destroy(
-            locators.sorted(), directory: draft.path, storageRootKey: keys.storageRoot,
-            earlierRootKeys: keys.earlierStorageRoots)
+        let keystore = try Keystore(
+            path: draft.keyrings,
+            keys: StorageKeys(root: keys.storageRoot, earlier: keys.earlierStorageRoots))
+        defer { keystore.close() }
+        try keystore.destroy(locators.sorted(), noting: nil) { _ in }
+        try keystore.compactAndPurge()
         try receipts.keepRestored(locators.union(try receipts.readRestored()))
     }
 

@@ -130,7 +130,7 @@ package struct ErasureRules: Sendable {
     }
 
     /// Refuses a command of the contract erasure that this node's member may not give.
-    func requireAllowed(_ intent: Intent, _ reader: RecordReader?) async throws {
+    func requireAllowed(_ intent: Intent, isCosigned: Bool, _ reader: RecordReader?) async throws {
         guard intent.contract == Contracts.Name.erasure.rawValue else { return }
         let command = try Wire.command(WireErasureCommand.self, from: intent.command)
         switch command.command {
@@ -141,6 +141,7 @@ package struct ErasureRules: Sendable {
             // What stands in the way tells of the records: those hear of it who may decide.
             guard try !request.reason.isEmpty && mayDecide(intent.author) else { return }
             try await requireErasable(rows, ground: request.ground)
+            if !isCosigned { try requireOfficer(intent.author) }
             try await reader?.lookup.noteErasure(of: rows)
         case .decide(let decide) where decide.approved:
             guard let id = Digest(decide.erasure), let erasure = try state.erasure(id),
@@ -150,6 +151,7 @@ package struct ErasureRules: Sendable {
             // A waiting write could reach the ledger first, and so outlast its patient.
             try await records.outbox?.requireSent()
             try await requireApprovable(rows, id, ground: erasure.ground)
+            if !isCosigned, erasure.standing == .asked { try requireOfficer(intent.author) }
             try await reader?.lookup.noteErasure(of: rows)
         case .hold(let hold): try requireOnLedger(rows(hold.records))
         default: return
@@ -190,6 +192,18 @@ package struct ErasureRules: Sendable {
     private func mayDecide(_ author: Identifier) throws -> Bool {
         let roles = try PeopleDirectory(state: state).person(author)?.knownRoles ?? []
         return roles.contains(.privacyOfficer) || roles.contains(.administrator)
+    }
+
+    /// Refuses as the ledger would, before the patient's access log tells of an erasure.
+    private func requireOfficer(_ author: Identifier) throws {
+        if try PeopleDirectory(state: state).person(author)?.knownRoles.contains(.privacyOfficer)
+            == true
+        {
+            return
+        }
+        throw NodeError(
+            .forbidden, "policy-not-met: deciding about an erasure needs the privacy-officer role",
+            hint: "without that role, request it with `cairn erase --ask`")
     }
 
     /// What is not here is the contract's matter.

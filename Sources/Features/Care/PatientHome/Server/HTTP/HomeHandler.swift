@@ -23,9 +23,8 @@ struct HomeHandler: RouteHandler {
     func gaps(_ account: Account, hasUnread: Bool) async throws -> [String] {
         let reader = try reader
         let members = try await reader.missing.members(asking: account.row.record).map {
-            $0.reason == .unreachable
-                ? localized(
-                    "\($0.name) did not answer in time. Its records may be missing or out of date.")
+            $0.reason == .unreachable || $0.isLost
+                ? translated($0.sentence)
                 : localized(
                     "Records at \($0.name) may be missing here. You can connect it under Sharing.")
         }

@@ -84,6 +84,8 @@ struct MessageReceiver: Sendable {
             let place = part.place.map { " (\($0))" } ?? ""
             reasons.append("Stored in the intake queue\(place). \(queued.reason)")
         }
+        // A resent message writes nothing, but its first copy may not be backed up.
+        try await node.engine.guards.barrier?.flush()
         let type = Self.type(message.header)
         if !reasons.isEmpty {
             // The queue's reason may quote the message.

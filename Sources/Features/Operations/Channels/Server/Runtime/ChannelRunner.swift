@@ -94,7 +94,7 @@ final class ChannelRunner: BlockObserver, BackgroundWorker, ClosableService {
                 let names = ledgers.names
                 for name in names where started.insert(name).inserted {
                     group.addTask {
-                        await self.retries.retry(.run(name)) { while try await self.run(name) {} }
+                        await self.retries.retry(.run(name)) { try await self.run(name) }
                     }
                 }
                 for ledger in ledgers.opened {
@@ -107,9 +107,8 @@ final class ChannelRunner: BlockObserver, BackgroundWorker, ClosableService {
         }
     }
 
-    /// - Returns: whether to open it again.
-    private func run(_ name: String) async throws -> Bool {
-        guard ledgers.names.contains(name), !Task.isCancelled else { return false }
+    private func run(_ name: String) async throws {
+        guard ledgers.names.contains(name), !Task.isCancelled else { return }
         let ledger = try await open(name)
         defer { close(ledger) }
         retries.clear(.run(name))
@@ -120,7 +119,6 @@ final class ChannelRunner: BlockObserver, BackgroundWorker, ClosableService {
         } onCancel: {
             ledger.engine.stop()
         }
-        return try await ledger.appendLostBlocks()
     }
 
     private func work(on ledger: ChannelLedger) async {

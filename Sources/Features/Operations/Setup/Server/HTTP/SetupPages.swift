@@ -57,7 +57,9 @@ struct SetupPages: RouteHandler {
                     html.item(.init(title: title, check: check), ("Passed", "Failed"))
                 }
             }
-            html.buttonRow("Back to the checklist", "/setup")
+            if call.caller?.holds(.administrator) == true {
+                html.buttonRow("Back to the checklist", "/setup")
+            }
         }
     }
 

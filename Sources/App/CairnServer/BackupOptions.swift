@@ -1,0 +1,50 @@
+import Backup
+import CairnKit
+
+/// Options of `cairn serve` for a continuous backup.
+struct BackupOptions: ParsableArguments {
+    @Option(help: "Back up continuously, encrypted, to a folder or s3://BUCKET/PREFIX.")
+    var backupTo: String?
+    @Option(help: "The backup's public offline key. (default: a new one, in DIR/recovery.key)")
+    var backupKey: String?
+    @Flag(help: "Acknowledge a write only once the backup has it.")
+    var backupWait = false
+
+    /// - Throws: `CommandFailure` with status 2.
+    func plan(for directory: DataDirectory) async throws -> BackupPlan? {
+        guard let backupTo else {
+            if backupKey == nil, !backupWait { return nil }
+            throw CommandFailure.usage(
+                "backup options require a target", hint: "add --backup-to TARGET")
+        }
+        let plan = try BackupPlan(target: backupTo, keyFile: backupKey, waits: backupWait)
+        try await plan.requireNoBackup(ofMissing: directory)
+        return plan
+    }
+}
+
+extension CairnNode {
+    /// Adds what guards a server against a lost disk and a wrong clock.
+    func protect(with plan: BackupPlan?, _ logger: Logger) throws {
+        let directory = configuration.directory
+        if outbox.status.isEnabled { try services[LostRecords.self].noteOfflineWrites() }
+        // A sample network may rest for months.
+        if !identity.genesis.body.parameters.sample {
+            let clock = try ClockGuard(directory, clock: records.clock)
+            FailureLog.attempt("saving the time", clock.refresh)
+            ledgers.changeGuards { $0.clock = clock }
+        }
+        guard let plan else {
+            if FileSystem.exists(directory.backupPublicKey) {
+                logger.warning(
+                    "started without --backup-to: the continuous backup gets no more writes")
+            }
+            return
+        }
+        try CommandFailure.telling { try ContinuousBackup.enable(at: self, plan) }
+        guard FileSystem.exists(directory.recoveryKey) else { return }
+        logger.warning(
+            "only this key opens the backup: move it to a safe place off this machine",
+            metadata: ["file": "\(directory.recoveryKey)"])
+    }
+}

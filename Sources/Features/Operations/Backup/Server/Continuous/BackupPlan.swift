@@ -1,0 +1,62 @@
+package import CairnKit
+
+/// The options of `cairn serve` for a continuous backup.
+package struct BackupPlan: Sendable {
+    /// Where the backup goes.
+    package let location: BackupLocation
+    /// Whether a write is acknowledged only once the backup has it.
+    package let waits: Bool
+    private let key: OfflinePublicKey?
+
+    /// A node starts even if its target hangs.
+    private static let checkTime = Duration.seconds(10)
+
+    /// - Parameter keyFile: the public offline key; without it the node's own is used, or made.
+    package init(target: String, keyFile: String?, waits: Bool) throws {
+        (location, self.waits) = (try BackupLocation(target), waits)
+        key = try keyFile.map(Self.readKey)
+    }
+
+    private static func readKey(_ path: String) throws -> OfflinePublicKey {
+        try OfflinePublicKey(
+            bytes: try FileWriting.read(path, bytesMax: OfflinePublicKey.fileBytesMax), path: path)
+    }
+
+    /// Refuses to found a network in the place of a lost one, as a service that restarts would.
+    package func requireNoBackup(ofMissing directory: DataDirectory) async throws {
+        guard FileSystem.isAbsent(directory.genesis), try await listing().base != nil else {
+            return
+        }
+        throw CommandFailure.usage(
+            "\(directory.path) has no data, but \(location.name) holds a node's backup",
+            hint: "restore it with `cairn restore`; a new node needs a target of its own")
+    }
+
+    func listing() async throws -> BackupListing {
+        do { return try await withTimeout(Self.checkTime) { try await location.listing() } } catch {
+            throw CommandFailure.usage(
+                "cannot read \(location.name): \(error)", hint: "check --backup-to")
+        }
+    }
+
+    func publicKey(in directory: DataDirectory) throws -> OfflinePublicKey {
+        let path = directory.backupPublicKey
+        if let key {
+            try FileSystem.writePrivate(key.bytes, to: path)
+        } else if FileSystem.isAbsent(path) {
+            if FileSystem.isAbsent(directory.recoveryKey) {
+                try OfflineKey.generate().write(to: directory.recoveryKey)
+            }
+            try FileSystem.writePrivate(
+                OfflineKey.read(directory.recoveryKey).publicKey.bytes, to: path)
+        }
+        return try Self.readKey(path)
+    }
+}
+
+extension DataDirectory {
+    /// The offline key that the node made for its backup, until the operator takes it away.
+    package var recoveryKey: String { path + "/recovery.key" }
+    /// Exists once the node has run with a continuous backup.
+    package var backupPublicKey: String { keys + "/backup.pub" }
+}

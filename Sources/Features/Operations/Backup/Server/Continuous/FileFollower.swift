@@ -1,0 +1,159 @@
+import CairnKit
+import Glibc
+
+/// Finds what has changed in a data directory's files since the last round.
+struct FileFollower: Sendable {
+    /// Tells by `stat` whether a file or folder may have changed.
+    private struct Watch {
+        private(set) var stamp: [Int]?
+        private var unsettledSince: ContinuousClock.Instant?
+
+        /// Two changes within a tick of the kernel's clock get the same time.
+        private static let tick = Duration.milliseconds(20)
+
+        mutating func hasChanged(_ path: String) throws -> Bool {
+            var status = stat()
+            let exists = stat(path, &status) == 0
+            guard exists || errno == ENOENT else { throw FileStream.failure("cannot read", path) }
+            let time = status.st_ctim
+            let found =
+                exists
+                ? [
+                    Int(truncatingIfNeeded: status.st_ino), status.st_size, time.tv_sec,
+                    time.tv_nsec,
+                ] : nil
+            if found != stamp { (stamp, unsettledSince) = (found, .now) }
+            guard let since = unsettledSince else { return false }
+            if since + Self.tick < .now { unsettledSince = nil }
+            return true
+        }
+    }
+
+    private struct File {
+        var watch = Watch()
+        /// Decrypts the file, so that damage never replaces a good copy.
+        var store: StoreFolder?
+        /// How much was copied, and how that ended.
+        var copied: (size: UInt64, tail: [UInt8])?
+    }
+
+    /// A log's records are chained and checksummed, so this much of its end stands for the whole.
+    private static let tailBytes: UInt64 = 512
+
+    private let directory: DataDirectory
+    private var folders: [String: (watch: Watch, names: [String])] = [:]
+    private var files: [String: File] = [:]
+
+    init(_ directory: DataDirectory) { self.directory = directory }
+
+    mutating func addChanges(of items: [BackupItem], to writer: inout EntryWriter) async throws {
+        for item in items {
+            switch item {
+            case .file(let path, _, let mayLack): try await follow(path, mayLack: mayLack, &writer)
+            case .site(let file): try await follow(file.name, &writer)
+            case .log(let path, _): try await follow(BackupFolder(path), mayShrink: false, &writer)
+            case .folder(let folder, _): try await follow(folder, &writer)
+            case .store(let store):
+                let folder = BackupFolder(store.declaration.path) { Identifier(hex: $0) != nil }
+                try await follow(folder, store: store, &writer)
+            case .vault: break
+            }
+        }
+    }
+
+    /// Copies the known files whole. The log has every change to them since this value was taken.
+    func addAll(to writer: inout EntryWriter) async throws {
+        for (path, known) in files {
+            var file = File(store: known.store)
+            _ = try file.watch.hasChanged(place(path))
+            try await copy(path, &file, &writer)
+        }
+    }
+
+    private func place(_ path: String) -> String { "\(directory.path)/\(path)" }
+
+    private mutating func follow(
+        _ folder: BackupFolder, store: StoreFolder? = nil, mayShrink: Bool = true,
+        _ writer: inout EntryWriter
+    ) async throws {
+        // A feature may keep other files in its store's folder.
+        let key = folder.path + (store == nil ? "" : "/")
+        var known = folders[key] ?? (Watch(), [])
+        // Files are replaced by renaming, which changes the folder. Only a log's last one grows.
+        var names = Array(known.names.suffix(1))
+        if try known.watch.hasChanged(place(folder.path)) {
+            let found =
+                try known.watch.stamp == nil
+                ? [] : FileSystem.names(in: place(folder.path)).filter(folder.includes)
+            (names, known.names) = (Set(known.names + found).sorted(), found)
+            folders[key] = known
+        }
+        for name in names {
+            try await follow("\(folder.path)/\(name)", store: store, mayLack: mayShrink, &writer)
+        }
+    }
+
+    private mutating func follow(
+        _ path: String, store: StoreFolder? = nil, mayLack: Bool = true, _ writer: inout EntryWriter
+    ) async throws {
+        var file = files[path] ?? File(store: store)
+        let hasChanged = try file.watch.hasChanged(place(path))
+        // The backup must not follow a directory that is being deleted.
+        guard mayLack || file.watch.stamp != nil else {
+            throw NodeError(.damaged, "\(place(path)) is missing")
+        }
+        guard hasChanged else { return }
+        try await copy(path, &file, &writer)
+        files[path] = file.copied == nil ? nil : file
+    }
+
+    private func copy(_ path: String, _ file: inout File, _ writer: inout EntryWriter) async throws
+    {
+        let (key, before) = (Array(path.utf8), file.copied.take())
+        if let store = file.store,
+            let name = Identifier(hex: String(path.suffix(2 * Identifier.size)))
+        {
+            let bytes = try store.verifiedFile(name)
+            file.copied = bytes.map { _ in (0, []) }
+            return try await writer.add(
+                BackupEntry(kind: bytes == nil ? .removeFile : .write, key: key, value: bytes ?? [])
+            )
+        }
+        let input: FileStream
+        do { input = try FileStream(reading: place(path)) } catch {
+            guard FileSystem.isAbsent(place(path)) else { throw error }
+            return try await writer.add(BackupEntry(kind: .removeFile, key: key))
+        }
+        func read(_ range: Range<UInt64>) throws -> [UInt8] {
+            try input.piece(at: range.lowerBound, range.count)
+        }
+        func tail(_ end: UInt64) throws -> [UInt8] {
+            try read(end - min(end, Self.tailBytes)..<end)
+        }
+        let (size, isLog) = (
+            try input.size, path.hasSuffix(".chain") || path.hasSuffix("peer/signatures")
+        )
+        file.copied = (size, try tail(size))
+        var start: UInt64 = 0
+        if isLog, let before, try tail(before.size) == before.tail {
+            guard size > before.size else { return }
+            start = before.size
+        }
+        // A block that a power cut takes from the node would fork the ledger from the backup.
+        if path.hasSuffix(".chain") { try input.sync() }
+        repeat {
+            let range = start..<min(size, start + UInt64(EntryWriter.objectBytes))
+            if range.count < EntryWriter.blobBytesMin {
+                try await writer.add(
+                    BackupEntry(kind: .write, key: key, value: try read(range), offset: start))
+            } else {
+                let version = "\(path) \(range) \(isLog ? [] : file.watch.stamp ?? [])"
+                let name = BackupUploader.blobName(try tail(range.upperBound) + version.utf8)
+                try await writer.uploader.putBlob(name) { try read(range) }
+                try await writer.add(
+                    BackupEntry(kind: .writeBlob, key: key, value: Array(name.utf8), offset: start))
+            }
+            start = range.upperBound
+        } while start < size
+    }
+}

@@ -1,0 +1,172 @@
+package import CairnKit
+
+/// Which patients' records may be missing at this node, and whose charts staff have reviewed.
+///
+/// The ledger names lost versions, but not their patients. A patient is known only where an earlier
+/// version survived. Any other loss concerns the whole site.
+package final class LostRecords: RecordLossSource, HealthSource {
+    /// The time between a backup and its restore.
+    struct Period: Codable, Sendable {
+        static let declaration = StoreDeclaration("restores", .perNode)
+
+        let number: Int
+        let sinceMs, untilMs: UInt64
+        /// How many versions were lost before it.
+        let lostBefore: Int
+        let hasAllAcknowledged: Bool
+        /// Whether the node may have acknowledged writes that no other member's ledger has.
+        var isUncertain: Bool
+    }
+
+    /// Covers the losses that were known at its time. Named by a subject, or the node for the site.
+    struct Review: Codable, Sendable {
+        static let declaration = StoreDeclaration("restore-reviews", .perNode)
+
+        var versions = 0
+        var periods = 0
+        var person: Identifier?
+        var timeMs: UInt64 = 0
+    }
+
+    private struct Known {
+        var periods: [Period]
+        /// How many lost versions were sorted into `positions`.
+        var count = 0
+        /// Places in the list of lost versions, by subject; `nil` where that is unknown.
+        var positions: [Identifier?: [Int]] = [:]
+    }
+
+    private let records: Records
+    private let main: ChannelLedger
+    private let site: Identifier
+    private let periods: FeatureStore<Period>
+    private let reviews: FeatureStore<Review>
+    private let known: Mutex<Known>
+    /// The restore that this start follows.
+    private let restore: (name: Identifier, period: Period)?
+
+    init(_ context: NodeContext) throws {
+        (records, main, site) = (context.records, context.ledgers.main, context.identity.node)
+        periods = try FeatureStore(Period.declaration, context)
+        reviews = try FeatureStore(Review.declaration, context)
+        let path = RestorePoint.path(in: context.configuration.directory)
+        var all = try periods.all()
+        var point = try FileSystem.readIfPresent(path, limitBytes: 1_024).map(
+            RestorePoint.init(json:))
+        // An operator has marked a copy as restored, which gives no time.
+        if point == nil, let ms = records.index.lost.backupMs, ms == 0 || all.isEmpty {
+            point = RestorePoint(timeMs: ms == 0 ? main.engine.head.tip.timeMs : ms)
+        }
+        if let point {
+            let isAlone = try main.peers.members().count { $0.until == nil } == 1
+            let (name, period) = (
+                Identifier.random(),
+                Period(
+                    number: all.count, sinceMs: point.timeMs, untilMs: context.clock(),
+                    lostBefore: records.index.lost.count,
+                    hasAllAcknowledged: point.hasAllAcknowledged,
+                    isUncertain: !point.hasAllAcknowledged
+                        && (main.isLeader || isAlone
+                            || FileSystem.exists(context.configuration.directory.outbox))
+                )
+            )
+            try periods.write(period, as: name)
+            try FileSystem.remove(path)
+            (all[name], restore) = (period, (name, period))
+        } else {
+            restore = nil
+        }
+        known = Mutex(Known(periods: all.values.sorted { $0.number < $1.number }))
+    }
+
+    /// Called if the node takes offline writes: some may have waited in its lost outbox.
+    package func noteOfflineWrites() throws {
+        guard let name = restore?.name, var period = restore?.period, !period.hasAllAcknowledged
+        else { return }
+        period.isUncertain = true
+        try periods.write(period, as: name)
+        known.withLock { $0.periods[period.number] = period }
+    }
+
+    private func current() throws -> Known {
+        try known.withLock { known in
+            // The index may lack earlier versions until the node has caught up.
+            for record in isBehind ? [] : records.index.lost.records(from: known.count) {
+                if try records.state.erasure(of: record) == nil {
+                    known.positions[try records.index.subject(of: record), default: []].append(
+                        known.count)
+                }
+                known.count += 1
+            }
+            return known
+        }
+    }
+
+    /// Whether the node shows its backup, and does not know yet what happened afterwards.
+    package var isBehind: Bool { main.restored.isBehind }
+
+    package func unreviewedLoss(ofSubject subject: Identifier) throws -> UInt64? {
+        try loss(of: subject, withSite: true)?.lowerBound
+    }
+
+    /// The time from which any patient's records may be missing; `nil` once that is closed.
+    package var siteLoss: ClosedRange<UInt64>? { get throws { try loss(of: nil, withSite: true) } }
+
+    /// The subjects who are known to have lost a version, and await their review.
+    package func subjects() throws -> [Identifier] {
+        try current().positions.keys.compactMap(\.self).filter {
+            try loss(of: $0, withSite: false) != nil
+        }.sorted()
+    }
+
+    private func loss(of subject: Identifier?, withSite: Bool) throws -> ClosedRange<UInt64>? {
+        let known = try current()
+        guard known.count > 0 || !known.periods.isEmpty else { return nil }
+        let own = try subject.flatMap(reviews.read) ?? Review()
+        var positions = [subject.flatMap { known.positions[$0] }?.first { $0 >= own.versions }]
+        var starts: [UInt64] = []
+        if withSite {
+            let all = try reviews.read(site) ?? Review()
+            positions.append(known.positions[nil]?.first { $0 >= max(own.versions, all.versions) })
+            starts = known.periods.dropFirst(max(own.periods, all.periods)).filter(\.isUncertain)
+                .map(\.sinceMs)
+            if isBehind, let last = known.periods.last { starts.append(last.sinceMs) }
+        }
+        for case let position? in positions {
+            starts.append(known.periods.last { $0.lostBefore <= position }?.sinceMs ?? 0)
+        }
+        return starts.min().map { $0...max($0, known.periods.last?.untilMs ?? 0) }
+    }
+
+    /// Ends the notice for a patient, or with `nil` the one for the whole site.
+    func review(_ subject: Identifier?, by person: Identifier) throws {
+        let known = try current()
+        try reviews.write(
+            Review(
+                versions: known.count, periods: known.periods.count, person: person,
+                timeMs: records.clock()),
+            as: subject ?? site)
+    }
+
+    package var healthWarnings: [String] {
+        let isClear = FailureLog.attempt("listing lost records") {
+            try siteLoss == nil && subjects().isEmpty
+        }
+        return isClear == true ? [] : ["records may be missing; see /lost-records"]
+    }
+}
+
+extension BackupFeature: DataChecker {
+    package static func findings(in stores: FeatureStores) throws -> [VerificationReport.Finding] {
+        try FeatureStore<LostRecords.Period>(LostRecords.Period.declaration, in: stores).all()
+            .values
+            .filter(\.isUncertain).sorted { $0.number < $1.number }.map { period in
+                let times = [period.sinceMs, period.untilMs].map {
+                    FHIRTime.minute(Int64(clamping: $0))
+                }
+                return .init(
+                    .warning, VerificationReport.lostPart, times.joined(separator: " to "),
+                    "the node was restored, and writes of this time may be lost without a trace")
+            }
+    }
+}

@@ -1,0 +1,132 @@
+import Foundation
+import TestSupport
+import Testing
+
+@Suite struct ContinuousBackupTests {
+    private let folder: TempFolder
+
+    init() throws { folder = try TempFolder("continuous") }
+
+    private func files(_ path: String) throws -> Set<String> {
+        Set(
+            try FileManager.default.subpathsOfDirectory(atPath: path).filter {
+                $0.count > 62 && !$0.contains("tmp")
+            }.map { "\(path)/\($0)" })
+    }
+
+    @Test func erasureReachesTheTargetAndDamageIsFound() async throws {
+        let site = try BackedUpNode(in: folder, to: folder.path + "/backup", ["--backup-wait"])
+        try await site.node.start()
+        try await site.expect("backup", "only key would be lost")
+        try await site.setUp()
+        let client = try await site.node.client()
+        for name in ["Okafor", "Lindqvist"] {
+            #expect(
+                try await client.put(
+                    resource: "Patient/\(name)", #""name":[{"family":"\#(name)"}]"#
+                ).status == 201)
+        }
+        let erase = [
+            "erase", "Patient/Okafor", "--ground", "unlawful", "--out",
+            folder.path + "/certificate",
+        ]
+        #expect(try await site.node.run(erase).stderr.contains("policy-not-met"))
+        #expect(
+            try await site.node.run(["access-log", "Okafor"]).stderr.contains("roles do not allow"))
+        let person = try #require(try await client.get("/api/v1/people/me").object["id"] as? String)
+        _ = try await site.node.output(["person", "grant", "privacy-officer", person])
+        #expect(try await !site.node.output(["access-log", "Okafor"]).contains("erasure"))
+
+        let before = try files(site.target).filter {
+            !$0.contains("/log/01/") && $0.contains("/log/")
+        }
+        for file in try files(site.target) {
+            #expect(
+                FileManager.default.contents(atPath: file)?.range(of: Data("Hospital".utf8)) == nil)
+        }
+        _ = try await site.node.output(erase)
+        #expect(try !before.isEmpty && before.isDisjoint(with: files(site.target)))
+        let verified = try await site.verify()
+        #expect(verified.stdout.hasPrefix("restorable: 1 record"), "\(verified)")
+
+        try await site.destroy()
+        let refounded = try await site.node.spawn().result(timeoutSeconds: 60)
+        #expect(refounded.exit == 2 && refounded.stderr.contains("cairn restore"), "\(refounded)")
+        try await site.restore()
+        #expect(try await client.get("/fhir/Patient/Okafor").status >= 404)
+        #expect(try await !client.warnsOfLoss("/patients/Lindqvist"))
+        try await site.node.stop()
+        let blob = try #require(try files(site.target + "/continuous/blobs").first)
+        try Data("rotten".utf8).write(to: URL(filePath: blob))
+        let damaged = try await site.verify()
+        #expect(damaged.exit == 1 && damaged.stderr.contains(blob), "\(damaged)")
+    }
+
+    @Test func writesAreRefusedWhileTheTargetIsGoneAndAnOlderCopyNeverReplacesIt() async throws {
+        let site = try BackedUpNode(in: folder, to: folder.path + "/backup", ["--backup-wait"])
+        try await site.node.start()
+        try await site.node.stop()
+        try FileManager.default.copyItem(atPath: site.data, toPath: site.data + ".old")
+        try await site.node.start()
+        try await site.setUp()
+        let client = try await site.node.client()
+        try await client.put(resource: "Patient/a")
+        // Swapped in one step, or the node would make the folder again.
+        try site.node.server().signal(SIGSTOP)
+        try FileManager.default.moveItem(atPath: site.target, toPath: site.target + ".away")
+        try folder.write(Data(), to: "backup")
+        try site.node.server().signal(SIGCONT)
+        for _ in 0..<2 {
+            #expect(try await client.put(resource: "Patient/b", key: "b").status == 503)
+        }
+        #expect(try await client.get("/fhir/Patient/a").status == 200)
+        try await site.expect("backup", "not current")
+        #expect(
+            try await client.get("/metrics").text.contains(#"cairn_check_failed{check="backup"} 1"#)
+        )
+        try FileManager.default.removeItem(atPath: site.target)
+        try await client.waitUntilItWrites()
+
+        try await site.destroy()
+        try FileManager.default.moveItem(atPath: site.data + ".old", toPath: site.data)
+        try await site.node.start()
+        try await site.expect("backup", "newer backup than this data directory")
+        try await site.destroy()
+        try await site.restore()
+        #expect(try await client.get("/fhir/Patient/a").status == 200)
+    }
+
+    @Test(.enabled(if: S3Service.isThere, "\(S3Service.absence)"))
+    func aBucketBringsBackFilesWhoseBackendsAreLostToo() async throws {
+        try folder.write(Data(S3Service.credentials.utf8), to: "credentials")
+        chmod(folder.path + "/credentials", 0o600)
+        let target =
+            "s3://\(S3Service.bucket)/\(UUID())?credentials=\(folder.path)/credentials"
+            + "&endpoint=http://127.0.0.1:\(try S3Service.shared.get().port)"
+        let site = try BackedUpNode(in: folder, to: target, ["--backup-wait"])
+        try FileManager.default.createDirectory(
+            atPath: site.data, withIntermediateDirectories: true)
+        let backends = (1...6).map {
+            ["name": "d\($0)", "directory": "\(folder.path)/disks/\($0)"]
+        }
+        try folder.write(
+            JSONSerialization.data(withJSONObject: ["providers": backends]),
+            to: "data/providers.json")
+        try await site.node.start()
+        try await site.setUp()
+        var corpus = Corpus(seed: 63)
+        let (client, content, type) = (
+            try await site.node.client(), corpus.bytes(1 << 20), "application/octet-stream"
+        )
+        let made = try await client.send("POST", "/fhir/Binary", content, type: type)
+        let path = try #require(made.headers["location"]?.firstMatch(of: /Binary\/\w+/), "\(made)")
+            .0
+        try await site.destroy()
+        try FileManager.default.removeItem(atPath: folder.path + "/disks")
+        try await site.restore(["--local-storage"])
+        #expect(
+            try await client.send("GET", "/fhir/\(path)", headers: ["Accept": type]).body == content
+        )
+        #expect(!FileManager.default.fileExists(atPath: folder.path + "/disks"))
+    }
+}
