@@ -171,6 +171,7 @@ let features = [
         .privacy, "Portal",
         uses: ["AuditReports", "Consent", "Directory", "FHIROperations", "Sharing"], [.assets],
         settings: unoptimised),
+    Feature(.privacy, "Receivers", uses: ["Erasure"], settings: unoptimised),
     Feature(.privacy, "Releases", [.contract, .assets, .tests], settings: unoptimised),
     Feature(
         .privacy, "Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),

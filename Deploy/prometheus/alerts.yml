@@ -167,7 +167,7 @@ groups:
           description: Run cairn doctor for the cause and the remedy.
 
       - alert: CairnCertificateFailing
-        expr: cairn_check_failed{check=~"tls|authority"} == 1
+        expr: cairn_check_failed{check=~"tls|authority|certificates"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

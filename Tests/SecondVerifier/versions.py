@@ -29,7 +29,7 @@ class Versions:
             check(founded)
         self.rows = [_row(version) for version in founded] or [
             SimpleNamespace(name=name, oldest=1, newest=1, paused=False) for name in BEFORE]
-        self.pending, self.begun = None, 0
+        self.pending, self.earliest, self.begun = None, None, 0
         require_known(self.rows)
 
     def find(self, contract):
@@ -78,9 +78,16 @@ class Versions:
         demand(members and members[0].newest >= 2 and len(after) <= CONTRACTS_MAX, "members")
         demand(self.begun < ACTIVATIONS_MAX, "activations")
         self.pending = command
+        delay = command.height - 2**62
+        self.earliest = height + delay if 0 < delay < 2**32 else None
+
+    def is_pending(self, height: int) -> bool:
+        if self.pending is None:
+            return False
+        return self.pending.height == height if self.earliest is None else self.earliest <= height
 
     def cancel(self, height):
-        demand(self.pending is not None and self.pending.height == height, "activation")
+        demand(self.is_pending(height), "activation")
         self.pending = None
 
     def pause(self, contract, paused):
@@ -102,7 +109,7 @@ class Versions:
 
     def begin(self, height):
         """The block of that height begins; False where nothing waits for it."""
-        if self.pending is None or self.pending.height != height:
+        if not self.is_pending(height):
             return False
         self.rows = self.after(self.pending.versions)
         require_known(self.rows)

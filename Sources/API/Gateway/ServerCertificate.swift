@@ -38,9 +38,9 @@ package final class ServerCertificate: TLSStatusSource {
     /// A long chain of certificates.
     private static let pemBytesMax = 256 * 1_024
     private static let pollPause = Duration.seconds(1)
-    /// Warn this long before the end, or in the last sixth of a short life: ACME clients renew when
-    /// a third is left.
-    private static let reminderMs = Duration.days(14).ms
+    /// Warn this long before the end, or in the last quarter of a short life: ACME clients renew
+    /// when a third is left.
+    private static let reminderMs = Duration.days(30).ms
     /// For TLS 1.2: forward secrecy and authenticated encryption only.
     private static let ciphers = "ECDHE+AESGCM:ECDHE+CHACHA20"
 
@@ -66,7 +66,7 @@ package final class ServerCertificate: TLSStatusSource {
         var lines = [String]()
         if nowMs < served.startsMs {
             lines.append("the TLS certificate is not valid yet")
-        } else if nowMs + min(Self.reminderMs, (endMs - min(endMs, served.startsMs)) / 6) > endMs {
+        } else if nowMs + min(Self.reminderMs, (endMs - min(endMs, served.startsMs)) / 4) > endMs {
             let day = FHIRTime.day(Int64(clamping: endMs))
             lines.append("the TLS certificate \(nowMs > endMs ? "expired" : "expires") on \(day)")
         }

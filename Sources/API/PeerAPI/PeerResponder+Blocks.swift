@@ -59,7 +59,15 @@ extension PeerResponder {
                 return try state.node(peer.id)?.retired != false
             } ?? true
         }
-        return Response(
+        return stream(request, of: ledger, isOver: isOver)
+    }
+
+    /// The head, then blocks until `isOver` holds for the next height.
+    func stream(
+        _ request: BlockRequest, of ledger: ChannelLedger,
+        isOver: @escaping @Sendable (UInt64) -> Bool
+    ) -> Response {
+        Response(
             status: .ok, headers: [.contentType: Response.octets, .cacheControl: "no-store"],
             body: ResponseBody { writer in
                 let compressor = request.isCompressed ? StreamCompressor() : nil

@@ -111,7 +111,13 @@ package struct PeerResponder: Sendable {
             throw NodeError(.notFound, "no peer endpoint exists at this path")
         }
         if route.isForGuests, name == nil { return try await guest(route, der, request) }
-        let peer = try await peer(der, on: channel)
+        let peer: PeerDirectory.Node
+        do { peer = try await self.peer(der, on: channel) } catch let refusal as PeerRefusal
+            where name == nil && node.main.restored.isHeld
+        {
+            guard let response = try await laterMember(route, request) else { throw refusal }
+            return response
+        }
         if case .fragments = route, name == nil {
             return try await fragments(request, of: peer, on: channel)
         }
@@ -214,6 +220,17 @@ package struct PeerResponder: Sendable {
                 logger.notice("received a join request", metadata: ["member": "\(member)"])
             }
             return knockAnswer(member, isAdmitted: isAdmitted)
+        }
+    }
+
+    /// A member that joined after this node's backup learns the head, and returns the blocks after
+    /// it. They carry this node's signature, so it does not matter who sends them.
+    private func laterMember(_ route: Route, _ request: Request) async throws -> Response? {
+        guard let own = try node.peers.node(node.identity.node) else { return nil }
+        switch route {
+        case .blocks(let wanted): return stream(wanted, of: node.main) { _ in true }
+        case .lostBlocks: return try await answer(route, request, from: own, on: node.main)
+        default: return nil
         }
     }
 

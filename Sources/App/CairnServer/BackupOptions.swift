@@ -1,7 +1,7 @@
 import Backup
 import CairnKit
 
-/// Options of `cairn serve` for a continuous backup.
+/// Options of `cairn serve` for a continuous backup, and for old logs.
 struct BackupOptions: ParsableArguments {
     @Option(help: "Back up continuously, encrypted, to a folder or s3://BUCKET/PREFIX.")
     var backupTo: String?
@@ -9,6 +9,21 @@ struct BackupOptions: ParsableArguments {
     var backupKey: String?
     @Flag(help: "Acknowledge a write only once the backup has it.")
     var backupWait = false
+
+    @Option(help: "Move old blocks and audit events to this folder.")
+    var coldLogs: String?
+
+    @Option(help: "Their age in days. (default: 90)")
+    var coldLogsDays: Int?
+
+    func coldLogs(of directory: DataDirectory) throws -> ColdLogs? {
+        try ColdLogs.requireMounted(directory)
+        guard coldLogs != nil || coldLogsDays == nil else {
+            throw CommandFailure.usage(
+                "--cold-logs-days needs a folder", hint: "add --cold-logs FOLDER")
+        }
+        return try coldLogs.map { try ColdLogs(directory, to: $0, afterDays: coldLogsDays ?? 90) }
+    }
 
     /// - Throws: `CommandFailure` with status 2.
     func plan(for directory: DataDirectory) async throws -> BackupPlan? {
@@ -34,6 +49,7 @@ extension CairnNode {
             FailureLog.attempt("saving the time", clock.refresh)
             ledgers.changeGuards { $0.clock = clock }
         }
+        try FormerBackups.watch(at: self, besides: plan?.location)
         guard let plan else {
             if FileSystem.exists(directory.backupPublicKey) {
                 logger.warning(

@@ -1,9 +1,10 @@
 import CairnKit
 import DICOMNetwork
 import ServiceLifecycle
+import Setup
 
 /// Options of `cairn serve` about DICOM networking, and the section `dicom` of its configuration.
-package struct DICOMOptions: ParsableArguments {
+package struct DICOMOptions: ParsableArguments, Sendable {
     @Option(
         help: ArgumentHelp(
             """
@@ -18,8 +19,6 @@ package struct DICOMOptions: ParsableArguments {
     /// What to listen on, and how.
     typealias Plan = (address: ListenAddress, settings: DICOMSettings)
 
-    /// A long chain of certificates.
-    private static let pemBytesMax = 256 * 1_024
     /// DCMTK keeps HOST:PORT in 64 bytes.
     private static let hostLengthMax = 57
     private static let titleRule = "an AE title has 1 to 16 ASCII characters, and no backslash"
@@ -82,7 +81,7 @@ package struct DICOMOptions: ParsableArguments {
         }
         try require(section, "cert", needs: ["key"])
         try require(section, "key", needs: ["cert"])
-        let key = try section.string("key").map { try FileWriting.read($0, bytesMax: pemBytesMax) }
+        let key = try section.string("key").map { try CertificateWatch.read($0) }
         try usePEM(section, "cert", "a certificate in PEM, and key its unencrypted key") {
             try settings.setIdentity(chain: $0, key: key ?? [])
         }
@@ -149,7 +148,7 @@ package struct DICOMOptions: ParsableArguments {
         _ take: ([UInt8]) throws -> Void
     ) throws {
         guard let path = try section.string(key) else { return }
-        let pem = try FileWriting.read(path, bytesMax: pemBytesMax)
+        let pem = try CertificateWatch.read(path)
         do { try take(pem) } catch {
             throw section.failure(key, "must name \(expected)", hint: "check \(path)")
         }

@@ -1,9 +1,10 @@
 import CairnKit
 import HL7v2
 import ServiceLifecycle
+import Setup
 
 /// Options of `cairn serve` about HL7 v2 over MLLP.
-package struct MLLPOptions: ParsableArguments {
+package struct MLLPOptions: ParsableArguments, Sendable {
     @Option(
         help: ArgumentHelp(
             """
@@ -48,9 +49,6 @@ package struct MLLPOptions: ParsableArguments {
             valueName: "file"))
     var mllpResultsCA: String?
 
-    /// A long chain of certificates.
-    private static let pemBytesMax = 256 * 1_024
-
     func requireFree(_ interfaces: [MLLPSettings], _ file: ConfigSection?) async throws {
         let setting = InterfaceConfiguration.settingName(in: file)
         for interface in interfaces {
@@ -77,7 +75,7 @@ package struct MLLPOptions: ParsableArguments {
             mllpResultsTo, "--mllp-results-to", mllpResultsCA, "--mllp-results-ca")
         settings.user = try mllpUser.map { try Self.person($0[...]) }
         if let mllpCert, let mllpKey {
-            let key = try FileWriting.read(mllpKey, bytesMax: Self.pemBytesMax)
+            let key = try CertificateWatch.read(mllpKey)
             try Self.use(mllpCert, "--mllp-cert and --mllp-key") {
                 try settings.setIdentity(chain: $0, key: key)
             }
@@ -174,7 +172,7 @@ package struct MLLPOptions: ParsableArguments {
 
     static func use(_ path: String, _ name: String, _ take: ([UInt8]) throws -> Void) throws {
         do {
-            try take(try FileWriting.read(path, bytesMax: pemBytesMax))
+            try take(try CertificateWatch.read(path))
         } catch let error as MLLPSettings.Unusable {
             throw CommandFailure.usage("\(name): \(error.reason)", hint: "check the file")
         }

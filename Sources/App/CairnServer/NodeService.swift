@@ -49,6 +49,7 @@ struct NodeService: Service {
             try await withThrowingTaskGroup(of: Void.self) { group in
                 group.addTask { await Memory.releaseRegularly() }
                 group.addTask { await watch() }
+                group.addTask { await node.awaitUnknownMembers() }
                 group.addTask { await keepEscrow() }
                 group.addTask { await node.emergencySets.run(EscrowWiring.connect(node)) }
                 // Also when the group cancels it because the gateway failed.

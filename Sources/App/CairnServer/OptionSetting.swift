@@ -60,6 +60,8 @@ struct OptionSetting: Sendable {
         OptionSetting("backupTo", \.backup.backupTo),
         OptionSetting("backupKey", \.backup.backupKey),
         OptionSetting("backupWait", \.backup.backupWait),
+        OptionSetting("coldLogs", \.backup.coldLogs),
+        OptionSetting("coldLogsDays", \.backup.coldLogsDays),
         OptionSetting("anchorRPC", \.anchor.anchorRPC),
         OptionSetting("anchorMinutes", \.anchor.anchorMinutes),
         OptionSetting("anchorMaxGwei", \.anchor.anchorMaxGwei),

@@ -1,7 +1,8 @@
 import CairnKit
+import Setup
 
 /// Options of `cairn serve` that name services outside of the network.
-package struct OutsideOptions: ParsableArguments {
+package struct OutsideOptions: ParsableArguments, Sendable {
     @Option(
         help: ArgumentHelp(
             """
@@ -94,7 +95,7 @@ package struct OutsideOptions: ParsableArguments {
         return key
     }
 
-    private func plan(_ settings: ServeConfiguration) throws -> TimestampPlan? {
+    func plan(_ settings: ServeConfiguration) throws -> TimestampPlan? {
         guard let url = timestampAuthority else {
             guard timestampCertificates == nil, !timestampRequired else {
                 throw CommandFailure.usage(
@@ -124,7 +125,7 @@ package struct OutsideOptions: ParsableArguments {
                 "the timestamp authority's certificates are missing",
                 hint: "add --timestamp-certificates FILE")
         }
-        let pem = try FileWriting.read(path, bytesMax: TimestampAuthority.certificatesBytesMax)
+        let pem = try CertificateWatch.read(path)
         guard let text = String(validating: pem, as: UTF8.self),
             let authority = try? TimestampAuthority(pem: text)
         else {

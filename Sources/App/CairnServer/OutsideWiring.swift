@@ -1,5 +1,6 @@
 import CairnKit
 import Inbox
+import Setup
 
 extension OutsideTransport {
     /// Over a client.
@@ -51,11 +52,9 @@ private enum NewsMail {
 }
 
 extension ServeConfiguration {
-    private static let passwordBytesMax = 1_024
-    private static let certificatesBytesMax = 256 * 1_024
 
     private static func password(in path: String) throws -> String {
-        let bytes = ByteOrderMark.dropped(try FileWriting.read(path, bytesMax: passwordBytesMax))
+        let bytes = try CertificateWatch.read(path)
         return String(decoding: bytes.prefix { $0 != 0x0a && $0 != 0x0d }, as: UTF8.self)
     }
 
@@ -107,7 +106,7 @@ extension ServeConfiguration {
         }
         let oauth = try mailOAuth()
         let certificates = try mailCertificates.map {
-            try FileWriting.read($0, bytesMax: ServeConfiguration.certificatesBytesMax)
+            try CertificateWatch.read($0)
         }
         do {
             var server = try MailServer(

@@ -1,4 +1,5 @@
 import Accounts
+import Backup
 package import CairnKit
 import Etcd
 import Gateway
@@ -126,9 +127,10 @@ package struct ServeCommand: AsyncParsableCommand {
         let leader = try leaderAddress()
         let urls = try partners.urls()
         let notices = try self.outside.notices()
-        let (mail, hl7) = (try settings.mail(), try mllp.settings(settings.file))
-        let (imaging, anchor) = (try dicom.plan(settings.file), try anchor.plan())
+        let (files, anchor) = (try ConnectorSettings(self, settings), try anchor.plan())
+        let (mail, hl7, imaging) = (files.mail, files.hl7, files.dicom)
         let base = try await nodeConfiguration(settings, directory)
+        let coldLogs = try backup.coldLogs(of: directory)
         let backup = try await backup.plan(for: directory)
         try DataFolder.check(data)
         // Before anything is founded: a start that fails leaves nothing behind.
@@ -145,13 +147,16 @@ package struct ServeCommand: AsyncParsableCommand {
         }
         let keepers = FragmentClients(hosts: peers.hosts)
         let node = try await openNode(settings, base) {
-            $0.fragmentPeers = keepers.peers
+            ($0.fragmentPeers, $0.timestamps) = (keepers.peers, files.timestamps)
+            $0.listensToPeers = peers.listen != nil
             $0.hostedBytesMax = try hosting.bytes(isReached: peers.listen != nil)
         }
         node.consortium.peers.isLinkSlow = machine.slowLink
         let logger = ServeCommand.logger(node, settings.logLevel)
         try warn(address, directory, settings.unheeded(by: node.identity.genesis), logger)
         try node.protect(with: backup, logger)
+        try files.enable(at: node)
+        coldLogs?.enable(at: node)
         AccountsFeature.sendInvitations(of: node, through: mail)
         let outside = OutsideClient(notices: notices, mail: mail)
         if let anchor { PublicAnchorFeature.enable(at: node, anchor, through: outside) }

@@ -45,6 +45,7 @@ import Programs
 import PublicAnchor
 import PublicHealth
 import Questionnaires
+import Receivers
 import Reindexing
 import Releases
 import Replicas
@@ -77,7 +78,7 @@ package enum StandardFeatures {
         SharingFeature.self,
         BackupFeature.self,
         KeyEscrowFeature.self,
-        ReleasesFeature.self,
+        ReleasesFeature.self, ReceiversFeature.self,
         InboxFeature.self,
         OrdersFeature.self,
         AuditReportsFeature.self,

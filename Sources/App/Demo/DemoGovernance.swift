@@ -1,4 +1,5 @@
 import CairnKit
+import Contracts
 import FoundationEssentials
 
 /// Makes the decisions that need a majority of the members.
@@ -40,7 +41,6 @@ struct DemoGovernance {
     /// until they run.
     func activateContracts() async throws {
         try await layout.client(layout.founder).with { client in
-            var blocks = Self.activationBlocks
             try await waitUntil(
                 "the ledger's contracts are not active", log: layout.log(layout.founder)
             ) {
@@ -50,14 +50,11 @@ struct DemoGovernance {
                 }
                 if !missing.isEmpty, status.pending == nil {
                     let command = Act.activate(
-                        missing.map { ($0, $1) }, height: status.height + blocks,
+                        missing.map { ($0, $1) },
+                        height: ContractVersions.relativeHeight(
+                            after: UInt32(Self.activationBlocks)),
                         release: Installation.release)
-                    do {
-                        try await decide(command, status, client)
-                    } catch ClientError.refused(_, let error) where error.code == "height-passed" {
-                        // Members that have just restarted write many blocks.
-                        blocks *= 2
-                    }
+                    try await decide(command, status, client)
                 }
                 return missing.isEmpty
             }

@@ -34,13 +34,18 @@ enum Activation {
             table.begun.count < ContractVersions.activationsMax
         else { throw Refusal(.malformed) }
         table.pending = command
+        let delay = ContractVersions.delay(in: command.height)
+        if let delay {
+            table.pending.height = (state.memo.replayedHeight ?? context.height) &+ delay
+        }
+        if state.memo.isMembershipOnly { state.memo.isPendingRelative = delay != nil }
         state.set(.contracts, table)
     }
 
     /// Cancels the pending activation, identified by its height.
     static func cancel(_ command: WireCancelActivation, _ state: inout StateOverlay) throws {
         var table = try ContractVersions.table(state)
-        guard table.hasPending, table.pending.height == command.height else {
+        guard try ContractVersions.isPending(at: command.height, state) else {
             throw Refusal(.unknownSubject)
         }
         table.clearPending()
@@ -95,5 +100,36 @@ enum Activation {
                 (0x61...0x7a).contains($0) || (0x30...0x39).contains($0) || $0 == 0x2d
                     || $0 == 0x2e
             }
+    }
+}
+
+/// An activation's height may count from the block that accepts it, since nobody knows in advance
+/// when its last signature comes.
+extension ContractVersions {
+    /// No ledger reaches this height.
+    private static let relativeBase: UInt64 = 1 << 62
+
+    /// The height that stands for so many blocks after the accepting one. All nodes need 0.7.0.
+    package static func relativeHeight(after blocks: UInt32) -> UInt64 {
+        relativeBase + UInt64(blocks)
+    }
+
+    /// The blocks of a relative height; `nil` for an absolute one.
+    package static func delay(in height: UInt64) -> UInt64? {
+        height > relativeBase && height <= relativeHeight(after: .max) ? height - relativeBase : nil
+    }
+
+    /// Whether an activation is pending for a height. Of a relative one, a proof gives a lower
+    /// bound.
+    package static func isPending(at height: UInt64, _ state: StateOverlay) throws -> Bool {
+        let table = try table(state)
+        let isBound = state.memo.isPendingRelative && state.memo.replayedHeight == nil
+        return table.hasPending
+            && (isBound ? table.pending.height <= height : table.pending.height == height)
+    }
+
+    /// Tells a replay of the membership transactions which block the next ones are in.
+    package static func noteReplayed(height: UInt64, _ state: StateOverlay) {
+        state.memo.replayedHeight = height
     }
 }

@@ -22,6 +22,10 @@ final class BlockMemo {
     var decoder: (any EntryDecoder)?
     /// Whether the state has only what membership transactions wrote.
     var isMembershipOnly = false
+    /// In such a replay: the current block, if it is known.
+    var replayedHeight: UInt64?
+    /// In such a replay: whether the pending activation has a relative height.
+    var isPendingRelative = false
     var fuel: [[Identifier]: Int] = [:]
 
     /// The cache key for a transaction signed only by its author, or on their behalf.

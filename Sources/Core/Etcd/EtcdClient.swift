@@ -14,12 +14,16 @@ import Synchronization
 package final class EtcdClient: Sendable {
     package let endpoints: [String]
     private let http: HTTPClient
+    private let settings: EtcdSettings
+    private let tls: TLSConfiguration
     private let shared = Mutex(Shared())
     private let session: EtcdSession?
     private let patienceMs: Int
 
     private struct Shared {
         var current = 0
+        /// What the files hold, if they have changed, and when they were last read.
+        var tls: (renewed: TLSConfiguration?, at: ContinuousClock.Instant) = (nil, .now)
         /// The `Date` header that came last, what it says, and when it first came.
         var dated: (text: String, seconds: UInt64, at: ContinuousClock.Instant)?
     }
@@ -45,8 +49,9 @@ package final class EtcdClient: Sendable {
         try settings.account?.requireTrusted(settings)
         session = settings.account.map(EtcdSession.init)
         endpoints = settings.endpoints
+        (self.settings, tls) = (settings, try settings.tls())
         var configuration = HTTPClient.Configuration(
-            tlsConfiguration: try settings.tls(), redirectConfiguration: .disallow,
+            tlsConfiguration: tls, redirectConfiguration: .disallow,
             timeout: .init(connect: .milliseconds(Int64(patienceMs * 3 / 4))))
         configuration.connectionPool.retryConnectionEstablishment = false
         configuration.httpVersion = .http1Only
@@ -268,6 +273,7 @@ package final class EtcdClient: Sendable {
     ) async throws -> HTTPClientResponse {
         var request = HTTPClientRequest(url: "\(endpoint)/v3/\(path)")
         request.method = .POST
+        request.tlsConfiguration = renewedTLS()
         // A member without a leader then refuses at once, and ends its watches.
         request.headers = ["grpc-metadata-hasleader": "true"]
         if !token.isEmpty { request.headers.add(name: "authorization", value: token) }
@@ -283,6 +289,18 @@ package final class EtcdClient: Sendable {
             shared.withLock { $0.dated = (text, seconds, .now) }
         }
         return response
+    }
+
+    /// Reads the files every few seconds. While they are unusable, the last good ones stay.
+    private func renewedTLS() -> TLSConfiguration? {
+        shared.withLock { shared in
+            guard shared.tls.at + .seconds(5) < .now else { return shared.tls.renewed }
+            shared.tls.at = .now
+            if let read = try? settings.tls(), !read.bestEffortEquals(shared.tls.renewed ?? tls) {
+                shared.tls.renewed = read
+            }
+            return shared.tls.renewed
+        }
     }
 
     private func read(_ response: HTTPClientResponse) async throws -> Data {

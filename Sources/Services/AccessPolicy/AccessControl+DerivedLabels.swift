@@ -1,10 +1,10 @@
 import AccessAudit
-import Contracts
+package import Contracts
 import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
-import RecordStore
+package import RecordStore
 import Synchronization
 
 extension AccessControl {
@@ -30,6 +30,21 @@ extension AccessControl {
         }
         for (patient, record) in failed { grown.note(patient, by: record) }
         if let problem { throw problem }
+    }
+
+    /// Gives a record the classes of a source that another member keeps, on behalf of its author.
+    package func raiseLabel(of found: FoundRecord, by classes: Choice<Sensitivity>) async throws {
+        let raised = Choice<Sensitivity>(bits: found.data.sensitivity.bits | classes.bits)
+        guard raised != found.data.sensitivity else { return }
+        guard let caller = try author(ofNewest: found.row.record) else {
+            throw NodeError(
+                .forbidden,
+                "a privacy officer must label record \(found.row.record) like its source")
+        }
+        _ = try await Relabelling(
+            access: self, patient: found.data.subject, caller: caller,
+            said: (found.row.record, raised), mayLower: false, former: found.data.sensitivity
+        ).run()
     }
 
     /// Queues the patients whose prescriptions reference a sensitive Medication.

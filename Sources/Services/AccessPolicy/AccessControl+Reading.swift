@@ -36,7 +36,7 @@ extension AccessControl {
             || !request.unseen.isEmpty || house.limitsRoles && RoleLimits.apply(to: caller)
         let seesAll =
             caller.member == member && caller.isStaff && request.caller.scope == nil && !mayHide
-            && !hasCopies && !isHeld
+            && !shares.hasHadCopies && !isHeld
         return RecordReader(
             request: request, records: records, access: self, trail: trail, caller: caller,
             house: house, moment: moment, seesAll: seesAll, mayHide: mayHide,

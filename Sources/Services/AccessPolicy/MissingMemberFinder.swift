@@ -14,6 +14,9 @@ import Vault
 package protocol MemberLivenessSource: Sendable {
     /// Whether none of a member's nodes has been heard from lately.
     func isSilent(member: Identifier) throws -> Bool
+
+    /// Whether a member last reported lost records that it has not reviewed.
+    func reportsLoss(member: Identifier) throws -> Bool
 }
 
 /// A service that knows whose records this node has lost.
@@ -21,6 +24,12 @@ package protocol RecordLossSource: Sendable {
     /// The start of a loss that staff have not reviewed for this patient, in ms since 1970: 0 if
     /// that is unknown, and `nil` if there is no such loss.
     func unreviewedLoss(ofSubject subject: Identifier) throws -> UInt64?
+
+    /// The same for Patients that another member shares; 0 if it does not answer.
+    func unreviewedLoss(ofPatients patients: [Identifier], at member: Identifier) async -> UInt64?
+
+    /// Whether any loss here awaits its review.
+    var hasUnreviewedLoss: Bool { get }
 }
 
 /// A member whose records of a patient are absent from what a reader sees, or may be.
@@ -31,7 +40,7 @@ package struct MissingMember: Sendable, Hashable {
         /// The reader has some records, such as an order, but no access to the whole.
         case partlyShared
         case unreachable
-        /// This member's own; see ``RecordLossSource``.
+        /// See ``RecordLossSource``.
         case lost(sinceMs: UInt64)
     }
 
@@ -98,6 +107,7 @@ package struct MissingMemberFinder: Sendable {
         of person: CombinedPatient, asks: Bool
     ) async throws -> [MissingMember] {
         var gaps: [Identifier: Gap] = [:]
+        var losses: [Identifier: UInt64] = [:]
         if asks, mayKnowMembers(of: person) {
             for source in access.services.all((any PatientLinkSource).self) {
                 let (holders, unreached) = try await source.locate(person.record, for: reader)
@@ -110,20 +120,31 @@ package struct MissingMemberFinder: Sendable {
             reader.heard.mayReadCurrent)
         for case (let member?, let patients) in Dictionary(grouping: copies, by: access.custodian) {
             gaps[member] = try gap(in: patients, of: member)
+            if gaps[member]?.reason != .unreachable {
+                losses[member] = try await loss(in: patients, of: member)
+            }
         }
         for source in access.services.all((any RecordLossSource).self) {
             let own = person.patients.filter { $0.data.share == nil }.compactMap(\.data.subject)
-            if let sinceMs = try own.compactMap(source.unreviewedLoss).min() {
-                gaps[access.member] = (.lost(sinceMs: sinceMs), nil)
-            }
+            losses[access.member] = try own.compactMap(source.unreviewedLoss).min()
         }
-        guard !gaps.isEmpty else { return [] }
+        guard !gaps.isEmpty || !losses.isEmpty else { return [] }
         if let patient = person.patients.first { _ = try reader.note(.listing, patient) }
-        return try PeerDirectory(state: access.state).members().compactMap { member in
-            gaps[member.id].map {
+        return try PeerDirectory(state: access.state).members().flatMap { member in
+            let loss: Gap? = losses[member.id].map { (.lost(sinceMs: $0), nil) }
+            return [loss, gaps[member.id]].compactMap(\.self).map {
                 MissingMember(member: member.id, name: member.name, reason: $0, patient: $1)
             }
         }
+    }
+
+    private func loss(in patients: [FoundRecord], of member: Identifier) async throws -> UInt64? {
+        let statuses = access.services.all((any MemberLivenessSource).self)
+        guard try statuses.contains(where: { try $0.reportsLoss(member: member) }) else {
+            return nil
+        }
+        return await access.services.all((any RecordLossSource).self).first?.unreviewedLoss(
+            ofPatients: patients.map(\.row.record), at: member)
     }
 
     private typealias Gap = (reason: MissingMember.Reason, patient: Identifier?)

@@ -15,6 +15,7 @@ extension RecordReader {
             trail.add(AccessNote(.refusal, of: nil, nil))
             return false
         }
+        let kind = egress != nil && kind == .opening ? .export : kind
         var note = AccessNote(decision.isPermitted ? kind : .refusal, of: subject, decision)
         note.custodian = access.custodian(of: found)
         try audit(note, of: found)
@@ -39,19 +40,22 @@ extension RecordReader {
     package func judge(
         _ found: FoundRecord, _ operation: AccessOperation
     ) throws -> (decision: AccessDecision, subject: Identifier?) {
+        if egress == .export, operation == .read { return try judgeExport(found) }
         // Only the owning feature may reveal a private record.
         if found.row.isPrivate { return (.shareOver, nil) }
         if let cause = found.row.followedUp {
             let decision = try records.index.found(record: cause).map { try decide($0.data, .read) }
             if decision?.isPermitted != true { return (decision ?? .shareOver, found.data.subject) }
         }
-        if found.row.type == "DetectedIssue" {
-            return (try decide(issue: found, operation), found.data.subject)
+        guard found.row.type == "Binary" else {
+            let own =
+                try mayHide && found.isUnfiled
+                ? decide(unfiled: found, operation) : decide(found.data, operation)
+            return (
+                try sourceRefusal(of: found, operation, despite: own) ?? own, found.data.subject
+            )
         }
         if mayHide, found.isUnfiled { return (try decide(unfiled: found, operation), nil) }
-        guard found.row.type == "Binary" else {
-            return (try decide(found.data, operation), found.data.subject)
-        }
         let own = try decide(found.data, operation)
         // A credential that reaches no files reaches none through a record.
         if own.step == .scope { return (own, nil) }

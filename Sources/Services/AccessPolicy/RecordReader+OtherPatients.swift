@@ -60,15 +60,6 @@ extension RecordReader {
         }
     }
 
-    /// A DetectedIssue repeats the records that it implicates, so an objection to one covers it.
-    func decide(issue: FoundRecord, _ operation: AccessOperation) throws -> AccessDecision {
-        let own = try decide(issue.data, operation)
-        guard own.isPermitted else { return own }
-        var reader = self
-        reader.steps.removeAll { $0 == .scope }
-        return try records.index.quoted(by: issue.row).compactMap(\.self)
-            .map { try reader.decide($0.data, .read) }.first { $0.step == .objection } ?? own
-    }
 }
 
 /// Denials follow links and permits do not. An objection is a person's, so it must not lapse when

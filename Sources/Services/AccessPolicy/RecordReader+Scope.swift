@@ -20,7 +20,7 @@ extension RecordReader {
             // Copies depend on their shares, and files on the records that reference them.
             let isLabelled =
                 found.data.share == nil && row.type != "Binary" && found.row.followedUp == nil
-                && row.type != "DetectedIssue" && !(mayHide && found.isUnfiled)
+                && !(mayHide && found.isUnfiled)
             let known = isLabelled ? filter.verdicts.withLock { $0[label] } : .byRecord
             if case .all(let isPermitted) = known { return isPermitted }
             let isPermitted = try mayRead(found)
@@ -34,6 +34,7 @@ extension RecordReader {
 
     /// Whether records of one patient, type and label may be decided differently.
     private func tellsRecordsApart(like data: AccessedData) throws -> Bool {
+        if try mayFollowSources(data) { return true }
         if access.rules.mayForbid, JointRecord.parameters[data.type] != nil { return true }
         if isLimitedByRole, !RoleLimits.isAlwaysWithin(data, caller) { return true }
         if request.caller.scope?.grants.contains(where: { $0.query != nil }) == true { return true }

@@ -12,7 +12,7 @@ package import Vault
 /// A refused record looks absent: it gets the same response and as many audit events, and is never
 /// decrypted. Every read leaves a note in the trail.
 package struct RecordReader: Sendable {
-    package private(set) var request: AccessRequest
+    package internal(set) var request: AccessRequest
     package let records: Records
     package let access: AccessControl
     package let trail: AccessTrail
@@ -35,6 +35,8 @@ package struct RecordReader: Sendable {
     package var isForQueue = false
     /// The decision steps that apply to the caller.
     var steps = AccessStep.allCases
+    /// Set if what is read goes to a `Receiver`.
+    var egress: Egress?
     /// The response's memory budget; `nil` sets no bound.
     package var room: ResponseMemoryBudget?
     /// Cache of Medications; set if their names are to be inserted into prescriptions.

@@ -131,17 +131,28 @@ struct Relabelling {
                 if try access.state.isGone(source.id, other) {
                     next.classes.bits |= one.data.sensitivity.bits
                 }
-                guard let other, other.data.subject == patient else { continue }
+                let quotesCopy =
+                    other?.data.share != nil && Lineage.relation(ofType: one.row.type) != nil
+                guard let other, other.data.subject == patient || quotesCopy else { continue }
                 var isKnown = try readers[author]?.knows(other) ?? true
                 if !isKnown, adopted != nil {
                     isKnown = try await access.isAuthor(author, of: other)
                 }
                 next.sources.append(Source(found: other, isKnown: isKnown))
             }
+            if !label.isFixed { next.sources += try extracts(from: one.row) }
             judged.append(next)
         }
         inherit(&judged)
         return judged
+    }
+
+    /// What was extracted from a record is still in it.
+    private func extracts(from row: VersionRow) throws -> [Source] {
+        guard Lineage.contains(whatDerivesFrom: row.type) else { return [] }
+        return try records.index.lineage.derived(from: [row.record]).filter {
+            $0.data.subject == patient && Lineage.relation(ofType: $0.row.type) == .derives
+        }.map { Source(found: $0, isKnown: true) }
     }
 
     /// Propagates sensitivity to derived records. A source hidden from a record's author adds no

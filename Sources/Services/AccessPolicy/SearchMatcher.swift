@@ -2,7 +2,7 @@ import AccessAudit
 import Contracts
 package import FHIRSearch
 import Identity
-package import LedgerCore
+import LedgerCore
 package import RecordStore
 package import SearchIndex
 
@@ -66,22 +66,4 @@ extension RecordReader {
         return reader
     }
 
-    fileprivate static let receiverPrefix = "subscription to "
-
-    /// A listener whose audit events name the host that gets the records.
-    package func sending(to host: String) throws -> RecordReader {
-        var request = request
-        request.workstation = Self.receiverPrefix + host
-        return try access.reader(request, trail, records)
-    }
-}
-
-extension WireAccessReceipt {
-    /// The host to which a subscription sent the records. Clients name their own workstations, but
-    /// their requests have evidence.
-    package var receiver: String? {
-        guard workstation.hasPrefix(RecordReader.receiverPrefix), Digest(evidence) == .zero
-        else { return nil }
-        return String(workstation.trimmingPrefix(RecordReader.receiverPrefix))
-    }
 }

@@ -15,6 +15,7 @@ package final class ShareTable: Sendable {
         var shares: [Digest: WireShareState] = [:]
         /// Incoming shares, by custodian.
         var had: [Identifier: Set<Digest>] = [:]
+        var hasHad = false
         /// Incoming shares by local patient id, where known.
         var bases: [Identifier: Set<Digest>] = [:]
         /// Shares suspended because the patient objects to this member.
@@ -65,7 +66,10 @@ package final class ShareTable: Sendable {
         let sender = Identifier(share.grantee) == member ? Identifier(share.custodian) : nil
         state.withLock {
             $0.shares[id] = share
-            if let sender { $0.had[sender, default: []].insert(id) }
+            if let sender {
+                $0.had[sender, default: []].insert(id)
+                $0.hasHad = true
+            }
             $0.partners.formUnion(members.filter { $0 != member })
         }
         if share.isByEmergency { call() }
@@ -267,6 +271,9 @@ package final class ShareTable: Sendable {
 
     /// Whether there may be copies here, also of shares that are over.
     package var mayHaveCopies: Bool { state.withLock { !$0.had.isEmpty } }
+
+    /// Whether there ever were any, which records here may quote.
+    var hasHadCopies: Bool { state.withLock { $0.hasHad } }
 
     /// An unfinished share, by id.
     package func share(_ id: Digest) -> WireShareState? { state.withLock { $0.shares[id] } }

@@ -4,9 +4,8 @@ import SearchIndex
 
 /// A MedicationStatement that reports another member's medicine as stopped.
 package enum StopReport {
-    /// The system of its identifier, whose value is the medicine's id on the ledger. R4 has no
-    /// search by `derivedFrom`.
-    package static let system = "urn:cairn:stopped-medicine"
+    /// The system of its identifier, whose value is the medicine's id on the ledger.
+    package static let system = Lineage.stopSystem
 
     /// The reports about some medicines, whoever may read them.
     package static func all(about medicines: [Identifier], in records: Records) throws

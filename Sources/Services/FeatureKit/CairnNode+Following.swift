@@ -91,6 +91,19 @@ extension CairnNode {
         if let lacked = secrets.lacked { engine.hold(because: lacked) } else { engine.letGo() }
     }
 
+    /// Gives members that a restored sole member does not know the time to return its blocks.
+    package func awaitUnknownMembers() async {
+        guard restored.isHeld else { return }
+        // Followers try again every three seconds.
+        while await engine.heads.wait(above: engine.heads.height, atMostMs: 8_000), restored.isHeld
+        {}
+        FailureLog.attempt("resuming after a restore") {
+            if !Task.isCancelled, let own = try peers.node(identity.node) {
+                try noteFollower(own, from: 0)
+            }
+        }
+    }
+
     /// Stops ordering if a peer presents a block that this node signed but has lost, because
     /// nothing may be ordered in its place. A claim without the signed header never does.
     package func take(

@@ -31,6 +31,8 @@ package struct NodeConfiguration: Sendable {
     package var timestamps: TimestampPlan?
     /// Bytes of fragments that this node keeps for each other member; `nil` for none at all.
     package var hostedBytesMax: Int?
+    /// Whether other members can connect, and so may have joined.
+    package var listensToPeers = false
     /// Minimum interval between audit log roots on the ledger; `nil` commits one only when somebody
     /// asks for a list of audit events.
     package var accessCommitMs: UInt64? = 1_000

@@ -75,28 +75,28 @@ struct CallPoller: PrimaryWorker {
     private func poll(
         _ job: String, _ post: @escaping MemberCalls.Post, member: () async throws -> Identifier?
     ) async {
-        while !Task.isCancelled {
-            var pause = CallPoller.rest
-            await retries.retry(job) {
-                if let member = try await member() { pause = try await serve(member, post) }
-            }
-            try? await Task.sleep(for: pause)
-        }
-    }
-
-    /// Polls once, and says how long to wait before the next time.
-    private func serve(_ member: Identifier, _ post: @escaping MemberCalls.Post) async throws
-        -> Duration
-    {
-        let batch: CallMessage.Batch = try CallMessage.decode(await post("/peer/v1/calls", []))
-        await withDiscardingTaskGroup { group in
-            for request in batch.requests.prefix(MemberCalls.batchMax) {
-                group.addTask {
-                    let reply = await calls.reply(to: request, from: member)
-                    _ = try? await MemberCalls.send(reply, to: "/peer/v1/replies", post)
+        await withTaskGroup(of: Void.self) { answers in
+            var running = 0
+            while !Task.isCancelled {
+                var polled: (member: Identifier, batch: CallMessage.Batch)?
+                await retries.retry(job) {
+                    guard let member = try await member() else { return }
+                    polled = (member, try CallMessage.decode(await post("/peer/v1/calls", [])))
+                }
+                guard let (member, batch) = polled, !batch.requests.isEmpty else {
+                    try? await Task.sleep(
+                        for: polled?.batch.dials == false ? Self.pause : Self.rest)
+                    continue
+                }
+                // The next poll does not wait for these, or one slow answer would delay all others.
+                for request in batch.requests.prefix(MemberCalls.batchMax) {
+                    if running < MemberCalls.batchMax { running += 1 } else { await answers.next() }
+                    answers.addTask {
+                        let reply = await calls.reply(to: request, from: member)
+                        _ = try? await MemberCalls.send(reply, to: "/peer/v1/replies", post)
+                    }
                 }
             }
         }
-        return batch.dials ? CallPoller.rest : batch.requests.isEmpty ? CallPoller.pause : .zero
     }
 }

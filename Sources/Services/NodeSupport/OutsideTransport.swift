@@ -59,6 +59,8 @@ package struct TimestampPlan: Sendable {
     package var windowMs: UInt64
     /// Whether writes are refused once that window is exceeded.
     package var isRequired: Bool
+    /// Gives the same settings with the newest content of their files.
+    package var reloaded: @Sendable () -> TimestampPlan? = { nil }
 
     /// Once an hour: public authorities ask for moderation.
     package static let intervalMsUsual = Duration.hours(1).ms

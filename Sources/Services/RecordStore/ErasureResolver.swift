@@ -31,7 +31,7 @@ package struct ErasureResolver: Sendable {
         switch target {
         case .record(let text):
             let named = try records.row(named: text, type: nil)
-            rows = try withProvenances([named] + issues(quoting: named))
+            rows = try withProvenances(index.lineage.repeating(named))
         case .subject(let text):
             let patient = try records.row(named: text, type: "Patient")
             guard let subject = try index.subject(of: patient.record) else {
@@ -80,14 +80,6 @@ package struct ErasureResolver: Sendable {
             }
         }
         return all
-    }
-
-    /// The patient's DetectedIssues that implicate a record: their text repeats it.
-    private func issues(quoting row: VersionRow) throws -> [VersionRow] {
-        let subject = try index.subject(of: row.record)
-        return try index.ask {
-            try $0.resources(naming: row.fhirID, type: row.type, parameter: "implicated")
-        }.filter { $0.subject == subject }.map { try index.found($0).row }.filter(isOwn)
     }
 
     /// The files of this node that any version of some records names, and the originals from which

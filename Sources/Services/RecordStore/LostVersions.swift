@@ -11,7 +11,7 @@ import Vault
 /// The index omits them, but a record's next version is still numbered after them.
 ///
 /// A lost consent is stored as version 0, with the halves of its transaction id as record and
-/// locator.
+/// locator. An entry with the greatest version says that its locator was recovered.
 package final class LostVersions: Sendable {
     package struct Version: Hashable {
         package let record: Identifier
@@ -27,10 +27,19 @@ package final class LostVersions: Sendable {
         var records: [Identifier] = []
         /// Records whose first version is lost.
         var created: Set<Identifier> = []
+        /// The locators of versions that another member has returned.
+        var recovered: Set<Identifier> = []
 
         mutating func add(_ version: Version, _ locator: Identifier) {
             guard version.number > 0 else {
                 if let id = Digest(version.record.bytes + locator.bytes) { consents.insert(id) }
+                return
+            }
+            guard version.number < .max else {
+                if versions.removeValue(forKey: locator)?.number == 1 {
+                    created.remove(version.record)
+                }
+                recovered.insert(locator)
                 return
             }
             versions[locator] = version
@@ -96,6 +105,14 @@ package final class LostVersions: Sendable {
 
     /// How many versions are lost.
     package var count: Int { known.withLock { $0.versions.count } }
+
+    /// How many more were lost, and have been recovered.
+    package var recoveredCount: Int { known.withLock { $0.recovered.count } }
+
+    /// Records that a lost version is in the vault and the index again.
+    package func noteRecovered(_ row: VersionRow) throws {
+        try note(Version(record: row.record, number: .max), row.locator)
+    }
 
     /// The locators of all lost versions.
     package var locators: Set<Identifier> { known.withLock { Set($0.versions.keys) } }

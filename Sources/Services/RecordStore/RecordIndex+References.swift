@@ -26,10 +26,6 @@ extension RecordIndex {
 
     /// The records that a DetectedIssue's newest version implicates; `nil` for one that is unknown.
     package func quoted(by issue: VersionRow) throws -> [FoundRecord?] {
-        try ask { try $0.entries(issue.record) }.flatMap { entry -> [FoundRecord?] in
-            guard entry.parameter == "implicated", case .reference(let type?, let id) = entry.value
-            else { return [] }
-            return [try found(type: type, fhirID: id)]
-        }
+        try lineage.sources(of: issue).map(\.found)
     }
 }

@@ -24,10 +24,13 @@ package final class RestoredLedger: Sendable {
     /// Whether it is known what was erased since the backup was made.
     private let isCurrent = Atomic(false)
 
-    /// - Parameter creator: the node that proposed a private channel.
+    /// - Parameters:
+    ///   - creator: the node that proposed a private channel.
+    ///   - mayHaveGrown: whether members may have joined after the backup. A sole member then waits
+    ///     until it has `heard` itself.
     package init(
         _ directory: DataDirectory, _ identity: NodeIdentity, _ members: PeerDirectory,
-        creator: Identifier? = nil
+        creator: Identifier? = nil, mayHaveGrown: Bool = false
     ) throws {
         (path, member, isMain) = (directory.restored, identity.member, creator == nil)
         self.members = members
@@ -35,6 +38,7 @@ package final class RestoredLedger: Sendable {
             try !members.isOrderedByEtcd()
         {
             try hold()
+            if !isHeld, isMain, mayHaveGrown { state.withLock { $0.missing = [identity.member] } }
             // No other member can be ahead.
             if !isHeld { unlink(path) }
         }
@@ -83,6 +87,12 @@ package final class RestoredLedger: Sendable {
     package var problem: NodeError? {
         let missing = state.withLock { $0.missing.sorted() }
         guard !missing.isEmpty else { return nil }
+        guard missing != [member] else {
+            return NodeError(
+                .unavailable,
+                "this ledger was restored from a backup, and waits for members that joined later",
+                hint: "try again in a few seconds")
+        }
         let names = missing.map(\.description).joined(separator: ", ")
         return NodeError(
             .unavailable,

@@ -105,6 +105,69 @@ struct NetworkRestoreTests {
         #expect(try await !client.warnsOfLoss("/patients/ada"))
     }
 
+    @Test func copiesReturnAndTheirHolderWarns() async throws {
+        let network = try await Network.pair()
+        var client = try await network.hospital.client()
+        let clinic = try await network.second().client()
+        let warfarin =
+            #""medicationCodeableConcept":{"text":"warfarin"},"#
+            + #""subject":{"reference":"Patient/ada"}"#
+        try await client.put(resource: "Patient/ada")
+        try await client.put(resource: "MedicationStatement/w", warfarin + #","status":"active""#)
+        try await client.put(
+            resource: "AllergyIntolerance/wrong", #""patient":{"reference":"Patient/ada"}"#)
+        #expect(try await network.hospital.run(["share", "ada", "--with", "Clinic"]).exit == 0)
+        try await backup(network)
+        try await client.put(resource: "MedicationStatement/w", warfarin + #","status":"stopped""#)
+        _ = try await client.send("DELETE", "/fhir/AllergyIntolerance/wrong")
+        let allergy = Data(
+            #"""
+            {"resourceType":"Bundle","type":"transaction","entry":[{
+            "request":{"method":"POST","url":"AllergyIntolerance"},
+            "resource":{"resourceType":"AllergyIntolerance","code":{"text":"penicillin"},
+            "patient":{"reference":"Patient?_id=ada"}}}]}
+            """#.utf8)
+        #expect(
+            try await client.send("POST", "/fhir", allergy, headers: ["Idempotency-Key": "a"])
+                .status == 200)
+        try await client.put(resource: "Patient/ada", #""gender":"female""#)
+        let copy = try await clinic.wait("/fhir/Patient", for: "female").firstMatch(
+            of: /Patient\/(\w{32})/)
+        try await network.hospital.kill()
+        let data = try await restore(network)
+        try await network.startHospital(data: data)
+        client = try await network.hospital.client()
+        try await client.wait("/api/v1/checks", for: "lost: 0. Charts")
+        try await client.wait("/fhir/Patient/ada", for: "female")
+        #expect(try await client.get("/fhir/MedicationStatement/w").text.contains("stopped"))
+        #expect(
+            try await client.get("/fhir/AllergyIntolerance?patient=ada").text.contains("penicillin")
+        )
+        #expect(
+            try await client.send("POST", "/fhir", allergy, headers: ["Idempotency-Key": "a"])
+                .status == 200)
+        #expect(try await client.count("AllergyIntolerance") == 1)
+        let chart = "/patients/\(try #require(copy).1)"
+        try await clinic.wait(chart, for: "was restored from a backup as of")
+        _ = try await client.submitEmptyForm("/patients/ada/lost-records")
+        try await Network.eventually("the notice ends") {
+            (try await !clinic.warnsOfLoss(chart), "")
+        }
+        _ = try await network.hospital.stop()
+        let verified = try await CairnBinary.run(["verify", "--data", data])
+        #expect(verified.exit == 0 && !verified.stdout.contains("version is lost"), "\(verified)")
+    }
+
+    @Test func aMemberThatJoinedAfterTheBackupReturnsItsBlocks() async throws {
+        let network = try await Network()
+        try await backup(network)
+        let clinic = try await network.partner("Clinic").server
+        try await clinic.client().waitUntilItWrites()
+        try await network.hospital.kill()
+        try await network.startHospital(data: restore(network))
+        for server in [network.hospital, clinic] { try await server.client().waitUntilItWrites() }
+    }
+
     @Test(.soak) func aNewEnoughOneGoesOnOnceTheOthersWereHeard() async throws {
         let network = try await Network.pair()
         let client = try await network.hospital.client()

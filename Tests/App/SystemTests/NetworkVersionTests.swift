@@ -36,6 +36,8 @@ struct NetworkVersionTests {
         #expect(made.exit == 0, "\(made)")
         let half = try await hospital.run(["network", "submit", file])
         #expect(half.exit == 3 && half.stderr.contains("unknown-contract"), "\(half)")
+        // The six blocks count from the last signature.
+        for _ in 0..<8 { #expect(try await Self.patient(hospital).status == 201) }
         let stamped = try await clinic.run(["network", "stamp", file])
         #expect(
             stamped.exit == 0 && stamped.stderr.contains("activate access 1, approvals 1"),

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CLIKit
 import CairnClient
+import Contracts
 import FHIR
 import LedgerCore
 
@@ -73,7 +74,7 @@ struct NetworkActivateCommand: AsyncParsableCommand {
         help: "CONTRACT=VERSION. (default: all versions the node supports that are not yet active)")
     var versions: [String] = []
 
-    @Option(help: "Blocks until activation; an idle ledger adds the last 1,000, one a second.")
+    @Option(help: "Blocks from the last signature; an idle ledger adds up to 1,000, one a second.")
     var after: UInt64 = 10
     @Option(help: "The Cairn release that provides these versions. (default: this release)")
     var release: String?
@@ -106,7 +107,7 @@ struct NetworkActivateCommand: AsyncParsableCommand {
     func run() async throws {
         let named = versions.compactMap(Self.parsed)
         let release = release ?? Installation.release
-        try await acting.decide { status, _ in
+        try await acting.decide { status, client in
             let running = Dictionary(
                 status.contracts.map { ($0.name, $0.newest) }, uniquingKeysWith: { a, _ in a })
             let more = status.program.filter { $0.value > running[$0.key] ?? 0 }
@@ -128,7 +129,19 @@ struct NetworkActivateCommand: AsyncParsableCommand {
                     """,
                     hint: "upgrade all members' nodes first")
             }
-            return Act.activate(chosen, height: status.height + after, release: release)
+            let nodes = try await NodeReleases(client)
+            nodes.warn(below: release)
+            let isRelative =
+                (status.members > 1 || acting.policy != nil) && nodes.older(than: "0.7.0").isEmpty
+            if status.members > 1, !isRelative {
+                Output.error(
+                    "warning: all must sign before block \(status.height + after), because some "
+                        + "nodes may be older than 0.7.0; raise --after if that is too soon\n")
+            }
+            let height =
+                isRelative
+                ? ContractVersions.relativeHeight(after: UInt32(after)) : status.height + after
+            return Act.activate(chosen, height: height, release: release)
         }
     }
 }

@@ -58,6 +58,7 @@ struct NetworkApproveCommand: AsyncParsableCommand {
             if let intent = proposal.intent {
                 Output.error(TerminalText.escaped("approving: \(ActWords.text(intent))") + "\n")
                 try await check.run(intent, client)
+                try await NodeReleases.warn(of: intent, client)
             }
             let now = await client.stampClock(answer.channel.channel)()
             try await answer.give(

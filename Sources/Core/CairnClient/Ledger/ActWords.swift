@@ -1,4 +1,5 @@
 import BridgesContract
+import Contracts
 import Identity
 package import LedgerCore
 import ProgramsContract
@@ -23,7 +24,11 @@ package enum ActWords {
         switch wire?.command {
         case .activate(let activate):
             let versions = activate.versions.map { "\($0.contract) \($0.version)" }
-            return "activate \(versions.joined(separator: ", ")) at height \(activate.height)"
+            let when =
+                ContractVersions.delay(in: activate.height).map {
+                    ", \($0) blocks after the last signature"
+                } ?? " at height \(activate.height)"
+            return "activate \(versions.joined(separator: ", "))\(when)"
                 + " (Cairn \(activate.release))"
         case .cancelActivation(let cancel): return "cancel the activation at \(cancel.height)"
         case .pause(let pause): return "pause the contract \(pause.contract)"

@@ -17,6 +17,8 @@ package struct MailServer: Sendable {
     private let tls: NIOSSLContext
     /// If set, the account logs in with its tokens, and the password is never sent.
     package var oauth: MailOAuth?
+    /// Gives the same settings with the newest content of their files.
+    package var reloaded: @Sendable () -> MailServer? = { nil }
 
     /// The submission and relay ports (RFC 6409, RFC 5321).
     private static let startTLSPorts = [587, 25]
@@ -78,7 +80,7 @@ package struct MailServer: Sendable {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
                 do {
-                    try await hand(over: text, to: receiver)
+                    try await (reloaded() ?? self).hand(over: text, to: receiver)
                 } catch let error where error is NIOSSLError || error is NIOSSLExtraError {
                     throw Refusal(
                         description: "TLS failed, or the mail server's certificate is not trusted")

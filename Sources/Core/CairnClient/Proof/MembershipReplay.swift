@@ -72,13 +72,14 @@ struct MembershipReplay {
 
     /// Applies the activation pending for `height`, if any. For callers that see every block.
     mutating func begin(height: UInt64) throws(ProofRefusal) {
+        ContractVersions.noteReplayed(height: height, state)
         if height > 0, try applyActivation(at: height) { self.height = height }
     }
 
     /// Returns false if no activation is pending for `height`.
     private mutating func applyActivation(at height: UInt64) throws(ProofRefusal) -> Bool {
         do {
-            guard try ContractVersions.table(state).pending.height == height else { return false }
+            guard try ContractVersions.isPending(at: height, state) else { return false }
             try ContractVersions.begin(height: height, state: &state)
             return true
         } catch let lacked as LackedVersion {

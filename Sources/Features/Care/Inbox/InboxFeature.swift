@@ -22,6 +22,9 @@ package enum InboxFeature: NodeFeature {
         let subscriptions = try await Subscriptions(context)
         services.add(subscriptions)
         services.add(
+            SubscriptionReceivers(subscriptions), as: (any BackgroundWorker).self,
+            (any ReceiverSource).self)
+        services.add(
             NoticeDelivery(subscriptions), as: (any BackgroundWorker).self,
             (any BlockObserver).self, (any ErasureParticipant).self, (any PendingWriteObserver).self
         )

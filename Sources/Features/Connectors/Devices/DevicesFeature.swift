@@ -20,7 +20,8 @@ package enum DevicesFeature: NodeFeature, SiteFileOwner {
         context.services.add(
             MQTTSubscriber(
                 try MQTTSettings(in: context.configuration.directory), service, context.services),
-            as: (any BackgroundWorker).self, (any HealthSource).self)
+            as: (any BackgroundWorker).self, (any CertificateFileSource).self,
+            (any HealthSource).self)
     }
 }
 

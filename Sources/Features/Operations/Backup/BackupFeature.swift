@@ -7,10 +7,19 @@ package enum BackupFeature: NodeFeature, StoreOwner {
         (any EndpointProvider.Type).self,
         (any NodeFeature.Type).self, (any PageContributor.Type).self, (any StoreOwner.Type).self,
     ]
+    package static let requiredServices: [any Sendable.Type] = [MemberCalls.self]
+
     package static let stores = [LostRecords.Period.declaration, LostRecords.Review.declaration]
 
     package static func open(_ context: NodeContext) throws {
         context.services.add(
-            try LostRecords(context), as: (any HealthSource).self, (any RecordLossSource).self)
+            try LostRecords(context), as: (any HealthSource).self, (any MemberCallHandler).self,
+            (any RecordLossSource).self)
+        context.services.add(
+            HeldVersions(records: context.records), as: (any MemberCallHandler).self)
+        context.services.add(
+            VersionRecovery(
+                access: context.access, retries: RetryQueue("recover-versions", context.services)),
+            as: (any BackgroundWorker).self)
     }
 }

@@ -1,5 +1,6 @@
 import Backup
 package import CairnKit
+import Erasure
 import Inbox
 import Terminology
 
@@ -15,6 +16,8 @@ package enum SetupFeature: EndpointProvider, NodeFeature {
     ]
 
     package static func open(_ context: NodeContext) {
+        context.services.add(
+            BackupRemainders(access: context.access), as: (any RemainderSource).self)
         context.services.add(HealthMetrics(), as: (any BackgroundWorker).self)
     }
 

@@ -33,7 +33,7 @@ package enum FormularyFeature: NodeFeature, SiteFileOwner, PageContributor {
                     "formulary.txt", DrugKnowledge.fileBytesMax, DrugKnowledge.init(file:)),
                 decisionSupport: try read(
                     "cds-hooks.json", CDSService.bytesMax, CDSService.init(file:))),
-            as: (any TermSource).self)
+            as: (any ReceiverSource).self, (any TermSource).self)
     }
 
     static let formatHint = "docs/guides/formulary.md describes the file's format"
@@ -55,4 +55,8 @@ package struct FormularyStore: TermSource {
                 || kind == .allergen && $0.targets.contains(where: knowledge.classes.contains)
         }.map(\.display).sorted().map { Term(display: $0) }
     }
+}
+
+extension FormularyStore: ReceiverSource {
+    package func receivers() -> [Receiver] { decisionSupport.map { [$0.receiver] } ?? [] }
 }

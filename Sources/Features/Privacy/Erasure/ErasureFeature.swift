@@ -25,6 +25,7 @@ package enum ErasureFeature: NodeFeature {
         context.services.add(
             IPFSRemainders(vault: eraser.vault, member: context.access.member),
             as: (any RemainderSource).self)
+        context.services.add(DerivedRemainders(eraser: eraser), as: (any RemainderSource).self)
         context.services.add(
             ErasureValidator(records: context.records), as: (any IntentValidator).self)
     }

@@ -57,7 +57,9 @@ package final class ChannelLedger: Sendable {
     ) throws {
         let (state, creator) = (reader.state, parent?.creator)
         (directory, self.reader, self.clock) = (configuration.directory, reader, clock)
-        restored = try RestoredLedger(directory, identity, reader.directory, creator: creator)
+        restored = try RestoredLedger(
+            directory, identity, reader.directory, creator: creator,
+            mayHaveGrown: configuration.listensToPeers)
         let (ordering, queue) = try Self.ordering(
             isLeader: identity.isLeader(creator: creator), tip: head.tip, state: state,
             forwarding: forwarding, clock: clock, isHeld: restored.isHeld)

@@ -69,6 +69,25 @@ package final class Indexer: Sendable {
         }
     }
 
+    /// Durably adds a lost version that is in the vault again, and is its record's newest.
+    package func recover(_ locator: Identifier, of transaction: Digest, height: UInt64) async throws
+    {
+        let version = try await read(locator)
+        if try index.version(record: version.row.record, version.row.version) == nil {
+            try moveKeys(before: version)
+            let block = PublishedBlock(
+                height: height,
+                versions: [PublishedVersion(version: version, transaction: transaction)])
+            try noteChanges(of: [block]) {
+                try index.add([
+                    IndexedCopy(version: version, transaction: transaction, height: height)
+                ])
+            }
+        }
+        index.flush()
+        try index.lost.noteRecovered(version.row)
+    }
+
     /// Tells the workers what `write` changes in the index.
     ///
     /// - Returns: the former patients of refiled records.

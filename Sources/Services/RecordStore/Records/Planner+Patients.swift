@@ -1,5 +1,5 @@
 import FHIR
-import LedgerCore
+package import LedgerCore
 import SearchIndex
 import Synchronization
 import Vault
@@ -97,7 +97,7 @@ final class KnownPatients: Sendable {
 
 extension Indexer {
     /// The key scope's patient id for a Patient's FHIR id.
-    func patient(named id: String) throws -> Identifier {
+    package func patient(named id: String) throws -> Identifier {
         do {
             return try vault.keystore.patient(named: id) { [index] in
                 try index.current(type: "Patient", fhirID: id).flatMap {

@@ -196,7 +196,8 @@ package final class Timestamps: Sendable {
             throw NodeError(
                 .unavailable, "the timestamp authority responded with status \(answer.status)")
         }
-        let timestamp = try await plan.authority.check(answer.body, of: request)
+        let timestamp = try await (plan.reloaded() ?? plan).authority.check(
+            answer.body, of: request)
         let now = clock()
         let apart = max(timestamp.timeMs, now) - min(timestamp.timeMs, now)
         guard apart <= toleranceMs else { throw TimestampError.wrongTime }

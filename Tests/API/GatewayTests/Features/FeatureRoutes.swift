@@ -8,7 +8,8 @@ struct FeatureRoutes: Sendable {
     var apart: Set<String> = []
 
     static let all: [FeatureRoutes] = [
-        .results, .resourceOperations, .questionnaires, .setup, .backup, .accounts, .patientHome,
+        .results, .resourceOperations, .questionnaires, .setup, .backup, .receivers, .accounts,
+        .patientHome,
         .hosting,
         .models, .extracts, .trials, .peerSupport, .genomes, .publicHealth, .intake, .hl7v2,
         .imaging, .devices, .signals, .documentExchange, .clinicalDocuments, .medications,

@@ -83,6 +83,15 @@ extension HTTPClient {
         }
     }
 
+    @discardableResult func wait(_ path: String, for words: String) async throws -> String {
+        var text = ""
+        try await Network.eventually("\(path) has \(words)") {
+            text = try await get(path).text
+            return (text.contains(words), text)
+        }
+        return text
+    }
+
     func warnsOfLoss(_ path: String) async throws -> Bool {
         let answer = try await get(path)
         try #require(answer.status == 200, "\(path): \(answer)")

@@ -53,6 +53,7 @@ import Testing
         let refounded = try await site.node.spawn().result(timeoutSeconds: 60)
         #expect(refounded.exit == 2 && refounded.stderr.contains("cairn restore"), "\(refounded)")
         try await site.restore()
+        try await client.waitUntilItWrites()
         #expect(try await client.get("/fhir/Patient/Okafor").status >= 404)
         #expect(try await !client.warnsOfLoss("/patients/Lindqvist"))
         try await site.node.stop()
@@ -94,6 +95,24 @@ import Testing
         try await site.destroy()
         try await site.restore()
         #expect(try await client.get("/fhir/Patient/a").status == 200)
+    }
+
+    @Test func aBackupThatTheNodeLeftIsNotTakenForComplete() async throws {
+        let site = try BackedUpNode(in: folder, to: folder.path + "/backup", ["--backup-wait"])
+        try await site.node.start()
+        try await site.setUp()
+        try await site.node.client().put(resource: "Patient/a")
+        try await site.node.kill()
+        let without = try await RunningServer.start(site.data)
+        try await without.client().wait("/api/v1/checks", for: "no more writes or erasures")
+        try await Network.eventually("it is marked") {
+            (try files(site.target).contains { $0.contains("/log/06/") }, "")
+        }
+        try await without.kill()
+        try FileManager.default.removeItem(atPath: site.data)
+        try await site.restore()
+        try await site.node.client().waitUntilItWrites()
+        #expect(try await site.node.client().warnsOfLoss("/patients/a"))
     }
 
     @Test(.enabled(if: S3Service.isThere, "\(S3Service.absence)"))

@@ -39,6 +39,17 @@ import Testing
             _ = try await officer.wait(
                 "/fhir/AuditEvent?patient=ada&_count=100", for: "DICOM VIEWER 127.0.0.1 to VIEWER")
 
+            var exports = AccessRule.Provision(.anyone)
+            exports.operations = Choice([.export])
+            let subject = try stage.member.node.records.index.found(type: "Patient", fhirID: "ada")?
+                .data.subject
+            try stage.member.node.access.rules.put(
+                [AccessRule(.objection, source: .zero, exports)], from: .zero,
+                about: try #require(subject))
+            let refused = try await stage.call(move, "-k " + study.replacing(" ", with: " -k "))
+            #expect(refused.contains("Refused") && !refused.contains("Store Request"), "\(refused)")
+            try await officer.set(receiver: "VIEWER", to: "treatment")
+            #expect(try await stage.results(move, study).count == 3)
             try stage.object(patient: "ada")
             for command in ["findscu -X -S", "getscu -S", move] {
                 #expect(try await stage.results(command, study).isEmpty)

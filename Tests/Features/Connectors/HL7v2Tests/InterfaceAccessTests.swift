@@ -2,9 +2,47 @@ import FHIR
 import HL7v2
 import LedgerCore
 @testable import NodeTestSupport
+import RecordStore
 import Testing
 
 @Suite struct InterfaceAccessTests {
+    @Test func aReceiverGetsOnlyExportsAndHearsOfErasure() async throws {
+        try await TestNetwork.with(["Hospital", "Laboratory"]) { network in
+            let (hospital, receiver) = (network[0], network[1].administrator)
+            let (doctor, officer) = (
+                hospital.administrator, try await hospital.enrol(.privacyOfficer)
+            )
+            let ada = try await hospital.enrolPatient("p")
+            try await ada.forbidExports(of: "p")
+            try await Feed.with(network[1].node, receiver.mllp) { feed in
+                var settings = MLLPSettings()
+                (settings.name, settings.topics) = ("lab", [.adt])
+                let sender = try InterfaceSender(
+                    to: ("127.0.0.1", feed.port), settings, as: doctor.id, node: hospital.node,
+                    logger: Feed.logger)
+                try await Feed.running(sender) {
+                    try await hospital.put(
+                        "Patient", "p", ada.identifier + #","name":[{"family":"Quist"}]"#)
+                    try await doctor.wait("/api/v1/hl7v2/interfaces", for: "or export it")
+                    try await officer.set(receiver: "lab", to: "stopped")
+                    try await doctor.save("/interfaces/lab", ["do": "resend", "message": "all"])
+                    try await doctor.wait("/api/v1/hl7v2/interfaces", for: "has stopped")
+                    #expect(try await receiver.find("Patient").isEmpty)
+                    try await officer.set(receiver: "lab", to: "treatment")
+                    try await receiver.wait("/fhir/Patient", for: "Quist")
+                    #expect(try await ada.get("/patients/p/sharing").shows("forbid exports", "lab"))
+                    #expect(
+                        try await ada.get("/patients/p/access-log").shows(
+                            "lab (by HL7)", "received copies"))
+                    let outcome = try await officer.erase(.subject("p"))
+                    #expect(
+                        outcome.shows("sent to lab (by HL7)", "has acknowledged"), "\(outcome.text)"
+                    )
+                }
+            }
+        }
+    }
+
     /// A registration clerk reads Patients, but no orders.
     @Test func unreadableRecordsAreParkedAndSentOnesAreAudited() async throws {
         try await TestNetwork.with(["Hospital", "Laboratory"]) { network in

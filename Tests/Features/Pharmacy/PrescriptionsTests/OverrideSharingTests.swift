@@ -44,7 +44,8 @@ struct OverrideSharingTests {
             try await expect(reader, sees: ["old", "kept"])
             #expect(try await reader.find("AllergyIntolerance").isEmpty == isByName)
 
-            try await object(patient)
+            try await patient.consent(
+                about: "41", #""type":"deny","dataPeriod":{"start":"2015","end":"2015"}"#)
             try await expect(reader, sees: ["kept"])
             #expect(try await local.get("\(path)/old").status == 404)
             let found = try await local.get(path)
@@ -52,17 +53,4 @@ struct OverrideSharingTests {
         }
     }
 
-    /// To everybody's reading what is from 2015.
-    private func object(_ patient: TestPerson) async throws {
-        let prepared = try await patient.post(
-            "/api/v1/consents",
-            json: #"{"resourceType":"Consent"\#(own),"provision":{"type":"deny","#
-                + #""dataPeriod":{"start":"2015","end":"2015"}}}"#)
-        let bytes = try #require(
-            try prepared.json.at("command").flatMap(Hex.decode), "\(prepared.text)")
-        var command = WireBasisCommand()
-        command.open = try Wire.decode(
-            WireOpenBasis.self, from: bytes, what: "command", limitBytes: bytes.count)
-        try await patient.stamp("basis", Wire.encode(command))
-    }
 }

@@ -52,6 +52,7 @@ import Programs
 import PublicAnchor
 import PublicHealth
 import Questionnaires
+import Receivers
 import Reindexing
 import Releases
 import Replicas
@@ -229,6 +230,8 @@ struct Participant: Sendable {
         .init(withoutPatientData: MemberCallsFeature.self),
         .init(withoutPatientData: BackupFeature.self, stores: ["restores", "restore-reviews"]),
         .init(withoutPatientData: ReplicasFeature.self),
+        .init(
+            withoutPatientData: ReceiversFeature.self, stores: ["receivers", "erasure-receivers"]),
         .init(withoutPatientData: ReindexingFeature.self),
         // It has no routes. DICOMNetworkTests hides and erases what it serves.
         .init(withoutPatientData: DICOMNetworkFeature.self),

@@ -61,6 +61,8 @@ struct PartAnswer: Codable, Sendable {
     var summary: SummaryExtract?
     /// Of the summary's records.
     var classes: UInt32 = 0
+    /// Whether the member has lost records that may be this patient's.
+    var hasLostRecords: Bool?
     var proofs: RecordProofs?
     var proofFile: Data?
 }

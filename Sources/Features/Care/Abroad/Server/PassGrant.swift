@@ -18,7 +18,9 @@ struct PassGrant {
         _ scope: PassScope, of record: Identifier, by person: Identifier, _ clinician: Clinician?,
         _ access: AccessControl
     ) async throws {
-        guard access.clock() < scope.untilMs, try access.state.erasure(of: record) == nil,
+        guard access.clock() < scope.untilMs,
+            try access.refusal(of: Receiver(.travelPass, scope.provider.name)) == nil,
+            try access.state.erasure(of: record) == nil,
             let patient = try access.records.index.found(record: record),
             !patient.row.deleted, let subject = patient.data.subject,
             let signer = try await access.records.authority.speaker(person, for: subject),

@@ -28,6 +28,9 @@ extension PassService {
         case .summary(let known):
             let summary = try await summary(grant, into: copy).withholding(persons)
             if summary.fingerprint != known { answer.summary = summary }
+            answer.hasLostRecords = try access.services.all((any RecordLossSource).self).contains {
+                try $0.unreviewedLoss(ofSubject: grant.account.subject) != nil
+            }
             // Only now that the copy is tracked can no erasure miss it.
             for entry in summary.entries {
                 guard let found = try grant.covered(entry.record) else {

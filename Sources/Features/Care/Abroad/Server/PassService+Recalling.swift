@@ -152,3 +152,14 @@ extension PassService: ForeignCopySource, RemainderSource {
         }
     }
 }
+
+extension PassService: ReceiverSource {
+    func receivers() throws -> [Receiver] {
+        try ForeignMember.all(access.state).map {
+            Receiver(.travelPass, $0.name, detail: "The summaries of patients who sign a pass")
+        }
+    }
+
+    /// A stopped provider's copies are recalled.
+    func receiversDidChange() { queue.add(nil) }
+}

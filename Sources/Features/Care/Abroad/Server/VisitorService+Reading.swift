@@ -16,10 +16,12 @@ extension VisitorService {
         var parts: [(name: String, part: Visitor.Part)] = []
         /// The members that did not answer.
         var silent: [String] = []
+        /// Those that have lost records.
+        var restored: [String] = []
     }
 
     private enum Outcome: Sendable {
-        case part(Visitor.Part, isChanged: Bool)
+        case part(Visitor.Part, isChanged: Bool, hasLoss: Bool)
         case silent(Identifier?)
         case withheld
     }
@@ -54,7 +56,8 @@ extension VisitorService {
         var changed: [Identifier: Visitor.Part] = [:]
         for id in ids {
             switch outcomes[id] ?? .silent(nil) {
-            case .part(let part, let isChanged):
+            case .part(let part, let isChanged, let hasLoss):
+                if hasLoss { reading.restored.append(name(part.member)) }
                 reading.parts.append((name(part.member), part))
                 if isChanged { changed[id] = part }
             case .silent(let member): reading.silent.append(name(member))
@@ -103,7 +106,9 @@ extension VisitorService {
             }
             open = open.dropFirst(max(proofs.count, 1))
         }
-        return .part(part, isChanged: fresh != nil || part.proven != kept?.proven)
+        return .part(
+            part, isChanged: fresh != nil || part.proven != kept?.proven,
+            hasLoss: answer.hasLostRecords == true)
     }
 
     /// A record's proof for `cairn verify`.

@@ -77,7 +77,7 @@ extension Subscriptions {
             ones[Identifier(entry.kept.person), default: 0] += 1
         }
         let due = all.filter { _, entry in
-            guard entry.isDue(atMs: now) else { return false }
+            guard entry.isDue(atMs: now), refusal(of: entry) == nil else { return false }
             let person = Identifier(entry.kept.person)
             ones[person, default: 0] += 1
             return ones[person, default: 0] <= Subscriptions.onesSendingMax
@@ -188,10 +188,17 @@ extension Subscriptions {
             return
         } else if let resource = events.first?.resource, let name = events.first?.reference {
             // R4 takes the endpoint for a FHIR base, and the notification for an update.
-            let base = url.prefix { $0 != "?" }
-            url = "\(base)\(base.hasSuffix("/") ? "" : "/")\(name)\(url.dropFirst(base.count))"
-            body = resource
+            (url, body) = (kept.url(of: name), resource)
         }
+        try await request(
+            options.isPlain && !body.isEmpty ? "PUT" : "POST", url, body, entry, transport)
+    }
+
+    func request(
+        _ method: String, _ url: String, _ body: [UInt8], _ entry: Entry,
+        _ transport: NoticeTransport
+    ) async throws {
+        let (kept, options) = (entry.kept, entry.options)
         let (identity, seconds) = (access.identity, Int64(access.clock() / 1_000))
         var call = NoticeCall(
             url: url, body: body, authorization: kept.authorization,
@@ -204,7 +211,7 @@ extension Subscriptions {
                 nonce: Identifier(using: &random))
         }
         call.headers = options.headers
-        if options.isPlain, !body.isEmpty { call.method = "PUT" }
+        call.method = method
         let status = try await transport.post(call)
         guard (200..<300).contains(status) else {
             throw NodeError(.unavailable, "the receiver responded with status \(status)")
@@ -214,6 +221,13 @@ extension Subscriptions {
 
 extension WireSubscription {
     fileprivate var isMail: Bool { channel == SubscriptionDocument.mail }
+    /// Of a resource, with the endpoint as its FHIR base.
+    func url(of reference: String) -> String {
+        let base = endpoint.prefix { $0 != "?" }
+        return
+            "\(base)\(base.hasSuffix("/") ? "" : "/")\(reference)\(endpoint.dropFirst(base.count))"
+    }
+
     /// Events of one message to this receiver.
     var togetherMax: Int { maxCount > 0 ? Int(maxCount) : Subscriptions.togetherMax }
 }

@@ -136,7 +136,7 @@ package final class Subscriptions: Sendable {
         let problem =
             options.search?.isErased == true
             ? "the criteria named a patient who is erased or missing; create a new Subscription"
-            : entry.problem ?? entry.searchProblem
+            : refusal(of: entry) ?? entry.problem ?? entry.searchProblem
         return Known(kept: entry.kept, problem: problem, options: options)
     }
 
@@ -187,7 +187,7 @@ package final class Subscriptions: Sendable {
             entries[id] = entry
         }
         work.step()
-        return Known(kept: kept, problem: nil, options: options)
+        return Known(kept: kept, problem: entry(id).flatMap(refusal), options: options)
     }
 
     /// Changes the channel, end and status of one, and keeps the events that wait.

@@ -75,19 +75,19 @@ extension ClinicalDocument {
     }
 
     /// The lineage, with the ids that `resources` gives.
-    package func lineage(patient: String, digest: ([UInt8]) -> String) -> Lineage {
+    package func lineage(patient: String, digest: ([UInt8]) -> String) -> DocumentLineage {
         problemPlaces.isEmpty
             ? lineage : lineage(Self.names(resources.map(labelled), patient, digest))
     }
 
-    private func lineage(_ names: [String]) -> Lineage {
+    private func lineage(_ names: [String]) -> DocumentLineage {
         var lineage = lineage
         lineage.problems = problemPlaces.filter(names.indices.contains).map { names[$0] }
         return lineage
     }
 
     private func documentReference(
-        _ patient: String, _ file: JSONValue, _ lineage: Lineage, related: [String]
+        _ patient: String, _ file: JSONValue, _ lineage: DocumentLineage, related: [String]
     )
         -> JSONValue
     {

@@ -48,8 +48,8 @@ package struct ClinicalDocument: Sendable {
     /// That is the first.
     package internal(set) var ownReferences: [String] = []
 
-    /// Without `Lineage.problems`, which depend on the patient.
-    package internal(set) var lineage = Lineage()
+    /// Without `DocumentLineage.problems`, which depend on the patient.
+    package internal(set) var lineage = DocumentLineage()
     /// The Identifiers of the documents that it replaces.
     package internal(set) var parents: [JSONValue] = []
     /// Whether an allergy, a problem or a policy is left out.
@@ -78,7 +78,7 @@ package struct ClinicalDocument: Sendable {
             : try IPSReader.read(bytes, isXML: format == .ipsXML)
         patient = patient.sorted
         lineage.date = date
-        lineage.parents += parents.compactMap(Lineage.name)
+        lineage.parents += parents.compactMap(DocumentLineage.name)
         if header["docStatus"]?.string != "preliminary" {
             lineage.lists = wholeLists.filter(\.value).keys.sorted()
         }

@@ -6,7 +6,7 @@ extension ClinicalDocument {
     static func id(_ bytes: [UInt8]) -> String { "doc-" + "\(Digest.sha256(bytes))".prefix(32) }
 
     /// - Parameter patient: `Patient/id`.
-    package func lineage(of patient: String) -> Lineage {
+    package func lineage(of patient: String) -> DocumentLineage {
         lineage(patient: patient, digest: Self.id)
     }
 

@@ -36,7 +36,7 @@ package struct DocumentHistory {
     /// - Throws: `Unmappable` for what a person must look at, after everything else is done.
     package static func reconcile(
         _ patient: String, after document: ClinicalDocument?, _ reader: RecordReader,
-        moved: Lineage? = nil, restoring: [String] = []
+        moved: DocumentLineage? = nil, restoring: [String] = []
     ) async throws {
         guard let row = try reader.records.index.current(type: "Patient", fhirID: patient) else {
             return
@@ -62,7 +62,9 @@ package struct DocumentHistory {
         throw Unmappable("The document is stored, but not reconciled. A doctor can replay it.")
     }
 
-    private init(_ subjects: [Identifier], _ records: Records, moved: Lineage?, restoring: [String])
+    private init(
+        _ subjects: [Identifier], _ records: Records, moved: DocumentLineage?, restoring: [String]
+    )
         async throws
     {
         restored = restoring
@@ -166,7 +168,7 @@ package struct DocumentHistory {
     }
 
     /// The results that this document and another of its sender disagree on, under different ids.
-    private func disputed(by lineage: Lineage) -> [ReconciledRecord] {
+    private func disputed(by lineage: DocumentLineage) -> [ReconciledRecord] {
         let isOwn = documents.map {
             $0.lineage.date == lineage.date && $0.lineage.hasSender(of: lineage) == true
         }

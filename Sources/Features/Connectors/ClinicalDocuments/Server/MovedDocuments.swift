@@ -49,7 +49,8 @@ struct MovedDocuments: MoveRule {
         for subject in former.keys + [found.data.subject].compactMap({ $0 }) {
             for patient in try records.index.records(ofSubject: subject, type: "Patient") {
                 try await DocumentHistory.reconcile(
-                    patient.fhirID, after: nil, reader, moved: document?.lineage ?? Lineage(),
+                    patient.fhirID, after: nil, reader,
+                    moved: document?.lineage ?? DocumentLineage(),
                     restoring: restoring[subject] ?? [])
             }
         }

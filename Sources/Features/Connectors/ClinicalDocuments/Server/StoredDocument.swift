@@ -8,7 +8,7 @@ struct StoredDocument {
     let isRestricted: Bool
     /// If so, its lists lack the entries that its former patient's other documents state too.
     let wasMoved: Bool
-    let lineage: Lineage
+    let lineage: DocumentLineage
     /// Whether the lineage was read from the original, so that its entries may have other ids.
     let isReread: Bool
     /// `Type/id`.
@@ -24,12 +24,12 @@ struct StoredDocument {
         let notes = isImported ? [] : try records.index.provenances("entity", row)
         guard isImported || !notes.isEmpty else { return nil }
         let json = try await records.open(row).parsed()
-        var stored = Lineage(in: json)
+        var stored = DocumentLineage(in: json)
         var entries =
             isImported ? json["context"]?.references("related").compactMap(\.literal) ?? [] : []
         for note in notes where !note.row.deleted {
             let provenance = try await records.open(note.row).parsed()
-            stored = stored ?? Lineage(in: provenance)
+            stored = stored ?? DocumentLineage(in: provenance)
             entries += provenance.references("target").compactMap(\.literal)
                 .filter { $0.contains("/" + Records.entryPrefix) }
         }
@@ -40,7 +40,7 @@ struct StoredDocument {
         isRestricted = json["securityLabel"]?.hasCode(["R", "V"]) == true
         wasMoved = try records.index.found(record: row.record).map(records.moves.wasMoved) == true
         let isAddendum = json.items("relatesTo").contains { $0["code"]?.string == "appends" }
-        lineage = (isAddendum ? stored?.asAddendum : stored) ?? Lineage()
+        lineage = (isAddendum ? stored?.asAddendum : stored) ?? DocumentLineage()
         arrivalMs = (try records.index.version(record: row.record, 1) ?? row).lastUpdatedMs
         // A date in the future would outrank every later document.
         let latestMs = arrivalMs + Duration.days(1).signedMs
@@ -51,7 +51,9 @@ struct StoredDocument {
     }
 
     /// 0.5.0 stored no lineage.
-    private static func reread(_ json: JSONView, _ records: Records) async throws -> Lineage? {
+    private static func reread(_ json: JSONView, _ records: Records) async throws
+        -> DocumentLineage?
+    {
         let url = json["content"]?.first?["attachment"]?["url"]?.filled
         guard let id = url.flatMap(Attachments.file(at:))?.id, let patient = json.patient,
             try records.index.current(type: "Binary", fhirID: id)?.deleted == false

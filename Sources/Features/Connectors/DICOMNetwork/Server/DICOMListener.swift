@@ -1,6 +1,5 @@
 package import CairnKit
 import Glibc
-import NIOSSL
 import ServiceLifecycle
 
 /// Takes DICOM associations, and answers the requests of each in order.
@@ -10,7 +9,6 @@ package final class DICOMListener: Service {
     let logger: Logger
     let memory = InstanceMemory()
     private let socket: ListeningSocket
-    private let tls: NIOSSLContext?
     /// The address of each open connection.
     private let open = Mutex<[String]>([])
 
@@ -25,10 +23,10 @@ package final class DICOMListener: Service {
     /// Starts to listen. Connections wait until `run` is called, which must follow.
     package init(_ settings: DICOMSettings, node: CairnNode, logger: Logger) throws {
         (self.settings, self.node, self.logger) = (settings, node, logger)
-        tls = try settings.serverContext()
         socket = try ListeningSocket(host: settings.listen.host, port: settings.listen.port)
         let unknown = UnknownUsers(settings: settings, people: node.people)
         node.services.add(unknown, as: (any HealthSource).self)
+        node.services.add(settings, as: (any ReceiverSource).self)
         for path in unknown.paths {
             logger.warning(
                 "a DICOM user is not enrolled, so its requests are refused; see cairn person list",
@@ -72,9 +70,11 @@ package final class DICOMListener: Service {
             open.withLock { open in _ = open.firstIndex(of: address).map { open.remove(at: $0) } }
         }
         do {
+            let settings = settings.current
             try await Association.with(settings) { association in
                 let requester = try await association.accept(
-                    connection, from: address, tls, nowSeconds: Int(node.records.clock() / 1_000))
+                    connection, from: address, settings.serverContext(),
+                    nowSeconds: Int(node.records.clock() / 1_000))
                 while let request = try await association.receive() {
                     // It may cross the last response to its request.
                     if request.kind == .cancel { continue }

@@ -46,6 +46,8 @@ package struct DICOMSettings: Sendable {
     package var peers: [String: Peer] = [:]
     /// As whom callers store that are not enrolled. Set it only for a listener on loopback.
     package var guest: Identifier?
+    /// Gives the same settings with the newest content of their files.
+    package var reloaded: @Sendable () -> DICOMSettings? = { nil }
     /// Between two PDUs. Scanners keep an association open while they reconstruct a series.
     var idleTime = Duration.seconds(300)
 
@@ -54,6 +56,13 @@ package struct DICOMSettings: Sendable {
 
     /// Settings that admit nobody.
     package init(listen: Address) { self.listen = listen }
+
+    /// With the newest certificates.
+    var current: DICOMSettings {
+        var settings = reloaded() ?? self
+        settings.guest = guest
+        return settings
+    }
 
     /// Whether a text is an AE title without padding (PS3.5 table 6.2-1).
     package static func isTitle(_ text: String) -> Bool {
@@ -111,5 +120,16 @@ package struct DICOMSettings: Sendable {
         let all = try NIOSSLCertificate.fromPEMBytes(pem)
         guard !all.isEmpty else { throw NIOSSLError.failedToLoadCertificate }
         return all
+    }
+}
+
+extension DICOMSettings: ReceiverSource {
+    package func receivers() -> [Receiver] {
+        peers.filter { $1.sendTo != nil || $1.user != nil && $1.services != [.store] }.map {
+            title, peer in
+            Receiver(
+                .dicom, title,
+                detail: peer.sendTo.map { "Images at \($0.host):\($0.port)" } ?? "What it asks for")
+        }
     }
 }

@@ -13,6 +13,7 @@ extension AccessControl {
                 .forbidden, "your roles no longer allow reading records for this export's purpose")
         }
         if let hold = hold(on: before.person) { throw hold }
+        if let refusal = try refusal(of: ExportReceivers.all) { throw refusal }
         var caller = Caller(
             person: before.person, member: member, roles: roles, tier: before.tier,
             key: before.key, evidence: before.evidence)
@@ -82,4 +83,12 @@ struct DownloadCheck {
             return false
         }
     }
+}
+
+/// Puts bulk exports on the register of receivers, as one: whoever has a token fetches the files.
+struct ExportReceivers: ReceiverSource {
+    static let all = Receiver(
+        .bulkExport, "Staff and applications", detail: "Files of the records that they ask for")
+
+    func receivers() -> [Receiver] { [Self.all] }
 }

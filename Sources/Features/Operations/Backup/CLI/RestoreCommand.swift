@@ -1,4 +1,5 @@
 import CairnKit
+import Glibc
 
 /// Which backup to read, and what opens it.
 struct RestoreOptions: ParsableArguments {
@@ -103,11 +104,16 @@ struct BackupVerifyCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let (own, copy) = (
-            node.directory(running.data),
-            DataDirectory("\(scratch)/cairn-verify-\(Identifier.random())")
-        )
-        defer { FileSystem.removeTree(copy.path) }
+        let folder = "\(scratch)/cairn-verify-\(Identifier.random())"
+        let (own, copy) = (node.directory(running.data), DataDirectory(folder + "/data"))
+        // The pipe closes however this process ends, and the shell then deletes the keys.
+        setenv("CAIRN_SCRATCH", folder, 1)
+        guard
+            let cleaner = popen(
+                #"trap '' HUP INT QUIT TERM; read _; /bin/rm -rf -- "$CAIRN_SCRATCH""#, "we")
+        else { throw FileStream.failure("cannot run", "/bin/sh") }
+        defer { pclose(cleaner) }
+        try FileSystem.makeDirectory(folder, mode: 0o700)
         let hold = FileSystem.exists(own.genesis) ? try CollectionHold(own) : nil
         let summary = try await source.restore(to: copy, usesLocalStorage: true) {
             try own.requireGenesis()

@@ -14,6 +14,8 @@ struct NodeStatus: Codable, Equatable, Sendable {
     /// On the data directory's disk.
     var storageFreeBytes: UInt64?
     var release: String
+    /// Present while records that it has lost await their review.
+    var hasLostRecords: Bool?
 
     /// Room for a version with a pre-release suffix.
     static let releaseBytesMax = 32

@@ -7,6 +7,7 @@ final class StatusExchange: Sendable {
     private let engine: LedgerEngine
     private let directory: PeerDirectory
     private let meter: ResourceMeter
+    private unowned let services: FeatureServices
     private let shared = Mutex(StatusTable())
     /// When this node first asked another.
     private let firstAsked = Mutex<ContinuousClock.Instant?>(nil)
@@ -18,6 +19,7 @@ final class StatusExchange: Sendable {
     init(_ context: NodeContext) {
         engine = context.records.committer.engine
         directory = PeerDirectory(state: engine.state)
+        services = context.services
         meter = ResourceMeter(context.configuration.directory)
     }
 
@@ -30,9 +32,13 @@ final class StatusExchange: Sendable {
         let newest =
             consortium.status.map { $0.height ?? 0 }
             ?? leader.flatMap { table.entries[$0]?.status.height } ?? 0
-        return meter.status(
+        var status = meter.status(
             height: height, blocksBehind: min(newest - min(height, newest), NodeStatus.numberMax),
             release: Installation.release)
+        if services.all((any RecordLossSource).self).contains(where: \.hasUnreviewedLoss) {
+            status.hasLostRecords = true
+        }
+        return status
     }
 
     /// The nodes that are not retired and whose member takes part, this one included.
@@ -94,6 +100,12 @@ final class StatusExchange: Sendable {
 }
 
 extension StatusExchange: MemberLivenessSource {
+    func reportsLoss(member: Identifier) throws -> Bool {
+        try table.entries.contains {
+            try $1.status.hasLostRecords == true && directory.node($0)?.member == member
+        }
+    }
+
     func isSilent(member: Identifier) throws -> Bool {
         let (table, now) = (table, ContinuousClock.now)
         let nodes = try nodesInService().filter { $0.member == member }

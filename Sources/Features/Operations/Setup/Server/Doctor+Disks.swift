@@ -23,6 +23,16 @@ extension Doctor {
 
     /// Passes if any backup is recent, whole and on another disk.
     func backup() async throws -> Check {
+        if let former = await services.all(FormerBackups.self).first?.remaining().first {
+            return Check(
+                .failed, "The backup in \(former) gets no more writes or erasures.",
+                remedy:
+                    "Restart the node with that target, or delete that backup once you "
+                    + "have another. "
+                    + "If it is out of reach for good, remove its line from "
+                    + "\(directory.backupTargets)."
+            )
+        }
         if let continuous = services.all(ContinuousBackup.self).first {
             return try check(continuous)
         }

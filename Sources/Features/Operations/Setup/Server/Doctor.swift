@@ -20,6 +20,10 @@ struct Doctor {
         await withTaskExecutorPreference(SerialThread("cairn.doctor")) {
             await [
                 Check.run("tls", tls), .run("keys", keys), .run("authority", authority),
+                .run("certificates") {
+                    (services.all(CertificateWatch.self).first ?? CertificateWatch(clock: clock))
+                        .check
+                },
                 .run("backup", backup),
                 .run("records", lostRecords), .run("storage", storage), .run("disk", disk),
                 .run("clock", time),

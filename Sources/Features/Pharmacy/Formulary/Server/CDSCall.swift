@@ -18,6 +18,10 @@ struct CDSCall {
         _ medicine: ProposedMedicine, storedAs stored: Set<Identifier>, _ patient: StoredVersion,
         _ profile: MedicationProfile, _ report: inout SafetyReport
     ) async throws {
+        guard try context.node.access.refusal(of: service.receiver) == nil else {
+            return report.skip(
+                "\(Self.name) was not asked: this is sensitive or may not be exported.")
+        }
         let draft = order(medicine, status: "draft").adding(["id": "draft"])
         var sent = [FoundRecord]()
         var maySend = try isOrdinary(draft)
@@ -45,7 +49,9 @@ struct CDSCall {
             prefetch.add(key, Self.bundle("searchset", kept))
         }
         // The audit events are durable before anything leaves.
-        let reader = try context.reader
+        let (access, asking) = (context.node.access, try context.reader.request)
+        let reader = try access.reader(asking, access.trail(), access.records).sending(
+            to: service.receiver)
         for found in sent where try !reader.note(.export, found, .export) {
             return report.skip("\(Self.name) was not asked: access changed during the check.")
         }
@@ -72,7 +78,7 @@ struct CDSCall {
     private func exportable(_ record: Identifier) async throws -> FoundRecord? {
         guard let found = try context.records.index.found(record: record),
             found.data.sensitivity.isEmpty,
-            try context.reader.judge(found, .export).decision.isPermitted
+            try context.reader.mayExport(found)
         else { return nil }
         guard found.row.type.hasPrefix("Medication") else { return found }
         // Its Medication may have been labelled since it was written.

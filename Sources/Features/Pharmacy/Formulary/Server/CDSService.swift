@@ -1,4 +1,5 @@
 import CairnKit
+import FoundationEssentials
 
 /// The site's CDS Hooks service for `order-sign`, as `cds-hooks.json` names it.
 struct CDSService: Sendable {
@@ -26,6 +27,12 @@ struct CDSService: Sendable {
         else {
             throw FormularyFault("expected only url and an optional token, both strings")
         }
+    }
+
+    var receiver: Receiver {
+        Receiver(
+            .decisionSupport, URL(string: url)?.host() ?? "",
+            detail: "Medicines, allergies, weight and age, without names")
     }
 
     /// The cards of an answer, with `nil` for each malformed one; `nil` if it has no list of cards.

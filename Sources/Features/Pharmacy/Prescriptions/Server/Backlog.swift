@@ -11,6 +11,8 @@ final class Backlog: Sendable {
         case record(Identifier)
         /// A fill may lack its MedicationDispense.
         case fill(Identifier)
+        /// Another member's record has a new version, and may have been dispensed here.
+        case label(Identifier)
         /// Another member may have erased a patient. An erasure that was followed already is
         /// skipped, unless it is named.
         case erasures(again: Digest? = nil)
@@ -52,6 +54,7 @@ struct PrescriptionWorker: Sendable {
             try pharmacy.records.requireOnline()
             try await pharmacy.issuer.synchronize(record)
             try followDeath(of: record)
+        case .label(let record): try await pharmacy.followLabel(of: record)
         case .fill(let id):
             let turn = await pharmacy.turns.take(["\(id)"])
             defer { turn.end() }
@@ -122,9 +125,9 @@ extension PrescriptionWorker: BlockObserver {
             let intent = outcome.transaction.intent
             switch Contracts.Name(rawValue: intent.contract) {
             case .erasure: backlog.add(.erasures())
-            case .records where isOpen && outcome.node == node:
+            case .records where isOpen:
                 for write in try RecordsCommand.writes(intent.command) where write.previous > 0 {
-                    backlog.add(.record(write.record))
+                    backlog.add(outcome.node == node ? .record(write.record) : .label(write.record))
                 }
             case .prescriptions:
                 let command: WirePrescriptionCommand = try Contracts.command(intent.command)

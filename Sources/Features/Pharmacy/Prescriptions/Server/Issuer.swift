@@ -304,7 +304,7 @@ final class Issuer: Sendable {
         return answer
     }
 
-    private func isDispensed(_ fill: String?, from source: Source, by member: Identifier) throws
+    func isDispensed(_ fill: String?, from source: Source, by member: Identifier) throws
         -> Bool
     {
         guard let id = fill.flatMap({ Identifier(hex: $0) }) else { return false }
@@ -359,6 +359,9 @@ final class Issuer: Sendable {
 
 extension Issuer: MemberCallHandler {
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {
+        if call.name == LabelQuestion.name {
+            return try await label(call.question(), for: call.member)
+        }
         guard call.name == PrescriptionQuestion.name else { return nil }
         let question: PrescriptionQuestion = try call.question()
         guard let id = Identifier(hex: question.pharmacist),

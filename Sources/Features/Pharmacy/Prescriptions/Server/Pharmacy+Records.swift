@@ -142,6 +142,7 @@ extension Pharmacy {
         if approved?.followsFromPack != true { try await pending.remove("\(id)") }
         guard custodian != member, let row, !row.deleted, let person = Identifier(memo.prescriber)
         else { return }
+        if source.version > memo.version { backlog.add(.label(token.record)) }
         try await exchange.share(dispense: row.record, with: person, at: custodian)
     }
 

@@ -84,6 +84,11 @@ struct AccessTrace {
         return receipt.records.first.flatMap { Identifier($0) }.flatMap { recipients[$0] }
     }
 
+    /// Whether a system got the records without the doing of the person in whose name it reads.
+    func isAutomatic(_ receipt: WireAccessReceipt) -> Bool {
+        unseen.isEmpty && [.hl7, .dicom].contains(receipt.receiver?.kind)
+    }
+
     /// Whether a read is not shown, or not yet.
     func withholds(_ receipt: WireAccessReceipt) throws -> Bool {
         try isOwn && node.access.withheld(receipt, hiding: unseen) != nil
@@ -102,7 +107,7 @@ struct AccessTrace {
     func place(of receipt: WireAccessReceipt) throws -> String? {
         if let recipient = recipient(of: receipt) { return recipient }
         // A host's name can tell what somebody is treated for.
-        if let host = receipt.receiver, unseen.isEmpty { return "\(host) (by subscription)" }
+        if let receiver = receipt.receiver, unseen.isEmpty { return receiver.title }
         guard let member = Identifier(receipt.member), member != node.identity.member else {
             return nil
         }

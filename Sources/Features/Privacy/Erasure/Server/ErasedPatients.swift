@@ -19,6 +19,8 @@ struct ErasedPatients: Codable, Sendable {
     var linked: Set<Identifier> { Set(linkedIDs.compactMap { Identifier(hex: $0) }) }
     /// This member's records that are in their compartments, and filed under somebody else.
     var mentions: Set<Identifier> { Set((mentionIDs ?? []).compactMap { Identifier(hex: $0) }) }
+    /// The records that were made from the erased ones, whose FHIR ids go with them.
+    var derived: [Identifier]?
 
     /// Reads them from the index.
     init(of erasure: WireErasureState, _ index: RecordIndex, _ services: FeatureServices) throws {
@@ -58,7 +60,10 @@ extension Eraser {
 
     /// Saves an erasure's Patients. Of another member's erasure only if a copy of one is here.
     func savePatients(of erasure: WireErasureState, _ id: Digest) throws {
-        let found = try ErasedPatients(of: erasure, index, services)
+        var found = try ErasedPatients(of: erasure, index, services)
+        found.derived = try index.lineage.derived(
+            from: erasure.records.compactMap { Identifier($0) }
+        ).map(\.row.record)
         guard Identifier(erasure.member) == identity.member || !found.subjects.isEmpty else {
             return
         }

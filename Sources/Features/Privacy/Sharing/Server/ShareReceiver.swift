@@ -23,6 +23,7 @@ package final class ShareReceiver: Sendable {
     private let eraser: Eraser
     let receipts: ReceiptFolder
     private let space: SpaceGuard
+    private let grown: GrownLabels
     let clock: @Sendable () -> UInt64
     /// Taking copies and destroying them go one after the other.
     let turns: KeyedMutex
@@ -47,6 +48,7 @@ package final class ShareReceiver: Sendable {
     init(_ context: NodeContext, reads: AuditEventForwarder) {
         eraser = context.services[Eraser.self]
         space = context.records.committer.space
+        grown = context.records.committer.indexer.grown
         table = eraser.table
         emergencies = context.access.emergencies
         self.reads = reads
@@ -293,6 +295,10 @@ package final class ShareReceiver: Sendable {
         }
         try index.add(copies.map { try $0.indexed(for: index) })
         table.arrivals.step()
+        let labelled = copies.map(\.sidecar).filter { $0.version > 1 && !$0.sensitivity.isEmpty }
+        for found in try index.lineage.derived(from: labelled.map(\.record)) {
+            if let patient = found.data.subject { grown.note(patient, by: found.row.record) }
+        }
     }
 
     /// Copies lie by share, so that all of one can go at once.

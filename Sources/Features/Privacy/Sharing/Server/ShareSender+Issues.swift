@@ -20,7 +20,12 @@ extension ShareSender {
     func quotesBeyond(_ given: Given, _ row: VersionRow, of patient: Identifier) async throws
         -> Bool
     {
-        guard row.type == "DetectedIssue" else { return false }
+        guard row.type == "DetectedIssue" else {
+            return try Lineage.relation(ofType: row.type) == .quotes
+                && records.index.lineage.sources(of: row).contains {
+                    try state.isGone($0.id, $0.found)
+                }
+        }
         return try await isBeyond(
             given, row.implicated(in: records) + records.index.quoted(by: row), of: patient)
     }

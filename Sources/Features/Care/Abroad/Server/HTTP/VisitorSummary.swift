@@ -72,6 +72,9 @@ struct VisitorSummary: Codable, Sendable {
             "\($0) did not answer. Its allergies, medicines and other records are missing here. "
                 + "Try again in a moment."
         }
+        gaps += reading.restored.map {
+            "\($0) has lost records. Entries may be missing or out of date."
+        }
         gaps += stopped.map {
             "A clinician has stopped \($0), although its record is still current. Ask the patient."
         }

@@ -25,9 +25,9 @@ extension Subscriptions {
         async throws
     {
         let (kept, options) = (entry.kept, entry.options)
-        // The rest of the address may hold a secret.
-        let host = URLComponents(string: kept.endpoint)?.encodedHost ?? "an unknown host"
-        guard let reader = try listener(for: kept)?.sending(to: host) else { return try end(id) }
+        guard let reader = try listener(for: kept)?.sending(to: receiver(of: entry)) else {
+            return try end(id)
+        }
         if let hold = access.hold(on: reader.request.caller.person) { throw hold }
         // Whoever stole the key may have made this subscription.
         guard try options.keys.isSubset(of: keys(of: kept)) else {

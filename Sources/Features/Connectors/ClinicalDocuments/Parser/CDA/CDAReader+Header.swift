@@ -65,8 +65,8 @@ extension CDAReader {
         if let id = root["id"], id.attribute("extension") != nil {
             document.lineage.identifySender([], name: id.attribute("root"))
         }
-        document.lineage.ids = identifiers(root).compactMap(Lineage.name)
-        document.lineage.set = Lineage.name(identifiers(root, "setId").first)
+        document.lineage.ids = identifiers(root).compactMap(DocumentLineage.name)
+        document.lineage.set = DocumentLineage.name(identifiers(root, "setId").first)
         document.lineage.version = root["versionNumber"]?.attribute("value").flatMap { Int($0) }
         document.parents = root.all("relatedDocument").filter { $0.attribute("typeCode") == "RPLC" }
             .flatMap { identifiers($0["parentDocument"]) }

@@ -99,7 +99,8 @@ final class CDAReader {
                 isAboutOther: isAboutOther || section["subject"] != nil
                     || code?.code == Self.familyHistory)
             let name = String(title.unicodeScalars.prefix(DocumentLimits.nameMax))
-            let listType = context.isAboutOther ? nil : code?.code.flatMap { Lineage.listTypes[$0] }
+            let listType =
+                context.isAboutOther ? nil : code?.code.flatMap { DocumentLineage.listTypes[$0] }
             let before = (count: document.resources.count, unread: unreadCount)
             var isWhole = section.nullFlavor == nil && Self.summaries.contains(root["code"]?.code)
             for (number, entry) in zip(1..., section.all("entry")) {

@@ -24,8 +24,8 @@ extension IPSReader {
         }
         let addresses = [entries[0].fullURL, entries[0].ownReference].compactMap { $0 }
         document.lineage.ids =
-            [identifier, composition["identifier"]].compactMap(Lineage.name)
-            + addresses.map(Lineage.digest)
+            [identifier, composition["identifier"]].compactMap(DocumentLineage.name)
+            + addresses.map(DocumentLineage.digest)
         for relation in composition["relatesTo"]?.items ?? []
         where relation["code"]?.string == "replaces" {
             let link = relation["targetReference"]
@@ -36,7 +36,7 @@ extension IPSReader {
             let parts = address.split(separator: "/", omittingEmptySubsequences: false).prefix {
                 $0 != "_history"
             }
-            document.lineage.parents.append(Lineage.digest(parts.joined(separator: "/")))
+            document.lineage.parents.append(DocumentLineage.digest(parts.joined(separator: "/")))
         }
         if composition["relatesTo"]?.items.contains(where: { $0["code"]?.string == "appends" })
             == true
@@ -54,7 +54,9 @@ extension IPSReader {
             (section["entry"]?.items ?? []) + (section["section"]?.items ?? []).flatMap(members)
         }
         for section in entries[0].resource["section"]?.items ?? [] {
-            guard let type = section["code"]?.codes.compactMap({ Lineage.listTypes[$0] }).first,
+            guard
+                let type = section["code"]?.codes.compactMap({ DocumentLineage.listTypes[$0] })
+                    .first,
                 section["focus"] == nil
             else { continue }
             let places = members(section).map { target($0, from: 0).flatMap { positions[$0] } }

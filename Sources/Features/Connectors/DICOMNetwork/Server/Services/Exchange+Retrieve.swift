@@ -31,13 +31,21 @@ extension Exchange {
             throw Refusal(.unknownDestination, "The destination is not enrolled with sendTo")
         }
         let level = try Self.level(of: identifier)
-        let instances = try await audited {
+        let instances = try await audited(sendingTo: request.kind == .get ? requester.title : title)
+        {
             try await ImageArchive($0).instances(identifier, at: level)
         }
         guard let instances else {
             throw Refusal(.tooManyMatches, "Too many instances; retrieve each series separately")
         }
         var progress = Progress(remaining: instances[...])
+        // What the caller can find, but may not export, must not look like a complete transfer.
+        let sent = Set(instances.map(\.uid))
+        progress.failed = try await (ImageArchive(reader()).instances(identifier, at: level) ?? [])
+            .map(\.uid).filter { !sent.contains($0) }
+        if !progress.failed.isEmpty {
+            progress.reason = "These images may be read, but not exported"
+        }
         if request.kind == .get {
             try await transfer(&progress, over: association)
         } else if !instances.isEmpty {
@@ -67,7 +75,7 @@ extension Exchange {
                 isOutbound: true)
         }
         do {
-            try await Association.with(listener.settings) { destination in
+            try await Association.with(listener.settings.current) { destination in
                 try await destination.request(title, proposing: proposed)
                 try await transfer(&progress, over: destination)
                 await destination.release()

@@ -63,8 +63,16 @@ struct Exchange: Sendable {
     }
 
     /// Reads as the peer's user, and returns once the audit events are durable.
-    func audited<Value>(_ body: (RecordReader) async throws -> Value) async throws -> Value {
-        let (reader, start) = (try reader(), ContinuousClock.now)
+    func audited<Value>(
+        sendingTo title: String? = nil, _ body: (RecordReader) async throws -> Value
+    ) async throws -> Value {
+        var (reader, start) = (try reader(), ContinuousClock.now)
+        if request.kind != .store,
+            let refusal = try reader.access.refusal(of: Receiver(.dicom, requester.title))
+        {
+            throw refusal
+        }
+        if let title { reader = try reader.sending(to: Receiver(.dicom, title)) }
         let result: Result<Value, any Error>
         do { result = .success(try await body(reader)) } catch { result = .failure(error) }
         try await reader.trail.settle(reader.request)
@@ -73,7 +81,7 @@ struct Exchange: Sendable {
     }
 
     /// With the roles that the user has now.
-    private func reader() throws -> RecordReader {
+    func reader() throws -> RecordReader {
         let node = listener.node
         if let sealed = node.sealedRecords { throw sealed }
         guard node.role?.isPrimary ?? true else {

@@ -7,7 +7,8 @@ import NIOSSL
 struct MQTTSettings: Sendable {
     let host: String
     let port: Int
-    let tls: NIOSSLContext?
+    private let isPlain: Bool
+    let caFile: String?
     /// What precedes a device's id in its topic.
     let topic: String
     let clientID: String
@@ -37,6 +38,7 @@ struct MQTTSettings: Sendable {
             (1...65_535).contains(url.port ?? 1)
         else { throw invalid("url must be mqtts://HOST:PORT or mqtt://HOST:PORT") }
         let isPlain = url.scheme == "mqtt"
+        (self.isPlain, caFile) = (isPlain, root["ca_file"]?.string)
         guard !isPlain || ["localhost", "127.0.0.1", "::1"].contains(host) else {
             throw invalid("a broker that is not on loopback needs mqtts://")
         }
@@ -54,13 +56,20 @@ struct MQTTSettings: Sendable {
         guard !names.contains(where: { $0.properties.generalCategory == .control }) else {
             throw invalid("topic, client_id and username must not contain control characters")
         }
-        var configuration = TLSConfiguration.makeClientConfiguration()
         do {
-            if let file = root["ca_file"]?.string {
-                configuration.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(file))
-            }
-            tls = isPlain ? nil : try NIOSSLContext(configuration: configuration)
+            _ = try tls
         } catch { throw invalid("ca_file must be a readable PEM file of certificates") }
+    }
+
+    /// Read for each connection, so that a new authority needs no restart.
+    var tls: NIOSSLContext? {
+        get throws {
+            var configuration = TLSConfiguration.makeClientConfiguration()
+            if let caFile {
+                configuration.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(caFile))
+            }
+            return isPlain ? nil : try NIOSSLContext(configuration: configuration)
+        }
     }
 
     /// TLS checks an IP address against the certificate without being told a name.

@@ -65,10 +65,11 @@ final class MQTTSubscriber: PrimaryWorker, HealthSource {
     }
 
     private func connect(_ settings: MQTTSettings) async throws -> Connection {
-        try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+        let tls = try settings.tls
+        return try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .connect(host: settings.host, port: settings.port) { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    if let tls = settings.tls {
+                    if let tls {
                         try channel.pipeline.syncOperations.addHandler(
                             NIOSSLClientHandler(context: tls, serverHostname: settings.serverName))
                     }
@@ -166,4 +167,8 @@ final class MQTTSubscriber: PrimaryWorker, HealthSource {
     private func warn(_ message: Logger.Message, _ reason: String) {
         outputs.withLock { $0 }?.logger.warning(message, metadata: ["reason": "\(reason)"])
     }
+}
+
+extension MQTTSubscriber: CertificateFileSource {
+    var certificateFiles: [String] { [settings?.caFile].compactMap(\.self) }
 }

@@ -26,7 +26,7 @@ package struct MLLPClient {
         _ address: MLLPSettings.Address, _ settings: MLLPSettings = MLLPSettings(),
         _ body: (inout MLLPClient) async throws -> Result
     ) async throws -> Result {
-        let context = try settings.clientContext()
+        let context = try settings.current.clientContext()
         // TLS checks an IP address against the certificate without being told a name.
         let name =
             (try? SocketAddress(ipAddress: address.host, port: 0)) == nil ? address.host : nil

@@ -32,7 +32,7 @@ package final class MLLPListener: Service {
     ) async throws {
         let interfaces = try ([settings] + others).map { try node.hl7Interfaces.open($0, logger) }
         (self.interfaces, self.node, self.logger) = (interfaces, node, logger)
-        let (context, clock) = (try settings.serverContext(), node.records.clock)
+        let clock = node.records.clock
         server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .childChannelOption(.socketOption(.so_keepalive), value: 1)
@@ -40,7 +40,9 @@ package final class MLLPListener: Service {
             .childChannelOption(.allowRemoteHalfClosure, value: true)
             .bind(host: address.host, port: address.port) { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    if let context { try Self.secure(channel, context, interfaces, clock) }
+                    if let context = try settings.current.serverContext() {
+                        try Self.secure(channel, context, interfaces, clock)
+                    }
                     return try MLLPChannel(wrappingChannelSynchronously: channel)
                 }
             }
@@ -57,7 +59,7 @@ package final class MLLPListener: Service {
         let tls = NIOSSLServerHandler(context: context) { chain, verdict in
             let seconds = Int(clock() / 1_000)
             guard let shown = chain.first,
-                interfaces.contains(where: { $0.settings.senders[shown] != nil }),
+                interfaces.contains(where: { $0.settings.current.senders[shown] != nil }),
                 shown.notValidBefore <= seconds, seconds <= shown.notValidAfter
             else {
                 for one in interfaces { one.refuse(peer, "its certificate is unknown or expired") }
@@ -128,7 +130,9 @@ package final class MLLPListener: Service {
         let shown = isPlain ? nil : try await connection.nioSSL_peerCertificate().get()
         for interface in interfaces where interface.settings.plainFrom?.contains(peer) ?? true {
             let settings = interface.settings
-            guard let person = isPlain ? settings.user : shown.flatMap({ settings.senders[$0] })
+            guard
+                let person = isPlain
+                    ? settings.user : shown.flatMap({ settings.current.senders[$0] })
             else { continue }
             let place = settings.isImplicit ? "MLLP " : MLLPSettings.source(settings.name)
             let user = MLLPUser(

@@ -32,6 +32,8 @@ package struct MLLPSettings: Sendable {
     package var receiver: Address?
     /// The author of messages on plain connections, and the reader of records that are sent.
     package var user: Identifier?
+    /// Gives the same settings with the newest content of their files.
+    package var reloaded: @Sendable () -> MLLPSettings? = { nil }
 
     private var chain: [NIOSSLCertificateSource] = []
     private var key: NIOSSLPrivateKeySource?
@@ -46,6 +48,9 @@ package struct MLLPSettings: Sendable {
 
     /// Nothing is received or sent.
     package init() {}
+
+    /// With the newest certificates.
+    var current: MLLPSettings { reloaded() ?? self }
 
     var isImplicit: Bool { name == Self.implicitName }
 

@@ -39,6 +39,9 @@ package struct InterfaceSender: Service {
     ) throws {
         (self.address, self.node) = (address, node)
         interface = try node.hl7Interfaces.open(settings, logger)
+        node.services.add(
+            InterfaceReceiver(address: address, settings: settings, access: node.access),
+            as: (any ReceiverSource).self)
         let name = settings.isImplicit ? "results" : settings.name
         user = MLLPUser(person: person, workstation: "MLLP \(name)")
         // The queue's name labels released metrics, so it still says "channel".
@@ -205,7 +208,7 @@ package struct InterfaceSender: Service {
 
     /// Each message has its own connection, because some receivers close it after one.
     private mutating func transmit(_ item: ParkedMessage) async throws -> Refusal? {
-        let reader = try user.reader(at: node)
+        let reader = try user.reader(at: node).sending(to: Receiver(.hl7, interface.settings.name))
         let (composer, settings) = (composer(reader), interface.settings)
         var open = [OutboundMessage]()
         repeat {
@@ -225,7 +228,7 @@ package struct InterfaceSender: Service {
             guard let answer else {
                 // A report that changed meanwhile goes with that change.
                 if try await item.messages(self.composer(nil)).isEmpty { return nil }
-                return Refusal(reason: "the interface's user may not read the record")
+                return Refusal(reason: "the interface's user may not read the record, or export it")
             }
             let message = open.removeFirst()
             if let refusal = Self.refusal(of: message, in: answer) { return refusal }

@@ -1,4 +1,5 @@
 import CairnKit
+import FoundationEssentials
 import Glibc
 import S3Backend
 
@@ -6,6 +7,8 @@ import S3Backend
 package struct BackupLocation: Sendable {
     /// Without the options of a bucket.
     package let name: String
+    /// With them.
+    let target: String
     /// Has the ``BackupObject``s.
     let log: any StorageBackend
     /// Has packs and large pieces of files, which outlast a snapshot.
@@ -24,6 +27,7 @@ package struct BackupLocation: Sendable {
             name = DataDirectory(text).path
             backend = { [name] in DirectoryProvider(name: "backup", path: "\(name)/\($0)") }
         }
+        target = text.contains("://") ? text : URL(filePath: name).path
         (log, blobs) = (try backend("continuous/log"), try backend("continuous/blobs"))
     }
 

@@ -11,6 +11,8 @@ struct BackupObject: Hashable, Sendable {
         case snapshot
         /// Completes a snapshot of `detail` parts. It holds the number that the log had reached.
         case snapshotEnd
+        /// Says that the node went on without this series.
+        case abandoned
     }
 
     var kind: Kind
@@ -72,6 +74,7 @@ struct BackupListing {
         return all.filter { object in
             guard let base, object.series == base.series else { return true }
             return switch object.kind {
+            case .abandoned: false
             case .keys: object != keys
             case .changes, .commit: object.number < base.number
             case .snapshot, .snapshotEnd: object.number != base.number

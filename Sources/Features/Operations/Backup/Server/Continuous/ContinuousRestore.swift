@@ -51,7 +51,9 @@ struct ContinuousRestore {
         for object in (0..<base.detail).map({ base.with(.snapshot, detail: $0) }) + log {
             try await replay.apply(BackupEntry.all(in: source.read(object)))
         }
-        guard let point = replay.point else { throw source.damaged("its log has no commit") }
+        guard var point = replay.point else { throw source.damaged("its log has no commit") }
+        if listing.newest(.abandoned) != nil { point.hasAllAcknowledged = false }
+        try FormerBackups.note(location, in: draft.directory)
         if usesLocalStorage { try PackRestore.useLocalStorage(draft.directory) }
         try await replay.finish(signer: CatalogueSigning.signer(keys))
         try draft.finish(point, from: nil, features.all((any BackupParticipant.Type).self))

@@ -32,11 +32,14 @@ package final class LostRecords: RecordLossSource, HealthSource {
         var periods: [Period]
         /// How many lost versions were sorted into `positions`.
         var count = 0
+        /// How many of them had been recovered, which tells their patients.
+        var recovered = 0
         /// Places in the list of lost versions, by subject; `nil` where that is unknown.
         var positions: [Identifier?: [Int]] = [:]
     }
 
-    private let records: Records
+    let records: Records
+    unowned let services: FeatureServices
     private let main: ChannelLedger
     private let site: Identifier
     private let periods: FeatureStore<Period>
@@ -47,6 +50,7 @@ package final class LostRecords: RecordLossSource, HealthSource {
 
     init(_ context: NodeContext) throws {
         (records, main, site) = (context.records, context.ledgers.main, context.identity.node)
+        services = context.services
         periods = try FeatureStore(Period.declaration, context)
         reviews = try FeatureStore(Review.declaration, context)
         let path = RestorePoint.path(in: context.configuration.directory)
@@ -63,7 +67,7 @@ package final class LostRecords: RecordLossSource, HealthSource {
                 Identifier.random(),
                 Period(
                     number: all.count, sinceMs: point.timeMs, untilMs: context.clock(),
-                    lostBefore: records.index.lost.count,
+                    lostBefore: records.index.lost.records(from: 0).count,
                     hasAllAcknowledged: point.hasAllAcknowledged,
                     isUncertain: !point.hasAllAcknowledged
                         && (main.isLeader || isAlone
@@ -90,6 +94,10 @@ package final class LostRecords: RecordLossSource, HealthSource {
 
     private func current() throws -> Known {
         try known.withLock { known in
+            if case let recovered = records.index.lost.recoveredCount, recovered != known.recovered
+            {
+                known = Known(periods: known.periods, recovered: recovered)
+            }
             // The index may lack earlier versions until the node has caught up.
             for record in isBehind ? [] : records.index.lost.records(from: known.count) {
                 if try records.state.erasure(of: record) == nil {
@@ -148,11 +156,15 @@ package final class LostRecords: RecordLossSource, HealthSource {
             as: subject ?? site)
     }
 
+    package var hasUnreviewedLoss: Bool {
+        FailureLog.attempt("listing lost records") {
+            try siteLoss != nil
+                || current().positions.keys.contains { try loss(of: $0, withSite: false) != nil }
+        } ?? true
+    }
+
     package var healthWarnings: [String] {
-        let isClear = FailureLog.attempt("listing lost records") {
-            try siteLoss == nil && subjects().isEmpty
-        }
-        return isClear == true ? [] : ["records may be missing; see /lost-records"]
+        hasUnreviewedLoss ? ["records may be missing; see /lost-records"] : []
     }
 }
 

@@ -60,12 +60,12 @@ extension AccessEntry {
         var entries: [AccessGroup: AccessEntry] = [:]
         for receipt in found.receipts.prefix(eventsSummarised) {
             let atMs = Int64(clamping: receipt.readMs)
-            let recipient = trace.recipient(of: receipt)
+            let isPersonal = trace.recipient(of: receipt) == nil && !trace.isAutomatic(receipt)
             let roles = try trace.unit(of: receipt).map { [$0] } ?? receipt.roles
-            let isNamed = trace.readers == .name && recipient == nil
+            let isNamed = trace.readers == .name && isPersonal
             let group = AccessGroup(
                 person: isNamed ? Identifier(receipt.person) : nil,
-                roles: recipient == nil ? roles : [],
+                roles: isPersonal ? roles : [],
                 member: try trace.place(of: receipt) ?? home, purpose: receipt.purpose,
                 isRefusal: receipt.kind == AccessNote.Kind.refusal.rawValue,
                 isEmergency: receipt.rule == AccessStep.emergency.rawValue,

@@ -21,11 +21,11 @@ extension AccessLogHandler {
             let unit = try trace.unit(of: receipt)
             let roles = (unit.map { [$0] } ?? receipt.roles)
                 .map(ConsentWords.role).joined(separator: ", ")
-            let recipient = trace.recipient(of: receipt)
-            let isNamed = trace.readers == .name && recipient == nil
+            let isPersonal = trace.recipient(of: receipt) == nil && !trace.isAutomatic(receipt)
+            let isNamed = trace.readers == .name && isPersonal
             let looker = Looker(
                 person: isNamed ? Identifier(receipt.person) : nil,
-                roles: recipient == nil ? roles : "",
+                roles: isPersonal ? roles : "",
                 member: try trace.place(of: receipt),
                 lastMs: Int64(clamping: receipt.readMs))
             let place = lookers.firstIndex(where: looker.isSame) ?? lookers.count

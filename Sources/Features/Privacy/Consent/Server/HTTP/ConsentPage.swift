@@ -19,7 +19,9 @@ extension ConsentHandler {
         let stamping = try Stamping(person, node)
         // Staff writes down what a patient says before a witness, and that takes two keys.
         let speaks = [Role.patient, .guardian].contains { person.knownRoles.contains($0) }
-        let offline = ConsentWords.whileOffline(node)
+        let (offline, systems) = (
+            ConsentWords.whileOffline(node), try await ConsentWords.treatmentSystems(node)
+        )
         let page = await page(title: localized("Consent"), kind: "consents")
         return Response.page(
             page.html { html in
@@ -33,6 +35,7 @@ extension ConsentHandler {
                             """
                         ),
                     style: "lead")
+                if let systems { html.element("p", systems) }
                 html.element("ul", [("id", "known")]) { html in
                     for pass in passes { pass.write(&html, withButton: speaks) }
                     for consent in known {
@@ -114,6 +117,19 @@ package enum ConsentWords {
             """
             While this site is offline, you can only block access or withdraw a consent. That \
             applies here at once, and at other providers when the connection is back.
+            """)
+    }
+
+    /// The outside systems that an objection to exports does not stop; `nil` if there are none.
+    package static func treatmentSystems(_ node: CairnNode) async throws -> String? {
+        guard
+            let names = try await node.services.all((any ReceiverPolicy).self).first?
+                .treatmentSystems(), !names.isEmpty
+        else { return nil }
+        return localized(
+            """
+            These systems are part of your treatment here, and get your records even if you \
+            forbid exports: \(Local.list(names)).
             """)
     }
 

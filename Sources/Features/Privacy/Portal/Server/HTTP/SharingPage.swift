@@ -31,6 +31,7 @@ extension PortalHandler {
             }
         let others = members.filter { member in !holdings.contains { $0.member == member.id } }
         let stamping = try Stamping(try handlers.ledgerPerson(call), node)
+        let systems = try await ConsentWords.treatmentSystems(node)
         let title = try await title(localized("Sharing"), of: account)
         return await page(title: title) { html in
             html.paragraph(
@@ -41,6 +42,7 @@ extension PortalHandler {
                         are emergencies, legal duties, and orders with their results.
                         """
                     ), style: "lead")
+            if let systems { html.element("p", systems) }
             html.signingTools(stamping)
             if !passes.isEmpty {
                 html.section(localized("Travel"), id: "travel") { html in

@@ -3,7 +3,7 @@ import LedgerCore
 
 /// How a document relates to the patient's other documents. Names are kept as digests, since a
 /// sender may make them of the patient's number.
-package struct Lineage: Sendable {
+package struct DocumentLineage: Sendable {
     /// A FHIR dateTime.
     package internal(set) var date: String?
     /// The resource types of which it has its sender's whole list.
@@ -42,7 +42,7 @@ package struct Lineage: Sendable {
 
     /// The same for an addendum, which only adds to its parent: none of its lists is whole, and it
     /// replaces nothing even if it is numbered as the next version.
-    package var asAddendum: Lineage {
+    package var asAddendum: DocumentLineage {
         var lineage = self
         (lineage.lists, lineage.set) = ([], nil)
         return lineage
@@ -64,7 +64,7 @@ package struct Lineage: Sendable {
     package var endsOthers: Bool { !parents.isEmpty || !lists.isEmpty || version ?? 1 > 1 }
 
     /// `nil` if the two do not name their senders in ways that can be compared.
-    package func hasSender(of other: Lineage) -> Bool? {
+    package func hasSender(of other: DocumentLineage) -> Bool? {
         if !senderIDs.isEmpty, !other.senderIDs.isEmpty {
             return !Set(senderIDs).isDisjoint(with: other.senderIDs)
         }
@@ -74,7 +74,7 @@ package struct Lineage: Sendable {
     /// Whether it says that it replaces another document.
     ///
     /// - Parameter isNewer: decides between two documents with one identifier.
-    package func replaces(_ other: Lineage, isNewer: Bool) -> Bool {
+    package func replaces(_ other: DocumentLineage, isNewer: Bool) -> Bool {
         if set != nil, set == other.set, let version, let others = other.version, version != others
         {
             return version > others
@@ -116,7 +116,7 @@ extension ClinicalDocument {
 
     /// An addendum only adds to its parent, so none of its lists is whole.
     mutating func markAsAddendum() {
-        for type in Lineage.listTypes.values { wholeLists[type] = false }
+        for type in DocumentLineage.listTypes.values { wholeLists[type] = false }
     }
 
     /// Notes a section that is a list.

@@ -1,0 +1,45 @@
+import CairnKit
+import DICOMNetwork
+import Etcd
+import HL7v2
+import Receivers
+import Setup
+
+/// The settings of `cairn serve` that follow their certificate files.
+struct ConnectorSettings {
+    let certificates = CertificateWatch(clock: WallClock.nowMs)
+    private(set) var mail: MailServer?
+    private(set) var hl7: [MLLPSettings]
+    private(set) var dicom: DICOMOptions.Plan?
+    private(set) var timestamps: TimestampPlan?
+
+    init(_ command: ServeCommand, _ settings: ServeConfiguration) throws {
+        let mail = try certificates.load { try settings.mail() }
+        let hl7 = try certificates.load { [options = command.mllp] in
+            try options.settings(settings.file)
+        }
+        let dicom = try certificates.load { [options = command.dicom] in
+            try options.plan(settings.file)
+        }
+        let timestamps = try certificates.load { [options = command.outside] in
+            try options.plan(settings)
+        }
+        (self.mail, self.hl7, self.dicom, self.timestamps) = (mail(), hl7(), dicom(), timestamps())
+        self.mail?.reloaded = mail
+        self.timestamps?.reloaded = timestamps
+        self.dicom?.settings.reloaded = { dicom()?.settings }
+        for place in self.hl7.indices { self.hl7[place].reloaded = { hl7()[place] } }
+    }
+
+    /// Watches etcd's files too, which its clients read themselves.
+    func enable(at node: CairnNode) throws {
+        try certificates.load { [etcd = node.configuration.etcd] in
+            for case let path? in [etcd.authority, etcd.certificate, etcd.key] {
+                try CertificateWatch.read(path)
+            }
+            try etcd.checkFiles()
+        }
+        try certificates.enable(at: node)
+        try ReceiversFeature.requireApprovalsIfNew(node)
+    }
+}

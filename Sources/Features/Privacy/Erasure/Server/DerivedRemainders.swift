@@ -1,0 +1,38 @@
+import CairnKit
+
+/// Lists this member's records that were made from erased ones, its own or another member's.
+struct DerivedRemainders: RemainderSource {
+    let eraser: Eraser
+
+    func remainders(after erased: ErasedSet) throws -> [Remainder] {
+        let index = eraser.index
+        var records = Set(
+            try index.lineage.derived(from: erased.records.sorted()).map(\.row.record))
+        for (id, erasure) in erased.erasures {
+            records.formUnion(try eraser.patients(of: erasure, id)?.derived ?? [])
+        }
+        return try records.sorted().compactMap { record in
+            guard try eraser.reader.state.erasure(of: record) == nil,
+                let row = try index.current(record: record),
+                let relation = Lineage.relation(ofType: row.type)
+            else { return nil }
+            // A pharmacy accounts for the dispenses to an erased patient itself.
+            let patients = try index.references("subject", of: record).compactMap {
+                Identifier(hex: $0.id)
+            }
+            if relation == .fulfils, patients.contains(where: erased.records.contains) {
+                return nil
+            }
+            let reason =
+                switch relation {
+                case .quotes: "it quotes an erased record, and is now hidden from staff"
+                case .derives: "it was derived from an erased record"
+                case .fulfils:
+                    "it records a dispense, which the law may require that member to keep"
+                }
+            return Remainder(
+                "\(row.type) \(record)",
+                because: "\(reason) (cairn erase \(record), at that member)")
+        }
+    }
+}

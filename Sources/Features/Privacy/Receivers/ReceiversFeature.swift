@@ -1,0 +1,28 @@
+package import CairnKit
+import Erasure
+
+/// The register of the systems outside the network that get records.
+package enum ReceiversFeature: NodeFeature, StoreOwner {
+    package static let extensionPoints: [Any.Type] = [
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any PageContributor.Type).self, (any StoreOwner.Type).self,
+    ]
+
+    package static let stores = [ReceiverRegister.declaration, ErasureNotifier.declaration]
+
+    package static func open(_ context: NodeContext) throws {
+        context.services.add(try ReceiverRegister(context), as: (any ReceiverPolicy).self)
+        context.services.add(
+            try ErasureNotifier(context), as: (any ErasureParticipant).self,
+            (any RemainderSource).self)
+    }
+
+    /// Makes subscriptions to all patients wait for approval at a new member, which has none to
+    /// break.
+    package static func requireApprovalsIfNew(_ node: CairnNode) throws {
+        guard node.isNew || node.follows && node.role == nil && node.engine.heads.height == 0 else {
+            return
+        }
+        try node.services[ReceiverRegister.self].change { $0.needsApproval = true }
+    }
+}

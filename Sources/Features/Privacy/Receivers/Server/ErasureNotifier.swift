@@ -1,0 +1,89 @@
+import CairnKit
+import Erasure
+
+/// Tells receivers of an erasure where their protocol can, and lists all of them in its outcome
+/// (GDPR Article 19). The audit log says who got which record.
+struct ErasureNotifier: ErasureParticipant, RemainderSource {
+    /// By an erasure's first record. It has counts and the names of systems.
+    static let declaration = StoreDeclaration("erasure-receivers")
+
+    /// The keys are not destroyed before this is over.
+    private static let timeout = Duration.seconds(10)
+    private static let untold = "Cairn could not tell that system: ask its operator to delete them"
+
+    private let access: AccessControl
+    private let store: FeatureStore<[Remainder]>
+
+    init(_ context: NodeContext) throws {
+        (access, store) = (context.access, try FeatureStore(Self.declaration, context))
+    }
+
+    func willErase(_ erasure: WireErasureState) async {
+        let records = erasure.records.compactMap { Identifier($0) }
+        guard let name = records.first else { return }
+        let remainders =
+            await FailureLog.attempt("finding an erasure's receivers") {
+                try await Array(sent(of: records)).sorted {
+                    $0.key?.title ?? "" < $1.key?.title ?? ""
+                }.concurrentMap { await tell($0.key, of: Array($0.value)) }
+            } ?? [
+                Remainder(
+                    "any copies at outside systems",
+                    because: "the audit log could not be read; see /receivers")
+            ]
+        guard !remainders.isEmpty else { return }
+        FailureLog.attempt("saving an erasure's receivers") {
+            try store.write(remainders, as: name)
+        }
+    }
+
+    func remainders(after erased: ErasedSet) throws -> [Remainder] {
+        try erased.erasures.values.compactMap { $0.records.first.flatMap { Identifier($0) } }
+            .sorted().flatMap { try store.read($0) ?? [] }
+    }
+
+    /// By receiver; `nil` stands for files that staff or applications have exported.
+    private func sent(of records: [Identifier]) throws -> [Receiver?: Set<VersionRow>] {
+        let found = try records.compactMap(access.records.index.found(record:)).filter {
+            !$0.row.isPrivate
+        }
+        let rows = Dictionary(found.map { ($0.row.record, $0.row) }) { $1 }
+        var sent: [Receiver?: Set<VersionRow>] = [:]
+        for subject in Set(found.compactMap(\.data.subject)) {
+            let exports = try access.log.receipts(
+                of: subject, newest: .max,
+                where: {
+                    $0.kind == AccessNote.Kind.export.rawValue
+                        && Identifier($0.member) == access.member
+                        && $0.rule != AccessStep.own.rawValue
+                })
+            for event in exports.receipts {
+                for row in event.records.compactMap({ Identifier($0).flatMap { rows[$0] } }) {
+                    sent[event.receiver, default: []].insert(row)
+                }
+            }
+        }
+        return sent
+    }
+
+    private func tell(_ receiver: Receiver?, of rows: [VersionRow]) async -> Remainder {
+        let count = Counted.text(rows.count, "record")
+        guard let receiver else {
+            return Remainder(
+                "\(count) in exported files",
+                because: "Cairn cannot recall a file; the audit log shows who exported it")
+        }
+        let isTold = await FailureLog.attempt("telling a receiver of an erasure") {
+            try await withTimeout(Self.timeout) { () -> Bool in
+                for source in access.services.all((any ReceiverSource).self)
+                where try await source.tell(receiver, ofErased: rows) { return true }
+                return false
+            }
+        }
+        return Remainder(
+            "\(count) sent to \(receiver.title)",
+            because: isTold == true
+                ? "that system has acknowledged a request to delete them, which proves no erasure"
+                : Self.untold)
+    }
+}

@@ -1,0 +1,119 @@
+package import CairnKit
+
+/// `/receivers`: every outside system, and a privacy officer's decision about each.
+struct ReceiverPages: RouteHandler {
+    private enum Standing: String {
+        case waiting, active, treatment, stopped
+
+        var words: String {
+            switch self {
+            case .waiting: "Awaits approval"
+            case .active: "Active"
+            case .treatment: "Part of treatment"
+            case .stopped: "Stopped"
+            }
+        }
+    }
+
+    static let path = "/receivers"
+
+    let context: RouteContext
+
+    private var register: ReceiverRegister { services[ReceiverRegister.self] }
+
+    private func standing(of receiver: Receiver) throws -> Standing {
+        let decisions = try register.decisions
+        if decisions.stopped.contains(receiver.key) { return .stopped }
+        if decisions.isWaiting(receiver) { return .waiting }
+        return decisions.treatment.contains(receiver.key) ? .treatment : .active
+    }
+
+    func list() async throws -> Response {
+        try requireNoQuery()
+        let rows = try await register.all().map { ($0, try standing(of: $0)) }
+        var names: [Identifier: String] = [:]
+        for person in Set(rows.compactMap(\.0.owner)) {
+            names[person] = await handlers.name(of: person, isOwn: false)
+        }
+        let decides = try caller.holds(.privacyOfficer)
+        return await page(title: "Receivers") { html in
+            html.paragraph(
+                "These systems outside the network get records, or news of them.", style: "lead")
+            html.table([], columns: ["Receiver", "Gets", "Set up by", "Status"]) { html in
+                for (receiver, standing) in rows.filter({ $1 == .waiting })
+                    + rows.filter({ $1 != .waiting })
+                {
+                    html.element("tr") { html in
+                        html.element("td") {
+                            decides
+                                ? $0.link(receiver.title, "\(Self.path)/\(receiver.id)")
+                                : $0.text(receiver.title)
+                        }
+                        html.element("td", receiver.detail)
+                        html.element("td", receiver.owner.map { names[$0] ?? "Person \($0)" } ?? "")
+                        html.element("td", standing.words)
+                    }
+                }
+            }
+        }
+    }
+
+    func decide() async throws -> Response {
+        try requireNoQuery()
+        guard
+            let receiver = try await register.all().first(where: { "\($0.id)" == call.argument(0) })
+        else {
+            throw NodeError(
+                .notFound, "this receiver has ended or changed", hint: "choose one under Receivers")
+        }
+        var options: [(Standing, String)] = [
+            (.active, "it gets what may be exported"), (.stopped, "it gets nothing"),
+        ]
+        if [.hl7, .dicom].contains(receiver.kind) {
+            options.insert(
+                (
+                    .treatment,
+                    "it gets records despite an objection to exports, and patients are told so"
+                ), at: 1)
+        }
+        let field = Field(
+            "status", "Status", .radio(options.map { ($0.rawValue, "\($0.words): \($1)") }),
+            isRequired: true, initial: try standing(of: receiver).rawValue)
+        let form = Form(
+            receiver.title, action: call.path, fields: [field], button: "Save", cancel: Self.path
+        ) { $0.paragraph(receiver.detail, style: "lead") }
+        return try await answer(form: form) { values in
+            let chosen = values["status"].flatMap(Standing.init)
+            try register.change { decisions in
+                decisions.stopped.remove(receiver.key)
+                decisions.treatment.remove(receiver.key)
+                if chosen == .stopped { decisions.stopped.insert(receiver.key) }
+                if chosen == .treatment { decisions.treatment.insert(receiver.key) }
+                if chosen == .active, let terms = receiver.terms {
+                    decisions.approved.insert(terms)
+                }
+            }
+            return .saved(next: Self.path)
+        }
+    }
+}
+
+extension ReceiversFeature: EndpointProvider, PageContributor {
+    package static let endpoints: [Endpoint] =
+        [
+            .page(
+                ReceiverPages.path, name: "receivers",
+                permission: .roles([.administrator, .privacyOfficer]),
+                summary: "The systems outside the network that get records."
+            ) { try await ReceiverPages($0).list() }
+        ]
+        + Endpoint.form(
+            ReceiverPages.path + "/{id}", name: "decideReceiver",
+            permission: .roles([.privacyOfficer]),
+            summary: "Approves or stops a receiver, or marks it as part of treatment."
+        ) { try await ReceiverPages($0).decide() }
+
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        caller.holds(.privacyOfficer) ? [PageLink("Receivers", ReceiverPages.path)] : []
+    }
+}

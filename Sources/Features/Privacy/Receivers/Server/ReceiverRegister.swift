@@ -1,0 +1,82 @@
+import CairnKit
+
+/// What the member's privacy officers have decided about receivers.
+final class ReceiverRegister: ReceiverPolicy {
+    struct Decisions: Codable, Sendable {
+        var needsApproval = false
+        /// By `Receiver.key`.
+        var stopped: Set<Digest> = []
+        var treatment: Set<Digest> = []
+        /// By `Receiver.terms`.
+        var approved: Set<Digest> = []
+
+        func isWaiting(_ receiver: Receiver) -> Bool {
+            needsApproval && receiver.terms.map(approved.contains) == false
+        }
+    }
+
+    static let declaration = StoreDeclaration("receivers")
+
+    private let access: AccessControl
+    private let store: FeatureStore<Decisions>
+    private let cache = Mutex<(revision: UInt64, value: Decisions)?>(nil)
+
+    init(_ context: NodeContext) throws {
+        (access, store) = (context.access, try FeatureStore(Self.declaration, context))
+    }
+
+    var decisions: Decisions {
+        get throws {
+            try cache.withLock { cache in
+                let revision = store.revision
+                if let cache, cache.revision == revision { return cache.value }
+                let value = try store.read(access.member) ?? Decisions()
+                cache = (revision, value)
+                return value
+            }
+        }
+    }
+
+    func change(_ body: (inout Decisions) -> Void) throws {
+        try store.update(access.member) { stored in
+            var decisions = stored ?? Decisions()
+            body(&decisions)
+            stored = decisions
+        }
+        for source in access.services.all((any ReceiverSource).self) { source.receiversDidChange() }
+    }
+
+    func all() async throws -> [Receiver] {
+        var all = Set<Receiver>()
+        for source in access.services.all((any ReceiverSource).self) {
+            all.formUnion(try await source.receivers())
+        }
+        return all.sorted { ($0.title, $0.detail, $0.id) < ($1.title, $1.detail, $1.id) }
+    }
+
+    func refusal(of receiver: Receiver) throws -> NodeError? {
+        let (decisions, hint) = (try decisions, "a privacy officer decides at /receivers")
+        if decisions.stopped.contains(receiver.key) {
+            return NodeError(.forbidden, "a privacy officer has stopped this receiver", hint: hint)
+        }
+        return decisions.isWaiting(receiver)
+            ? NodeError(.forbidden, "this receiver awaits a privacy officer's approval", hint: hint)
+            : nil
+    }
+
+    func isTreatment(_ receiver: Receiver) throws -> Bool {
+        try decisions.treatment.contains(receiver.key)
+    }
+
+    func treatmentSystems() async throws -> [String] {
+        try decisions.treatment.isEmpty ? [] : await all().filter(isTreatment).map(\.name)
+    }
+}
+
+extension Receiver {
+    /// The same for a new subscription of its owner to its host, which therefore evades no stop.
+    var key: Digest { .sha256(Array(title.utf8) + (owner?.bytes ?? [])) }
+
+    /// Of its row in the register.
+    var id: Digest { terms ?? key }
+}

@@ -1,0 +1,40 @@
+import CairnKit
+@testable import NodeTestSupport
+import Receivers
+import TestSupport
+import Testing
+
+@Suite struct SubscriptionApprovalTests {
+    @Test func aSubscriptionToEverybodyWaitsAndHearsOfErasure() async throws {
+        let receiver = try NoticeReceiver()
+        defer { receiver.stop() }
+        TestMember.noticeHosts.withLock { _ = $0.insert("127.0.0.1:\(receiver.port)") }
+        try await TestNetwork.with(["Hospital"]) { net in
+            try ReceiversFeature.requireApprovalsIfNew(net[0].node)
+            let (nurse, officer) = (
+                try await net[0].enrol(.nurse), try await net[0].enrol(.privacyOfficer)
+            )
+            let subscription = """
+                {"resourceType":"Subscription","status":"requested","reason":"x",
+                "criteria":"Condition","channel":{"type":"rest-hook",
+                "payload":"application/fhir+json","endpoint":"http://127.0.0.1:\(receiver.port)/a"}}
+                """
+            let made = try await nurse.post("/fhir/Subscription", json: subscription)
+            #expect(made.status == 201 && made.shows("approval"), "\(made.text)")
+            try await net[0].put("Patient", "p")
+            try await net[0].put("Condition", "c", #","subject":{"reference":"Patient/p"}"#)
+            try await nurse.wait(try #require(made.location) + "/$events", for: "Condition/c")
+            #expect(try await officer.get("/receivers").shows("Condition of any patient", "Awaits"))
+            #expect(receiver.requests.isEmpty)
+            try await officer.set(receiver: "127.0.0.1", to: "active")
+            try await net.eventually("it is sent") { !receiver.requests.isEmpty }
+            try await officer.set(receiver: "127.0.0.1", to: "stopped")
+            #expect(
+                try await nurse.post("/fhir/Subscription", json: subscription).shows("has stopped"))
+            let outcome = try await officer.erase(.record("Condition/c"))
+            #expect(
+                outcome.shows("1 record sent to 127.0.0.1", "has acknowledged"), "\(outcome.text)")
+            #expect(receiver.requests.last?.hasPrefix("DELETE /a/Condition/c ") == true)
+        }
+    }
+}
