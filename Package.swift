@@ -262,7 +262,7 @@ let features = [
     Feature(.fhir, "Terminology", [.assets, .tests]),
     Feature(.fhir, "Views", [.tests], settings: strict),
     Feature(.operations, "Accounts", uses: ["Governance"], [.assets], settings: unoptimised),
-    Feature(.operations, "Backup", uses: ["S3Backend"], [.tests]),
+    Feature(.operations, "Backup", uses: ["Erasure", "S3Backend"], [.tests]),
     Feature(
         .operations, "Bridges", uses: ["Channels", "ChannelsContract"], [.contract, .tests],
         settings: unoptimised),

@@ -85,7 +85,7 @@ enum Imports {
         "NIOHTTP1": ["BackendHTTP", "IPFSBackend", "S3Backend", "Etcd", "CairnClient", "API"],
         "NIOSSL": [
             "Identity", "Etcd", "CairnClient", "Gateway", "PeerAPI", "HL7v2", "Devices",
-            "DICOMNetwork",
+            "DICOMNetwork", "Setup",
         ],
         "ArgumentParser": ["CLIKit", "CairnKit", "RecordsCLI", "AdminCLI", "Features", "App"],
         // HTTP code never touches the index.

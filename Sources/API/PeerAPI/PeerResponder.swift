@@ -229,7 +229,7 @@ package struct PeerResponder: Sendable {
         guard let own = try node.peers.node(node.identity.node) else { return nil }
         switch route {
         case .blocks(let wanted): return stream(wanted, of: node.main) { _ in true }
-        case .lostBlocks: return try await answer(route, request, from: own, on: node.main)
+        case .head, .lostBlocks: return try await answer(route, request, from: own, on: node.main)
         default: return nil
         }
     }

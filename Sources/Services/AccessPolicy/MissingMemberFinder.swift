@@ -15,8 +15,8 @@ package protocol MemberLivenessSource: Sendable {
     /// Whether none of a member's nodes has been heard from lately.
     func isSilent(member: Identifier) throws -> Bool
 
-    /// Whether a member last reported lost records that it has not reviewed.
-    func reportsLoss(member: Identifier) throws -> Bool
+    /// The members that last reported lost records which they have not reviewed.
+    func membersReportingLoss() throws -> Set<Identifier>
 }
 
 /// A service that knows whose records this node has lost.
@@ -107,7 +107,7 @@ package struct MissingMemberFinder: Sendable {
         of person: CombinedPatient, asks: Bool
     ) async throws -> [MissingMember] {
         var gaps: [Identifier: Gap] = [:]
-        var losses: [Identifier: UInt64] = [:]
+
         if asks, mayKnowMembers(of: person) {
             for source in access.services.all((any PatientLinkSource).self) {
                 let (holders, unreached) = try await source.locate(person.record, for: reader)
@@ -120,31 +120,47 @@ package struct MissingMemberFinder: Sendable {
             reader.heard.mayReadCurrent)
         for case (let member?, let patients) in Dictionary(grouping: copies, by: access.custodian) {
             gaps[member] = try gap(in: patients, of: member)
-            if gaps[member]?.reason != .unreachable {
-                losses[member] = try await loss(in: patients, of: member)
-            }
         }
-        for source in access.services.all((any RecordLossSource).self) {
-            let own = person.patients.filter { $0.data.share == nil }.compactMap(\.data.subject)
-            losses[access.member] = try own.compactMap(source.unreviewedLoss).min()
-        }
+        let losses = try await losses { person.patients }
         guard !gaps.isEmpty || !losses.isEmpty else { return [] }
         if let patient = person.patients.first { _ = try reader.note(.listing, patient) }
-        return try PeerDirectory(state: access.state).members().flatMap { member in
-            let loss: Gap? = losses[member.id].map { (.lost(sinceMs: $0), nil) }
-            return [loss, gaps[member.id]].compactMap(\.self).map {
+        return try losses + named(gaps)
+    }
+
+    private func named(_ gaps: [Identifier: Gap]) throws -> [MissingMember] {
+        guard !gaps.isEmpty else { return [] }
+        return try PeerDirectory(state: access.state).members().compactMap { member in
+            gaps[member.id].map {
                 MissingMember(member: member.id, name: member.name, reason: $0, patient: $1)
             }
         }
     }
 
-    private func loss(in patients: [FoundRecord], of member: Identifier) async throws -> UInt64? {
-        let statuses = access.services.all((any MemberLivenessSource).self)
-        guard try statuses.contains(where: { try $0.reportsLoss(member: member) }) else {
-            return nil
+    /// The custodians that may have lost records of some patients.
+    ///
+    /// - Parameter readable: records of these patients. It is called only if anybody reports a
+    ///   loss.
+    func losses(of readable: () throws -> [FoundRecord]) async throws -> [MissingMember] {
+        guard let source = access.services.all((any RecordLossSource).self).first else { return [] }
+        let others = try access.services.all((any MemberLivenessSource).self).flatMap {
+            try $0.membersReportingLoss()
         }
-        return await access.services.all((any RecordLossSource).self).first?.unreviewedLoss(
-            ofPatients: patients.map(\.row.record), at: member)
+        guard !others.isEmpty || source.hasUnreviewedLoss else { return [] }
+        var gaps: [Identifier: Gap] = [:]
+        for (custodian, found) in Dictionary(grouping: try readable(), by: access.custodian) {
+            let subjects = Set(found.compactMap(\.data.subject))
+            var sinceMs =
+                custodian == nil ? try subjects.compactMap(source.unreviewedLoss).min() : nil
+            if let custodian, others.contains(custodian) {
+                let patients = try subjects.flatMap {
+                    try reader.records.index.records(ofSubject: $0, type: "Patient")
+                }
+                sinceMs = await source.unreviewedLoss(
+                    ofPatients: patients.map(\.record), at: custodian)
+            }
+            gaps[custodian ?? access.member] = sinceMs.map { (.lost(sinceMs: $0), nil) }
+        }
+        return try named(gaps)
     }
 
     private typealias Gap = (reason: MissingMember.Reason, patient: Identifier?)

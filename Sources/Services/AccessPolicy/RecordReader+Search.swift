@@ -62,7 +62,7 @@ extension RecordReader {
                 plan.people = try patient.map { [try combined($0.record)] } ?? []
             }
         }
-        let withheld = warningOfUpgrade(plans, after: try await withheld(from: plan))
+        let withheld = warningOfUpgrade(plans, after: try await withheld(from: plan, query, shown))
         let matches = Set(shown.map { $0.row.locator })
         var result = SearchPage(
             versions: versions.filter { matches.contains($0.row.locator) }, total: page.total,
@@ -146,11 +146,25 @@ extension RecordReader {
     }
 
     /// `SearchPage.withheld`, whose issues are `omissions`.
-    private func withheld(from plan: SearchPlan) async throws -> NodeError? {
+    private func withheld(from plan: SearchPlan, _ query: SearchQuery, _ shown: [FoundRecord])
+        async throws -> NodeError?
+    {
         let asksForRecords = plan.queries.contains { $0.type != "Patient" }
-        let missing =
+        var missing =
             asksForRecords && !plan.people.isEmpty
             ? try await self.missing.members(of: plan.people) : []
+        if asksForRecords, plan.people.isEmpty {
+            missing = try await self.missing.losses {
+                let people = query.criteria.filter { SearchPlan.personParameters.contains($0.code) }
+                var found = people.isEmpty && !isPatientOrGuardian ? [] : shown
+                for case .reference(_, let targets) in people.map(\.clause) {
+                    found += try targets.compactMap {
+                        try records.index.found(type: "Patient", fhirID: $0.id)
+                    }.filter(knows)
+                }
+                return found
+            }
+        }
         guard withheldCopies != nil || !missing.isEmpty else { return nil }
         let names = Set(missing.map(\.name)).sorted().joined(separator: ", ")
         return NodeError(

@@ -34,7 +34,8 @@ struct ServeOptionTests {
             let name = try #require(
                 OptionSetting.all.map(\.name).first { forms.contains($0.lowercased()) },
                 "--\(flag) is missing from OptionSetting.all")
-            let isNumber = flag.hasPrefix("anchor-") && flag != "anchor-rpc"
+            let isNumber =
+                flag.hasPrefix("anchor-") && flag != "anchor-rpc" || flag.hasSuffix("-days")
             func value(_ number: Int) -> Any {
                 if isFlag { return number == 1 }
                 if isNumber { return number }

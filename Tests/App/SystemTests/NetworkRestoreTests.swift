@@ -89,6 +89,8 @@ struct NetworkRestoreTests {
         for path in [
             "/patients/bo", "/fhir/Patient/ada/$summary",
             "/fhir/Patient/ada/$everything", "/fhir/AllergyIntolerance?patient=ada",
+            "/fhir/MedicationStatement?patient=ada", "/fhir/Patient/ada/MedicationStatement",
+            "/fhir/Observation?subject=Patient/ada",
         ] {
             #expect(try await client.warnsOfLoss(path), "\(path)")
         }
@@ -156,6 +158,59 @@ struct NetworkRestoreTests {
         _ = try await network.hospital.stop()
         let verified = try await CairnBinary.run(["verify", "--data", data])
         #expect(verified.exit == 0 && !verified.stdout.contains("version is lost"), "\(verified)")
+    }
+
+    @Test func copiesThatCannotReturnAreDestroyedAndLostLabelsHoldTheShare() async throws {
+        let network = try await Network.pair()
+        var client = try await network.hospital.client()
+        let clinic = try await network.second().client()
+        func load(_ name: String) async throws {
+            // A Location is about nobody, so the clinic has only a part of the transaction.
+            let bundle = #"""
+                {"resourceType":"Bundle","type":"transaction","entry":[
+                {"request":{"method":"POST","url":"Location"},
+                "resource":{"resourceType":"Location"}},
+                {"request":{"method":"POST","url":"AllergyIntolerance"},
+                "resource":{"resourceType":"AllergyIntolerance","code":{"text":"\#(name)"},
+                "patient":{"reference":"Patient/ada"}}}]}
+                """#
+            #expect(
+                try await client.send(
+                    "POST", "/fhir", Data(bundle.utf8), headers: ["Idempotency-Key": name]
+                ).status == 200)
+        }
+        let result =
+            #""status":"final","code":{"text":"Test"},"subject":{"reference":"Patient/ada"}"#
+        let person = try #require(try await client.get("/api/v1/people/me").object["id"] as? String)
+        try await client.put(resource: "Patient/ada")
+        try await client.put(resource: "Observation/o", result)
+        for command in [
+            ["person", "grant", "privacy-officer", person], ["share", "ada", "--with", "Clinic"],
+        ] { #expect(try await network.hospital.run(command).exit == 0) }
+        try await backup(network)
+        #expect(try await network.hospital.run(["label", "set", "Observation/o", "hiv"]).exit == 0)
+        for name in ["sulfa", "latex"] { try await load(name) }
+        try await clinic.wait("/fhir/AllergyIntolerance", for: "latex")
+        try await network.hospital.kill()
+        try await network.startHospital(data: restore(network))
+        client = try await network.hospital.client()
+        try await client.waitUntilItWrites()
+        try await client.put(resource: "Observation/o", result + #","valueString":"edited""#)
+        try await load("sulfa")
+        try await Network.eventually("the share waits") {
+            (network.hospital.stderr.contains("until its patient is reviewed"), "")
+        }
+        #expect(try await client.get("/patients/ada/lost-records").text.contains("Observation/o"))
+        #expect(try await clinic.count("Observation") == 0)
+        try await Network.eventually("the old sulfa goes") {
+            (try await clinic.count("AllergyIntolerance") == 1, "")
+        }
+        let erased = try await network.hospital.run([
+            "erase", "--subject", "ada", "--ground", "unlawful", "--out",
+            network.folder.path + "/c",
+        ])
+        #expect(erased.exit == 0, "\(erased)")
+        #expect(try await clinic.count("AllergyIntolerance") == 0)
     }
 
     @Test func aMemberThatJoinedAfterTheBackupReturnsItsBlocks() async throws {

@@ -14,6 +14,7 @@ enum VersionVectors {
     static func all() throws -> [ProofVector] {
         var list = ProofVectorList()
         try begun(&list)
+        try relative(&list)
         try officers(&list)
         try programs(&list)
         try forged(&list)
@@ -72,6 +73,21 @@ enum VersionVectors {
         try ledger.append(try ledger.people(.grantRole(person: ledger.home.person, role: "nurse")))
         try ledger.append(try attribute(ledger))
         return ledger
+    }
+
+    /// An activation in block 2 that takes effect two blocks later.
+    private static func relative(_ list: inout ProofVectorList) throws {
+        let ledger = try ProofLedger(memberCount: 3, contracts: [])
+        try ledger.append(try ledger.entry())
+        try ledger.append(
+            try activate(later, at: ContractVersions.relativeHeight(after: 2), on: ledger, by: 2))
+        try ledger.append(try ledger.people(.grantRole(person: ledger.home.person, role: "nurse")))
+        try ledger.append(try attribute(ledger))
+        try ledger.append(try ledger.entry())
+        try list.add("relative-activation", nil, on: ledger)
+        try list.add("relative-activation-before-its-vote", .activationInvalid, on: ledger) {
+            $0.activations[0] = ledger.seal(1)
+        }
     }
 
     /// Verifiers count the votes on a program, of whose state they know nothing.

@@ -1,4 +1,5 @@
 package import CairnKit
+import Erasure
 
 /// Backup and restore of a data directory, and the review of what a restore has lost.
 package enum BackupFeature: NodeFeature, StoreOwner {
@@ -7,7 +8,7 @@ package enum BackupFeature: NodeFeature, StoreOwner {
         (any EndpointProvider.Type).self,
         (any NodeFeature.Type).self, (any PageContributor.Type).self, (any StoreOwner.Type).self,
     ]
-    package static let requiredServices: [any Sendable.Type] = [MemberCalls.self]
+    package static let requiredServices: [any Sendable.Type] = [Eraser.self, MemberCalls.self]
 
     package static let stores = [LostRecords.Period.declaration, LostRecords.Review.declaration]
 
@@ -16,10 +17,10 @@ package enum BackupFeature: NodeFeature, StoreOwner {
             try LostRecords(context), as: (any HealthSource).self, (any MemberCallHandler).self,
             (any RecordLossSource).self)
         context.services.add(
-            HeldVersions(records: context.records), as: (any MemberCallHandler).self)
+            HeldVersions(records: context.records, eraser: context.services[Eraser.self]),
+            as: (any MemberCallHandler).self)
         context.services.add(
-            VersionRecovery(
-                access: context.access, retries: RetryQueue("recover-versions", context.services)),
-            as: (any BackgroundWorker).self)
+            VersionRecovery(context), as: (any BackgroundWorker).self, (any ErasureParticipant).self
+        )
     }
 }

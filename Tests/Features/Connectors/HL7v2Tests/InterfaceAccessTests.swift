@@ -17,6 +17,7 @@ import Testing
             try await Feed.with(network[1].node, receiver.mllp) { feed in
                 var settings = MLLPSettings()
                 (settings.name, settings.topics) = ("lab", [.adt])
+                settings.receiver = ("127.0.0.1", feed.port)
                 let sender = try InterfaceSender(
                     to: ("127.0.0.1", feed.port), settings, as: doctor.id, node: hospital.node,
                     logger: Feed.logger)
@@ -36,8 +37,10 @@ import Testing
                             "lab (by HL7)", "received copies"))
                     let outcome = try await officer.erase(.subject("p"))
                     #expect(
-                        outcome.shows("sent to lab (by HL7)", "has acknowledged"), "\(outcome.text)"
+                        outcome.shows("sent to lab (by HL7)", "ask its operator"), "\(outcome.text)"
                     )
+                    // As a receiver, Cairn refuses to delete a person.
+                    #expect(try await receiver.get("/api/v1/hl7v2/interfaces").shows("A29"))
                 }
             }
         }

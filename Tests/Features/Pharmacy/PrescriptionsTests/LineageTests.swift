@@ -19,6 +19,8 @@ struct LineageTests {
             try await patient.consent(
                 about: "41",
                 #""type":"permit","actor":[{"reference":{"identifier":"#
+                    + #"{"system":"urn:cairn:member","value":"\#(net[1].id)"}}},"#
+                    + #"{"reference":{"identifier":"#
                     + #"{"system":"urn:cairn:person","value":"\#(doctor.id)"}}}]"#)
             try await doctor.wait("/fhir/MedicationStatement", for: "Zopiclone")
             try await net[1].put("Patient", "41")

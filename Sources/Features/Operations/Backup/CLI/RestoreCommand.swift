@@ -17,11 +17,23 @@ struct RestoreOptions: ParsableArguments {
         let offline = try offlineKey.map { try OfflineKey.read($0) }
         do {
             guard let keys else {
-                return try await ContinuousRestore(
+                guard
+                    FileSystem.isAbsent(from + "/objects")
+                        || FileSystem.exists(from + "/continuous")
+                else {
+                    throw CommandFailure.usage(
+                        "\(from) is a periodic backup", hint: "add --keys FILE")
+                }
+                let summary = try await ContinuousRestore(
                     location: BackupLocation(from),
                     key: offline.map { .offline($0) } ?? .node(ownKeys()),
                     features: Installation.current, usesLocalStorage: usesLocalStorage
                 ).run(to: directory)
+                if summary.isAbandoned {
+                    Output.error(
+                        "warning: the node went on without this backup, which is outdated\n")
+                }
+                return summary
             }
             let restore = Restore(
                 from: from, keys: keys, to: directory, features: Installation.current)
@@ -110,7 +122,7 @@ struct BackupVerifyCommand: AsyncParsableCommand {
         setenv("CAIRN_SCRATCH", folder, 1)
         guard
             let cleaner = popen(
-                #"trap '' HUP INT QUIT TERM; read _; /bin/rm -rf -- "$CAIRN_SCRATCH""#, "we")
+                #"exec /usr/bin/setsid /bin/sh -c 'read _; /bin/rm -rf -- "$CAIRN_SCRATCH"'"#, "we")
         else { throw FileStream.failure("cannot run", "/bin/sh") }
         defer { pclose(cleaner) }
         try FileSystem.makeDirectory(folder, mode: 0o700)

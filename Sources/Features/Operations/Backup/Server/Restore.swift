@@ -16,6 +16,8 @@ package struct Restore: Sendable {
         package let createdMs: UInt64
         package let files: Int
         package let bytes: UInt64
+        /// Whether the node went on without this continuous backup.
+        var isAbandoned = false
     }
 
     /// - Parameters:

@@ -100,10 +100,11 @@ final class StatusExchange: Sendable {
 }
 
 extension StatusExchange: MemberLivenessSource {
-    func reportsLoss(member: Identifier) throws -> Bool {
-        try table.entries.contains {
-            try $1.status.hasLostRecords == true && directory.node($0)?.member == member
-        }
+    func membersReportingLoss() throws -> Set<Identifier> {
+        Set(
+            try table.entries.compactMap {
+                $1.status.hasLostRecords == true ? try directory.node($0)?.member : nil
+            })
     }
 
     func isSilent(member: Identifier) throws -> Bool {

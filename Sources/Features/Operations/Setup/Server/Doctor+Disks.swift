@@ -90,9 +90,9 @@ extension Doctor {
         }
         return Check(
             .failed,
-            "\(versions) Charts to review: "
-                + "\(site == nil ? "\(patients)" : "any patient's may lack records").",
-            remedy: "Have clinical staff go through /lost-records.")
+            "\(versions) Charts to review: \(patients)."
+                + (site == nil ? "" : " Any other chart may lack records too."),
+            remedy: "Have clinical staff go through Lost records in the console.")
     }
 
     func disk() -> Check {

@@ -9,7 +9,7 @@ struct ErasureNotifier: ErasureParticipant, RemainderSource {
 
     /// The keys are not destroyed before this is over.
     private static let timeout = Duration.seconds(10)
-    private static let untold = "Cairn could not tell that system: ask its operator to delete them"
+    private static let untold = "that system took no request to delete them: ask its operator"
 
     private let access: AccessControl
     private let store: FeatureStore<[Remainder]>

@@ -2,6 +2,18 @@ import CairnKit
 import FoundationEssentials
 
 extension ShareSender {
+    /// A lost version may have labelled its record, so the share waits for the patient's review.
+    func requireReviewed(_ row: VersionRow, of patient: Identifier, _ given: Given) throws {
+        guard !records.index.lost.versions(of: row.record).isEmpty,
+            !given.mayReach(row.record, as: .all),
+            try access.services.all((any RecordLossSource).self).contains(where: {
+                try $0.unreviewedLoss(ofSubject: patient) != nil
+            })
+        else { return }
+        throw NodeError(
+            .unavailable, "a share waits until its patient is reviewed at /lost-records")
+    }
+
     /// The records that a Provenance says were removed from a patient, as far as the grantee may
     /// have them. They are another patient's now, so no version of theirs passes by to withdraw
     /// them. Their files and originals go too, although the patient's Provenance names them.

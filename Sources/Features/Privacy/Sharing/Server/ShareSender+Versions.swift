@@ -111,6 +111,7 @@ extension ShareSender {
         of one: Found, _ given: Given, _ subject: Identifier, _ progress: WireShareProgress,
         isFirst: Bool
     ) async throws -> Part? {
+        try requireReviewed(one.row, of: subject, given)
         let billed = try await billedClasses(of: one.row, given)
         let count = try vault.segmentCount(one.row.locator)
         if count > 1, !isFirst { return nil }

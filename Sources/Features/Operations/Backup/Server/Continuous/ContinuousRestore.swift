@@ -59,7 +59,7 @@ struct ContinuousRestore {
         try draft.finish(point, from: nil, features.all((any BackupParticipant.Type).self))
         return Restore.Summary(
             network: network, createdMs: point.timeMs, files: replay.sizes.count,
-            bytes: replay.sizes.values.reduce(0, +))
+            bytes: replay.sizes.values.reduce(0, +), isAbandoned: listing.newest(.abandoned) != nil)
     }
 
     private func restoreKeys(_ object: BackupObject?, _ draft: DataDirectory) async throws -> (

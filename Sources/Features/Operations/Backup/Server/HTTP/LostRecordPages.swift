@@ -10,7 +10,7 @@ struct LostRecordPages: RouteHandler {
     private static let listedMax = 100
     fileprivate static let advice =
         "Check allergies, medicines, results and consents with the patient and other sources. "
-        + "Enter what is missing, and repeat any stop, correction or deletion."
+        + "Enter what is missing, and repeat any stop, correction, deletion or sensitivity label."
 
     let context: RouteContext
 
@@ -98,11 +98,21 @@ struct LostRecordPages: RouteHandler {
         try requireNoQuery()
         let patient = try await reader.read(type: "Patient", id: try call.resourceID(0))
         let chart = "/patients/\(patient.row.fhirID)"
+        let reverted = try unreviewed(patient).flatMap(records.index.found(ofSubject:)).filter {
+            try !records.index.lost.versions(of: $0.row.record).isEmpty && reader.mayRead($0)
+                && reader.note(.listing, $0)
+        }
         let form = Form(
             "Review after lost records", action: chart + Self.path, fields: [],
             button: "Mark as reviewed", cancel: chart
-        ) {
-            $0.paragraph(Self.advice, style: "lead")
+        ) { html in
+            html.paragraph(Self.advice, style: "lead")
+            guard !reverted.isEmpty else { return }
+            html.element(
+                "p", "These records have lost a change. Sharing them resumes with this review.")
+            html.element("ul") { html in
+                for found in reverted { html.element("li", found.row.reference) }
+            }
         }
         return try await answer(form: form) { _ in
             for subject in try unreviewed(patient) {

@@ -1,4 +1,5 @@
 import CairnKit
+import Erasure
 import FoundationEssentials
 
 /// Returns copies to their custodian, which has lost the originals.
@@ -9,6 +10,8 @@ struct HeldVersions: MemberCallHandler {
         let version: UInt32
         /// The holder says which transaction wrote it.
         var transaction: Digest?
+        /// And under which Patient it is filed.
+        var patient: Identifier?
         var offset = 0
     }
 
@@ -24,10 +27,13 @@ struct HeldVersions: MemberCallHandler {
     static let list = "held-versions"
     /// Asks for an item's next piece.
     static let fetch = "held-version"
+    /// Has the copies of some items' records destroyed.
+    static let drop = "drop-versions"
     static let itemsMax = 1_024
     private static let pieceBytes = 256 << 10
 
     let records: Records
+    let eraser: Eraser
 
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {
         if call.name == Self.list {
@@ -35,10 +41,12 @@ struct HeldVersions: MemberCallHandler {
                 try copy(item, of: call.member).map {
                     Item(
                         record: item.record, version: item.version,
-                        transaction: $0.place.transaction)
+                        transaction: $0.place.transaction,
+                        patient: try patient(of: $0.row, at: call.member))
                 }
             }
         }
+        if call.name == Self.drop { return try await drop(call.question(), of: call.member) }
         guard call.name == Self.fetch else { return nil }
         let (item, vault) = (try call.question(as: Item.self), records.vault)
         guard let row = try copy(item, of: call.member)?.row,
@@ -46,14 +54,36 @@ struct HeldVersions: MemberCallHandler {
             case let size = try vault.contentSize(row.locator), (0...size).contains(item.offset)
         else { throw NodeError(.notFound, "the member no longer has this copy") }
         let sidecar = try await vault.openSidecar(row.locator)
-        let patient = try Sidecar(bytes: sidecar).patient.flatMap {
-            try records.index.records(ofSubject: $0, type: "Patient").first?.record
-        }
         let range = item.offset..<min(size, item.offset + Self.pieceBytes)
         return Piece(
             sidecar: Data(sidecar), secret: slot.keys.secret,
-            patient: try patient.flatMap { try records.state.isOwn($0, call.member) ? $0 : nil },
+            patient: try patient(of: row, at: call.member),
             content: range.isEmpty ? Data() : Data(try await vault.openRange(row.locator, range)))
+    }
+
+    private func drop(_ items: [Item], of custodian: Identifier) async throws -> Bool {
+        let turn = await eraser.copyTurns.take(Eraser.copies)
+        defer { turn.end() }
+        let found = try items.filter { try copy($0, of: custodian) != nil }.compactMap {
+            try records.index.found(record: $0.record)
+        }
+        for case (let share?, let some) in Dictionary(grouping: found, by: \.data.share) {
+            try await eraser.withdraw(
+                Set(some.map(\.row.record)), of: share, from: custodian.bytes.field)
+        }
+        return true
+    }
+
+    private func patient(of row: VersionRow, at custodian: Identifier) throws -> Identifier? {
+        let index = records.index
+        let subject =
+            try row.type == "Binary"
+            ? index.found(naming: row).first?.data.subject : index.subject(of: row.record)
+        return try subject.flatMap {
+            try index.records(ofSubject: $0, type: "Patient").map(\.record).first {
+                try records.state.isOwn($0, custodian)
+            }
+        }
     }
 
     private func copy(_ item: Item, of custodian: Identifier) throws -> (

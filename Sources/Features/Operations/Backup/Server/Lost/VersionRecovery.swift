@@ -5,21 +5,36 @@ import FoundationEssentials
 ///
 /// Content must open the ledger's commitment, and returns to its old place, so that its proof
 /// holds.
-struct VersionRecovery: PrimaryWorker {
-    let access: AccessControl
+/// A copy that does not return is destroyed once its write is repeated or its patient is erased,
+/// since nobody could correct it.
+final class VersionRecovery: PrimaryWorker, ErasureParticipant {
+    private let access: AccessControl
     /// A job is a member to ask; `nil` finds them.
-    let retries: RetryQueue<Identifier?>
+    private let retries: RetryQueue<Identifier?>
+    /// By member, its copies of records that are not here, and whether a review was open at that
+    /// time.
+    private let stranded = Mutex<[Identifier: (items: [HeldVersions.Item], wasInReview: Bool)]>([:])
+
+    init(_ context: NodeContext) {
+        (access, retries) = (context.access, RetryQueue("recover-versions", context.services))
+    }
 
     /// A version is put together in memory.
     private static let bytesMax = 256 << 20
 
+    private var isInReview: Bool { access.services[LostRecords.self].hasUnreviewedLoss }
     private var records: Records { access.records }
     private var calls: MemberCalls { access.services[MemberCalls.self] }
 
     func run(_ environment: WorkerEnvironment) async {
         guard records.index.lost.mayGrow || records.index.lost.count > 0 else { return }
         await retries.run(startingWith: [nil]) { member in
-            if let member { return try await recover(from: member) }
+            if let member {
+                if stranded.withLock({ $0[member]?.wasInReview }) != isInReview {
+                    try await recover(from: member)
+                }
+                return try await dropStranded(at: member)
+            }
             guard environment.servesRecords() else {
                 return retries.add(nil, after: .milliseconds(250))
             }
@@ -47,7 +62,7 @@ struct VersionRecovery: PrimaryWorker {
                 groups.append((id, height, items))
             }
         }
-        let before = records.index.lost.recoveredCount
+        let (before, wasInReview) = (records.index.lost.recoveredCount, isInReview)
         var failure: (any Error)?
         for group in groups.sorted(by: {
             ($0.height, $0.items[0].version) < ($1.height, $1.items[0].version)
@@ -58,9 +73,51 @@ struct VersionRecovery: PrimaryWorker {
                     height: group.height)
             } catch { failure = error }
         }
-        if let failure { throw failure }
         // A record may have come before its Patient.
-        if records.index.lost.recoveredCount > before { retries.add(member) }
+        if records.index.lost.recoveredCount > before { return try await recover(from: member) }
+        let left = try held.filter { try records.index.current(record: $0.record) == nil }
+        // After a failure, the next attempt asks again.
+        stranded.withLock { [failure] in
+            $0[member] = (left, failure == nil ? wasInReview : !wasInReview)
+        }
+        if let failure { throw failure }
+    }
+
+    func confirmErased() async throws {
+        do {
+            for member in stranded.withLock({ $0.keys }) { try await dropStranded(at: member) }
+        } catch {
+            throw ErasurePending("a member still has copies of records that were lost here")
+        }
+    }
+
+    private func dropStranded(at member: Identifier) async throws {
+        guard let items = stranded.withLock({ $0[member]?.items }), !items.isEmpty,
+            try access.state.member(member)?.isStruck == false
+        else { return }
+        let repeated = try Set(items.compactMap(\.transaction)).filter {
+            try records.reader.written($0).map(wasRepeated) == true
+        }
+        let due = try items.filter {
+            try $0.transaction.map(repeated.contains) == true
+                || $0.patient.flatMap(access.state.erasure(of:)) != nil
+        }
+        for first in stride(from: 0, to: due.count, by: HeldVersions.itemsMax) {
+            let _: Bool = try await calls.ask(
+                member, HeldVersions.drop, Array(due[first...].prefix(HeldVersions.itemsMax)))
+        }
+        let gone = Set(due.map(\.record))
+        stranded.withLock { $0[member]?.items.removeAll { gone.contains($0.record) } }
+        retries.add(member, after: isInReview ? .seconds(2) : .minutes(1))
+    }
+
+    /// A write that was sent again holds the successor of its reservation.
+    private func wasRepeated(_ transaction: UnverifiedTransaction) throws -> Bool {
+        let claims = transaction.attachment.claims
+        let keys = claims.filter { $0.kind == .idempotency }
+        return try (keys.isEmpty ? claims : keys).contains {
+            try access.state.claim(.sha256($0.id.bytes), of: access.member, nowMs: 0) != nil
+        }
     }
 
     private func versions(_ items: [HeldVersions.Item], of id: Digest, from member: Identifier)
@@ -68,12 +125,7 @@ struct VersionRecovery: PrimaryWorker {
     {
         guard let transaction = try records.reader.written(id) else { return [] }
         let (attachment, wanted) = (transaction.attachment, Set(items.map(\.record)))
-        // A write that was sent again holds the successor of its reservation.
-        guard
-            try attachment.claims.allSatisfy({
-                try access.state.claim(.sha256($0.id.bytes), of: access.member, nowMs: 0) == nil
-            })
-        else { return [] }
+        guard try !wasRepeated(transaction) else { return [] }
         var (versions, isWhole) = ([ReturnedVersion](), true)
         for (position, (write, place)) in zip(
             try RecordsCommand.writes(transaction.intent.command), attachment.writes
@@ -89,8 +141,9 @@ struct VersionRecovery: PrimaryWorker {
             }
             versions.append(version)
         }
-        // What remains lost is sent again under the same key, which must not store the rest twice.
-        let mayRepeat = !isWhole && attachment.claims.contains { $0.kind == .idempotency }
+        // Until the review ends, it may be repeated under its key, which must store nothing twice.
+        let mayRepeat =
+            !isWhole && isInReview && attachment.claims.contains { $0.kind == .idempotency }
         return versions.filter { !mayRepeat || $0.copy.version > 1 }
     }
 
