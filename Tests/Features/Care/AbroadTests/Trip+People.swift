@@ -1,5 +1,6 @@
 @testable import Abroad
 import CairnClient
+import CairnKit
 import Contracts
 import FHIR
 import FeatureKit
@@ -73,6 +74,15 @@ extension Trip {
         try await appoint(isActive: false)
         #expect(try await doctor.get(visit.page).status != 200)
         home[0].node.services[PassService.self].queue.add(nil)
+        try await requireErased(at: home[0])
+
+        try await appoint(isActive: true)
+        let stolen = try await self.visit(by: mother.byOwnKey)
+        #expect(try await doctor.get(stolen.page).status == 200)
+        let key = try mother.wallet.defaultKey.signingKey.publicKey().id
+        try await home[0].administrator.stamp(
+            "people", PeopleCommand.revokeKey(person: mother.id, key: key).bytes)
+        #expect(try await doctor.get(stolen.page).status != 200)
         try await requireErased(at: home[0])
     }
 }

@@ -106,7 +106,7 @@ extension PassService: BlockObserver {
         let isAffected = watched.withLock { keys in
             !keys.isEmpty
                 && blocks.contains { block in
-                    block.accepts(anyOf: [.basis, .erasure])
+                    block.accepts(anyOf: [.approvals, .basis, .erasure, .people])
                         || block.writes.contains { keys.contains($0.key) }
                 }
         }

@@ -41,8 +41,12 @@ final class PassService: BridgeCallHandler {
     var node: CairnNode { get throws { try owner.withLock { $0 }.require() } }
     var hasBridges: Bool { get throws { try !access.state.overlay.bridges().isEmpty } }
 
+    func hasRevokedKey(_ pass: TravelPass) throws -> Bool {
+        try pass.keys?.contains { try access.state.keyState($0)?.revoked != false } ?? false
+    }
+
     func grant(_ pass: TravelPass, to clinician: Clinician? = nil) async throws -> PassGrant? {
-        guard !pass.isWithdrawn, !isRestored else { return nil }
+        guard !pass.isWithdrawn, !isRestored, try !hasRevokedKey(pass) else { return nil }
         return try await PassGrant(pass.scope, of: pass.patient, by: pass.signer, clinician, access)
     }
 
@@ -163,7 +167,8 @@ extension PassService: ForeignConsentSource {
         guard try hasBridges, let subject = try access.records.index.subject(of: patient.record)
         else { return [] }
         return try await passes(of: subject, for: reader.request.caller)
-            .filter { $0.isInForce(atMs: access.clock()) }.map(\.scope).map {
+            .filter { try $0.isInForce(atMs: access.clock()) && !hasRevokedKey($0) }.map(\.scope)
+            .map {
                 ForeignConsent(
                     id: $0.id, grantee: $0.provider.name, classes: Choice(bits: $0.classes),
                     untilMs: $0.untilMs)

@@ -62,6 +62,9 @@ struct TravelPass: PatientRecordValue {
     let code: String
     /// The other members that were known to have records of the patient.
     let holders: Set<Identifier>
+    /// The signer's keys at that time. Whoever stole one may have signed. Passes of 0.6.0 lack
+    /// them.
+    var keys: [Digest]?
     /// The classes of all that it has shown.
     var shown: UInt32 = 0
     var notes: [Note] = []

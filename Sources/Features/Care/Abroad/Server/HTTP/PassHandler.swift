@@ -47,7 +47,8 @@ struct PassHandler: RouteHandler {
                 provider: provider, classes: classes.bits,
                 untilMs: clock() + Duration.days(terms.days).ms),
             patient: account.row.record, signer: caller.person, code: code,
-            holders: Set(try await holders(of: account).map(\.member)))
+            holders: Set(try await holders(of: account).map(\.member)),
+            keys: try node.people.person(caller.person)?.keys.map(\.id))
         guard try await service.grant(pass) != nil else { throw Self.empty }
         try await service.passes.update("\(pass.id)") {
             guard $0 == nil, try service.copies.read(pass.id) == nil else {
@@ -88,7 +89,7 @@ struct PassHandler: RouteHandler {
             try report(ofCopies: pass.id)
             ?? PassReport(id: pass.id, provider: pass.scope.provider.name, copy: "none")
         // A pass that an objection blocks would work again, so it can still be withdrawn.
-        if pass.isInForce(atMs: clock()) {
+        if pass.isInForce(atMs: clock()), try !service.hasRevokedKey(pass) {
             (report.code, report.untilMs) = (pass.code, pass.scope.untilMs)
             report.identified = pass.identification(atMs: clock())
         }
