@@ -79,10 +79,15 @@ extension Trip {
         try await appoint(isActive: true)
         let stolen = try await self.visit(by: mother.byOwnKey)
         #expect(try await doctor.get(stolen.page).status == 200)
+        let service = home[0].node.services[PassService.self]
+        var former = try required(await service.passes.get(stolen.pass)).value
+        former.keys = nil
+        #expect(try await service.grant(former) != nil)
         let key = try mother.wallet.defaultKey.signingKey.publicKey().id
         try await home[0].administrator.stamp(
             "people", PeopleCommand.revokeKey(person: mother.id, key: key).bytes)
         #expect(try await doctor.get(stolen.page).status != 200)
+        #expect(try await service.grant(former) == nil)
         try await requireErased(at: home[0])
     }
 }

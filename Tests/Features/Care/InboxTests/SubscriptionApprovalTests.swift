@@ -31,7 +31,18 @@ import Testing
             try await officer.set(receiver: "127.0.0.1", to: "stopped")
             #expect(
                 try await nurse.post("/fhir/Subscription", json: subscription).shows("has stopped"))
+            // As 0.6.0 logged what it sent.
+            for place in ["MLLP lab", "DICOM CT 127.0.0.1 to PACS"] {
+                let (access, request) = (
+                    net[0].node.access,
+                    AccessRequest(try nurse.caller, purpose: .treat, workstation: place)
+                )
+                let reader = try access.reader(request, access.trail(), access.records)
+                _ = try await reader.read(type: "Condition", id: "c")
+                try await reader.trail.settle(request)
+            }
             let outcome = try await officer.erase(.record("Condition/c"))
+            #expect(outcome.shows("lab (by HL7)", "PACS (by DICOM)"), "\(outcome.text)")
             #expect(
                 outcome.shows("1 record sent to 127.0.0.1", "has acknowledged"), "\(outcome.text)")
             #expect(receiver.requests.last?.hasPrefix("DELETE /a/Condition/c ") == true)

@@ -42,7 +42,18 @@ final class PassService: BridgeCallHandler {
     var hasBridges: Bool { get throws { try !access.state.overlay.bridges().isEmpty } }
 
     func hasRevokedKey(_ pass: TravelPass) throws -> Bool {
-        try pass.keys?.contains { try access.state.keyState($0)?.revoked != false } ?? false
+        if let keys = pass.keys {
+            return try keys.contains { try access.state.keyState($0)?.revoked != false }
+        }
+        // A pass of 0.6.0 names no keys, so any that its signer ever lost may have signed it.
+        var isRevoked = false
+        try access.state.entries(prefix: Array(StateKey.key(.zero).bytes.dropLast(Digest.size))) {
+            _, value in
+            let key = try Wire.decode(
+                WireKeyState.self, from: value, what: "key", limitBytes: value.count)
+            if key.revoked, Identifier(key.person) == pass.signer { isRevoked = true }
+        }
+        return isRevoked
     }
 
     func grant(_ pass: TravelPass, to clinician: Clinician? = nil) async throws -> PassGrant? {

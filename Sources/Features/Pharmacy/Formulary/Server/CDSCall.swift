@@ -20,7 +20,7 @@ struct CDSCall {
     ) async throws {
         guard try context.node.access.refusal(of: service.receiver) == nil else {
             return report.skip(
-                "\(Self.name) was not asked: this is sensitive or may not be exported.")
+                "\(Self.name) was not asked.")
         }
         let draft = order(medicine, status: "draft").adding(["id": "draft"])
         var sent = [FoundRecord]()

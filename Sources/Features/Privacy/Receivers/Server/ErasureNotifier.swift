@@ -53,13 +53,13 @@ struct ErasureNotifier: ErasureParticipant, RemainderSource {
             let exports = try access.log.receipts(
                 of: subject, newest: .max,
                 where: {
-                    $0.kind == AccessNote.Kind.export.rawValue
+                    ($0.kind == AccessNote.Kind.export.rawValue || $0.readingSystem != nil)
                         && Identifier($0.member) == access.member
                         && $0.rule != AccessStep.own.rawValue
                 })
             for event in exports.receipts {
                 for row in event.records.compactMap({ Identifier($0).flatMap { rows[$0] } }) {
-                    sent[event.receiver, default: []].insert(row)
+                    sent[event.receiver ?? event.readingSystem, default: []].insert(row)
                 }
             }
         }
@@ -85,5 +85,19 @@ struct ErasureNotifier: ErasureParticipant, RemainderSource {
             because: isTold == true
                 ? "that system has acknowledged a request to delete them, which proves no erasure"
                 : Self.untold)
+    }
+}
+
+extension WireAccessReceipt {
+    /// The system behind a plain read, as worklists are logged, and all HL7 and DICOM before 0.7.0.
+    fileprivate var readingSystem: Receiver? {
+        guard kind == AccessNote.Kind.opening.rawValue else { return nil }
+        if let dicom = workstation.wholeMatch(of: /DICOM (.+?) \S*[.:]\S*(?: to (.+))?/) {
+            return Receiver(.dicom, String(dicom.2 ?? dicom.1))
+        }
+        // An inbound connection's name ends in an address, and a client's request has evidence.
+        guard Digest(evidence) == .zero, let hl7 = workstation.wholeMatch(of: /MLLP ([a-z0-9-]+)/)
+        else { return nil }
+        return Receiver(.hl7, String(hl7.1))
     }
 }
