@@ -68,6 +68,7 @@ struct ServeConfiguration: Sendable {
 
     /// Reads the file's text.
     init(json: [UInt8], path: String) throws {
+        let json = try ConfigText.json(json, path: path, hint: Strict.hint)
         do {
             self = try JSONDecoder().decode(Strict.self, from: Data(json)).configuration
         } catch let problem as Strict.Problem {
@@ -187,7 +188,7 @@ struct ServeConfiguration: Sendable {
             guard let text = try values.decodeIfPresent(String.self, forKey: .logLevel) else {
                 return .info
             }
-            guard let level = Logger.Level(rawValue: text) else {
+            guard let level = Logger.Level(rawValue: text.lowercased()) else {
                 let all = Logger.Level.allCases.map(\.rawValue).joined(separator: ", ")
                 throw Problem(text: "logLevel must be one of: \(all)")
             }
@@ -200,7 +201,7 @@ struct ServeConfiguration: Sendable {
             guard let text = try values.decodeIfPresent(String.self, forKey: .sharing) else {
                 return nil
             }
-            guard let model = PolicyEnvironment.Model(rawValue: text) else {
+            guard let model = PolicyEnvironment.Model(rawValue: text.lowercased()) else {
                 let all = PolicyEnvironment.Model.allCases.map(\.rawValue).joined(separator: ", ")
                 throw Problem(text: "sharing must be one of: \(all)")
             }

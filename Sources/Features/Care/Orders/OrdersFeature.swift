@@ -24,8 +24,9 @@ package enum OrdersFeature: NodeFeature, SiteFileOwner {
         context.services.add(
             try CatalogueStore(context.configuration.directory), as: (any HealthSource).self,
             (any TermSource).self)
-        context.services.add(
-            CriticalResults(context), as: (any RecordNoticeSource).self, (any ResultSource).self)
+        let critical = CriticalResults(context)
+        context.services.add(Alarms(critical), as: (any RecordNoticeSource).self)
+        context.services.add(critical, as: (any RecordNoticeSource).self, (any ResultSource).self)
         context.services.add(
             ResultNotices(ResultTracker(context.access)), as: (any RecordNoticeSource).self)
     }
@@ -33,11 +34,12 @@ package enum OrdersFeature: NodeFeature, SiteFileOwner {
 
 extension OrdersFeature: NoticeKindProvider {
     package static let noticeKinds: [Notice.Kind] = [
-        .resultAwaits, .criticalResult, .resultEscalated, .unrequestedResult,
+        .resultAwaits, .criticalResult, .resultEscalated, .unrequestedResult, .criticalVitals,
     ]
 }
 
 extension CairnNode {
+    var alarms: Alarms { services[Alarms.self] }
     var criticalResults: CriticalResults { services[CriticalResults.self] }
     var resultNotices: ResultNotices { services[ResultNotices.self] }
 }

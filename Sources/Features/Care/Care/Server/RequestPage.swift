@@ -43,7 +43,9 @@ extension CareHandler {
             attachments.append(
                 WorkItem(
                     record.reading.title, path: "/patients/\(patient.id)#\(record.reference)",
-                    detail: line(record.reading.finding, LocalTime.words(record.reading.time.start))
+                    detail: line(
+                        record.reading.finding, LocalTime.words(record.reading.time.start)),
+                    badge: ["AllergyIntolerance": "Allergy", "Condition": "Problem"][record.type]
                 ))
         }
         let sender = line(
@@ -167,6 +169,9 @@ extension CareHandler {
                 html.element("span", [("class", "badge urgent")], "Urgent")
             }
             html.paragraph(request.json["reasonCode"]?.concept ?? "", style: "typed")
+            for note in request.json.items("note") {
+                html.paragraph(note["text"]?.string ?? "", style: "typed")
+            }
         }
     }
 

@@ -81,21 +81,35 @@ struct TestCatalogueCommand: ParsableCommand {
     private static func check(_ file: String, savingTo path: String?, _ output: OutputOptions)
         throws
     {
+        var (changes, warnings) = ([String](), [String]())
         let catalogue = try CommandFailure.telling {
             let bytes = try FileSystem.read(file, limitBytes: CatalogueFile.bytesMax)
             let catalogue = try CatalogueFile.read(bytes, named: file)
-            if let path { try FileSystem.write(bytes, to: path, mode: 0o644) }
+            guard let path else { return catalogue }
+            do {
+                let difference = CatalogueChanges(
+                    from: try CatalogueStore.read(path), to: catalogue)
+                (changes, warnings) = (difference.changes, difference.warnings)
+            } catch {
+                warnings = ["the previous catalogue cannot be read, so no limits were compared"]
+            }
+            try FileSystem.write(bytes, to: path, mode: 0o644)
             return catalogue
         }
         let tests = catalogue.entries.count
         let analytes = Set(catalogue.analytes.values.map(\.code)).count
         guard output.json else {
+            for change in changes { Output.line(change) }
+            for warning in warnings { Output.error("warning: \(warning)\n") }
             return Output.line(
                 "\(path == nil ? "Valid" : "Imported"): \(catalogue.source). "
                     + "Orderable tests: \(tests). Measurements: \(analytes).")
         }
         Output.json(
-            JSONObject(["source": catalogue.source, "tests": tests, "measurements": analytes])
-                .bytes)
+            JSONObject([
+                "source": catalogue.source, "tests": tests, "measurements": analytes,
+                "changes": changes, "warnings": warnings,
+            ])
+            .bytes)
     }
 }

@@ -21,13 +21,14 @@ struct ResultAcknowledgement: PatientRecordValue {
 ///
 /// Like `ResultTracker`, it sifts as the node. What it finds is read through the caller's reader.
 final class CriticalResults: ResultSource {
-    private struct Facts: Sendable {
+    struct Facts: Sendable {
         /// Of the Patient whose age and sex were used.
         let patientID: String?
         let patientVersion: UInt32?
         let isCritical: Bool
         /// What was measured; `nil` if it is withdrawn or has no value.
         let test: String?
+        let signs: VitalSet.Signs
     }
 
     /// `Unacknowledged`, before anything is opened for the caller.
@@ -43,10 +44,10 @@ final class CriticalResults: ResultSource {
     private static let historyMs = Duration.days(30).signedMs
     /// Some tens of megabytes.
     private static let factsMax = 200_000
-    private static let vitalSigns = IndexClause.codes("category", ["vital-signs"])
+    static let vitalSigns = IndexClause.codes("category", ["vital-signs"])
 
     let acknowledgements: PatientRecordStore<ResultAcknowledgement>
-    private let access: AccessControl
+    let access: AccessControl
     /// By the locator of a version, so that it is opened once.
     private let known = Mutex((catalogue: Digest.zero, facts: [Identifier: Facts]()))
 
@@ -82,14 +83,25 @@ final class CriticalResults: ResultSource {
 
     /// This member's recent ones that are on no doctor's or nurse's own list, also those
     /// that a correction has made harmless: somebody may have acted on the first value.
-    func withoutRequester(_ reader: RecordReader) async throws -> Sifted {
+    ///
+    /// - Parameters:
+    ///   - reader: `nil` to search as the node.
+    ///   - known: records to check even if they are no longer among the newest.
+    func withoutRequester(_ reader: RecordReader?, including known: [Identifier] = []) async throws
+        -> Sifted
+    {
         let recent = DateMatch.within(days: Self.recentDays, of: access.clock())
         let clauses: [IndexClause] = [
             .lastUpdated(anyOf: [recent]), CopyMark.absent,
             .not(.date(parameter: "date", anyOf: [.before(recent.lowMs - Self.historyMs)])),
         ]
-        let found = try ResultPart.types.map {
-            try newest($0, clauses + [.not(Self.vitalSigns)], reader)
+        let found = try ResultPart.types.map { type in
+            let clauses =
+                clauses + [.not(type == "Observation" ? Self.anyVitalSign : Self.vitalSigns)]
+            let latest = try newest(type, clauses, reader)
+            guard latest.count == Self.siftedMax, !known.isEmpty else { return latest }
+            let displaced = Array(Set(known).subtracting(latest.map(\.row.record)))
+            return try latest + newest(type, clauses + [.record(anyOf: displaced)], reader)
         }
         let revised = try found.joined().filter {
             try $0.row.version > 1 && wasAcknowledged($0.row)
@@ -107,14 +119,17 @@ final class CriticalResults: ResultSource {
         try !acknowledgements.rows(withKey: "\(row.record)").isEmpty
     }
 
-    private func newest(_ type: String, _ clauses: [IndexClause], _ reader: RecordReader) throws
+    func newest(_ type: String, _ clauses: [IndexClause], _ reader: RecordReader?) throws
         -> [FoundRecord]
     {
-        try reader.find(type, clauses, sort: .lastUpdatedDescending, limit: Self.siftedMax)
+        let query = IndexQuery(
+            type: type, clauses: clauses, sort: .lastUpdatedDescending, limit: Self.siftedMax)
+        return try reader?.find(type, clauses, sort: .lastUpdatedDescending, limit: Self.siftedMax)
+            ?? access.records.index.rows(query, in: .whole)
     }
 
     private func unacknowledged(
-        among found: [[FoundRecord]], and revised: [FoundRecord] = [], _ reader: RecordReader,
+        among found: [[FoundRecord]], and revised: [FoundRecord] = [], _ reader: RecordReader?,
         where counts: (Order) async throws -> Bool
     ) async throws -> Sifted {
         var (all, parser) = ([(found: FoundRecord, path: String)](), ResultParser(access))
@@ -151,7 +166,7 @@ final class CriticalResults: ResultSource {
     }
 
     /// The visible order for a test that a result, or its report, answers.
-    func order(of part: ResultPart, _ reader: RecordReader) async throws -> Order? {
+    func order(of part: ResultPart, _ reader: RecordReader?) async throws -> Order? {
         var ids = part.orderIDs
         if !part.isReport {
             let value = ReferenceMatch(type: "Observation", id: part.stored.row.fhirID)
@@ -161,7 +176,11 @@ final class CriticalResults: ResultSource {
                 of: reports.filter { $0.data.subject == part.stored.sidecar.patient })
         }
         for id in ids {
-            guard let found = try reader.referenced(type: "ServiceRequest", id: id),
+            let found =
+                if let reader { try reader.referenced(type: "ServiceRequest", id: id) } else {
+                    try access.records.index.found(type: "ServiceRequest", fhirID: id)
+                }
+            guard let found, !found.row.deleted,
                 let stored = try await access.records.open([found.row], isDecided: true).first
             else { continue }
             let order = try Order(stored, access.testCatalogue)
@@ -170,13 +189,11 @@ final class CriticalResults: ResultSource {
         return nil
     }
 
-    /// The critical ones, the newest first.
-    private func sift(
-        _ found: [FoundRecord], _ parser: inout ResultParser,
+    /// By locator.
+    func facts(
+        of found: [FoundRecord], _ parser: inout ResultParser,
         _ open: (VersionRow) async throws -> StoredVersion?
-    ) async throws
-        -> [FoundRecord]
-    {
+    ) async throws -> [Identifier: Facts] {
         let digest = parser.catalogue.digest
         var facts = known.withLock { known in
             if known.catalogue != digest || known.facts.count > Self.factsMax {
@@ -199,10 +216,20 @@ final class CriticalResults: ResultSource {
                 patientID: part.patientID,
                 patientVersion: try parser.row(ofPatient: part.patientID)?.version,
                 isCritical: part.isCritical && !part.isPlaceholder,
-                test: isResult ? part.resource.codes("code").first : nil)
+                test: isResult ? part.resource.codes("code").first : nil,
+                signs: VitalSet.Signs(part, parser.catalogue))
             facts[row.locator] = new
             known.withLock { if $0.catalogue == digest { $0.facts[row.locator] = new } }
         }
+        return facts
+    }
+
+    /// The critical ones, the newest first.
+    private func sift(
+        _ found: [FoundRecord], _ parser: inout ResultParser,
+        _ open: (VersionRow) async throws -> StoredVersion?
+    ) async throws -> [FoundRecord] {
+        let facts = try await facts(of: found, &parser, open)
         var latestMs = [Identifier?: [String: Int64]]()
         return found.sorted { $0.data.dataMs > $1.data.dataMs }.filter { one in
             guard let facts = facts[one.row.locator] else { return false }
@@ -218,7 +245,7 @@ final class CriticalResults: ResultSource {
 }
 
 extension DateMatch {
-    fileprivate static func before(_ ms: Int64) -> DateMatch {
+    static func before(_ ms: Int64) -> DateMatch {
         DateMatch(.endsBefore, lowMs: ms, highMs: ms)
     }
 }

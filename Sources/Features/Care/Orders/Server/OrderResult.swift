@@ -7,6 +7,7 @@ struct ResultPart {
     /// Its gravest flag: the sender's, or else by the ranges.
     let flag: Flag?
     let interpretation: Interpretation
+    let subject: RangeSubject
 
     static let types = ["DiagnosticReport", "Observation"]
     /// The statuses of a result that changed after it was final.

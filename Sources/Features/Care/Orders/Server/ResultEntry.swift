@@ -188,6 +188,14 @@ struct ResultEntry {
             }
             all.append((analyte.code, members, flag?.isCritical == true))
         }
+        // The checks that depend on pregnancy read Observations, not a report's conclusion.
+        if let test = order.entry, analytes.isEmpty, Pregnancy.observationCodes.contains(test.code)
+        {
+            let members = observation(test.code, test.name).adding([
+                "valueString": values["conclusion"]
+            ])
+            all.append((test.code, members, false))
+        }
         if department == .radiology, let findings = values["findings"] {
             let members = observation(Self.findingsCode, "Findings").adding([
                 "valueString": findings

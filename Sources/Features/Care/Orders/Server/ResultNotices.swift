@@ -14,7 +14,12 @@ extension Notice.Kind {
         "unrequested-critical-result", isAwaited: true,
         headline: "A critical result without a requester, or its correction, awaits a doctor"
     ) { "a critical result without a requester awaits a doctor in the console: /results/\($0)" }
-    /// Somebody for whom one is responsible has left a critical result: the order's record id.
+    /// For the responsible doctors: the `Type/id` of a set's gravest Observation.
+    static let criticalVitals = Notice.Kind(
+        "critical-vital-signs", isAwaited: true, headline: "Critical vital signs await a doctor"
+    ) { "critical vital signs await a doctor in the console: /results/\($0)" }
+    /// Somebody for whom one is responsible has left a critical result: the record id of its
+    /// order or, without one, its own.
     static let resultEscalated = Notice.Kind(
         "result-escalated", isAwaited: true,
         headline: "A colleague has not acknowledged a critical result"
@@ -39,9 +44,9 @@ final class ResultNotices: RecordNoticeSource {
     /// Until a critical result goes to the supervisors, and again until it goes to the heads.
     static let escalationMs = Duration.minutes(30).ms
     /// Between two looks for people to mail.
-    private static let mailPauseMs: UInt64 = 10_000
+    static let mailPauseMs: UInt64 = 10_000
     /// In one inbox: an import may name one requester thousands of times.
-    fileprivate static let noticesMax = 200
+    static let noticesMax = 200
 
     let tracker: ResultTracker
     /// Kept in memory alone: a restart repeats the mails about what is still unacknowledged.

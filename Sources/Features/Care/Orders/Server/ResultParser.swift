@@ -32,7 +32,8 @@ struct ResultParser {
         let subject = RangeSubject(row.flatMap { patients[$0] }, of: resource)
         let (flag, interpretation) = catalogue.assess(resource, subject)
         return ResultPart(
-            stored: stored, resource: resource, flag: flag, interpretation: interpretation)
+            stored: stored, resource: resource, flag: flag, interpretation: interpretation,
+            subject: subject)
     }
 }
 

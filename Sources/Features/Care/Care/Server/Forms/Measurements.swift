@@ -25,6 +25,7 @@ private struct VitalSign {
         VitalSign("breathing", "Respiratory rate", "9279-1", "/min"),
         VitalSign("temperature", "Temperature", "8310-5", "°C", ucum: "Cel"),
         VitalSign("saturation", "Oxygen saturation", "2708-6", "%"),
+        VitalSign("oxygen", "Oxygen flow", "3151-8", "L/min"),
         VitalSign("weight", "Weight", "29463-7", "kg"),
         VitalSign("height", "Height", "8302-2", "cm"),
     ]
@@ -85,6 +86,14 @@ private struct Scale {
                 "In bed or a chair for over half the day", "Needs full care",
             ]),
     ]
+    /// ACVPU, as NEWS2 uses it.
+    static let consciousness = Scale(
+        name: "consciousness", label: "Consciousness", loinc: "67775-7", lowest: 0,
+        grades: [
+            "Awake and alert", "New confusion", "Responds to voice", "Responds to pain",
+            "Unresponsive",
+        ],
+        concepts: ["248234008", "130987000", "300202002", "450847001", "422768004"])
     static let glasgow = [
         Scale(
             name: "eyes", label: "Eye opening", loinc: "9267-6", lowest: 1,
@@ -136,7 +145,7 @@ extension EntryForm {
                 Field(
                     $0.name, translatedTerm($0.label), .number(VitalSign.numbers, unit: $0.unit),
                     hint: plausibility.gap($0.loinc, unit: $0.ucum, at: chart.handler.now) ?? "")
-            } + [.time(localized("Measured"))]
+            } + [Scale.consciousness.field(), .time(localized("Measured"))]
         },
         entries: { chart, values in
             let pressure = try panel(
@@ -145,7 +154,10 @@ extension EntryForm {
             let meta = JSONObject([
                 "profile": ["http://hl7.org/fhir/StructureDefinition/vitalsigns"]
             ])
-            let signs = [pressure] + VitalSign.single.map { $0.members(values) }
+            let signs =
+                [pressure] + VitalSign.single.map { $0.members(values) } + [
+                    Scale.consciousness.members(values)
+                ]
             try await chart.compareWeight(values)
             return try chart.observations(
                 "vital-signs", signs.map { $0?.adding(["meta": meta]) }, values)

@@ -64,8 +64,20 @@ extension EntryForm {
                 let attachable = try await chart.attachable()
                 let attachments = Field(
                     "attachments", localized("Attachments"), .checkboxes(attachable),
+                    hint: isReferral
+                        ? ""
+                        : localized(
+                            "The latest records kept here. Name any medication in the text above."))
+                let summary = Field(
+                    "withoutSummary", localized("Leave out allergies, medicines and problems"),
+                    .checkbox,
                     hint: localized(
-                        "The latest records kept here. Name any medication in the text above."))
+                        """
+                        Otherwise the current ones are sent, except sensitive records and other \
+                        members' records.
+                        """))
+                let extras =
+                    (isReferral ? [summary] : []) + (attachable.isEmpty ? [] : [attachments])
                 return [
                     Field(
                         "to", isReferral ? localized("Refer to") : localized("Specialists"),
@@ -80,7 +92,7 @@ extension EntryForm {
                         "question", isReferral ? localized("Reason") : localized("Question"),
                         .lines, isRequired: true),
                     Field("urgent", localized("Urgent"), .checkbox),
-                ] + (attachable.isEmpty ? [] : [attachments])
+                ] + extras
             },
             entries: { chart, values in
                 guard values.list("to").count <= specialistsMax else {
@@ -134,6 +146,33 @@ extension Chart {
         return options
     }
 
+    /// The current allergies and problems as attachments, and the medicines as text, because a
+    /// prescription cannot be attached.
+    private func summary() async throws -> (references: [String], note: String?) {
+        func isShareable(_ stored: StoredVersion) throws -> Bool {
+            try stored.sidecar.origin == nil
+                && handler.records.index.found(record: stored.row.record)?.data.sensitivity.isEmpty
+                    == true
+        }
+        var references = [String]()
+        for type in ["AllergyIntolerance", "Condition"] {
+            references += try await handler.ownRecords(
+                type, of: patient, [("_sort", "-_lastUpdated")]
+            )
+            .filter {
+                try ClinicalState($0.json, nowMs: handler.nowMs).isCurrent && isShareable($0.stored)
+            }.map(\.reference)
+        }
+        let list = try await MedicationList(of: patient.stored.row.record, in: handler.reader)
+        guard list.unread.isEmpty else { throw CareHandler.unreadable }
+        let medicines = try list.current.filter { try isShareable($0.stored) }.map {
+            line($0.title, $0.detail)
+        }
+        let lines = ["Current medicines:"] + (medicines.isEmpty ? ["None listed."] : medicines)
+        let caveat = "Sensitive records and other members' records are not included by default."
+        return (references, (lines + [caveat]).joined(separator: "\n"))
+    }
+
     /// One ServiceRequest for each recipient, so that none learns of another's answer.
     fileprivate func requests(_ kind: RequestKind, _ values: FormValues) async throws
         -> [JSONObject]
@@ -141,6 +180,10 @@ extension Chart {
         var random = SystemRandomNumberGenerator()
         let requisition = JSONObject.identifier(
             "urn:cairn:requisition", "\(Identifier(using: &random))")
+        let hasSummary = kind == .referral && values["withoutSummary"] == nil
+        let summary = hasSummary ? try await summary() : (references: [], note: nil)
+        let chosen = values.list("attachments")
+        let attachments = chosen + summary.references.filter { !chosen.contains($0) }
         var entries: [JSONObject] = []
         var organizations: [Identifier: JSONObject] = [:]
         for to in try await recipients(kind) where values.list("to").contains(to.option.value) {
@@ -167,9 +210,8 @@ extension Chart {
                         "requester": author,
                         "performer": [doctor, organizations[to.member]].compactMap { $0 },
                         "reasonCode": JSONObject.texts(values["question"]),
-                        "supportingInfo": values.list("attachments").map {
-                            JSONObject.reference($0)
-                        },
+                        "supportingInfo": attachments.map { JSONObject.reference($0) },
+                        "note": JSONObject.texts(summary.note),
                     ]))
         }
         return entries

@@ -131,6 +131,13 @@ struct InboxLine {
     /// What shows or answers it where no page does.
     var command: String?
 
+    /// The kinds that mean danger to a patient, which lead the inbox in this order.
+    private static let urgent = [
+        "critical-vital-signs", "device-alert", "critical-result", "unrequested-critical-result",
+        "result-escalated",
+    ]
+
+    private var rank: Int { Self.urgent.firstIndex(of: kind.rawValue) ?? .max }
     var isBreakGlass: Bool { BreakGlassFeature.noticeKinds.contains(kind) }
 
     /// What takes an answer comes first, each by itself. Of the rest there may be hundreds.
@@ -165,7 +172,7 @@ struct InboxLine {
                 told.append(line)
             }
         }
-        return awaited + told
+        return awaited.sorted { $0.rank < $1.rank } + told
     }
 
     func write(to html: inout HTML) {

@@ -3,7 +3,7 @@ import CairnKit
 /// Something that is measured: a laboratory value, a vital sign or a score.
 struct Analyte: Sendable {
     /// A value outside of these is abnormal, critical, to be confirmed, or refused.
-    enum Limit: String, Sendable {
+    enum Limit: String, Sendable, CaseIterable {
         case reference, critical, plausible, possible
     }
 
@@ -77,16 +77,21 @@ struct Analyte: Sendable {
         ucum != "Cel" && factors.values.allSatisfy { $0 == 1 } ? Scale(analyte: self) : nil
     }
 
+    /// A patient of each sex at each age at which a range begins or ends.
+    var boundarySubjects: [RangeSubject] {
+        let ages = rules.values.joined().flatMap { [$0.days?.lowerBound, $0.days?.upperBound] }
+        return Set(ages).flatMap { age in
+            ["female", "male", nil].map { RangeSubject(sex: $0, days: age.map { $0...$0 }) }
+        }
+    }
+
     /// Two ranges of which the first should lie within the second, and for somebody does not.
     var contradiction: (Limit, Limit)? {
         let nested: [(Limit, Limit)] = [
             (.reference, .critical), (.reference, .plausible), (.reference, .possible),
             (.critical, .possible), (.plausible, .possible),
         ]
-        let ages = rules.values.joined().flatMap { [$0.days?.lowerBound, $0.days?.upperBound] }
-        let subjects = Set(ages).flatMap { age in
-            ["female", "male", nil].map { RangeSubject(sex: $0, days: age.map { $0...$0 }) }
-        }
+        let subjects = boundarySubjects
         return nested.first { inner, outer in
             subjects.contains { subject in
                 guard let inner = rule(inner, subject)?.range,

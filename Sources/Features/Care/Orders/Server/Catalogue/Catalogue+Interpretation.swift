@@ -90,9 +90,11 @@ extension Catalogue: ObservationInterpreter {
         return flag == .low || flag == .high
     }
 
+    static let pressureCodes = ["85354-9", "55284-4", "35094-2"]
+
     /// Of a blood pressure in one value, as HL7 v2 often has it: the text or the ratio "120/80".
-    private func pressureFlag(of element: JSONView, _ subject: RangeSubject) -> Flag? {
-        guard element["code"]?.hasCode(["85354-9", "55284-4", "35094-2"]) == true else {
+    static func pressureHalves(of element: JSONView) -> [(value: MeasuredValue, rest: String)]? {
+        guard element["code"]?.hasCode(Set(pressureCodes)) == true else {
             return nil
         }
         let ratio = ["numerator", "denominator"].compactMap {
@@ -100,7 +102,11 @@ extension Catalogue: ObservationInterpreter {
         }.map { "\($0.comparator ?? "")\($0.digits ?? "") \($0.code ?? $0.unit ?? "")" }
         let texts = element["valueString"]?.string?.split(separator: "/").map(String.init) ?? ratio
         let halves = texts.compactMap(MeasuredValue.leading)
-        guard texts.count == 2, halves.count == 2 else { return nil }
+        return texts.count == 2 && halves.count == 2 ? halves : nil
+    }
+
+    private func pressureFlag(of element: JSONView, _ subject: RangeSubject) -> Flag? {
+        guard let halves = Self.pressureHalves(of: element) else { return nil }
         let units = Analyte.folded(halves.map(\.rest))
         let flags = zip(Plausibility.pressures, halves.map(\.value)).map { code, value -> Flag? in
             let stated = analytes[code]?.scale(units)

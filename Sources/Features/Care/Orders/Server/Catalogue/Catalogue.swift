@@ -50,6 +50,8 @@ struct Catalogue: Sendable {
     var analytes: [String: Analyte] = [:]
     /// By the `words` of each of their names.
     var named: [Set<Substring>: Analyte] = [:]
+    /// By code: the keys and values of each section, and its `name`.
+    var definitions: [String: [String: String]] = [:]
 
     private static let fillers: Set<Substring> = [
         "serum", "plasma", "blood", "whole", "venous", "level", "specimen", "in", "or", "s", "p",

@@ -9,6 +9,7 @@ struct CatalogueFile {
         var department: Department?
         var repeatDays: Int?
         var lists: [String: [String]] = [:]
+        var items: [String: [String]] = [:]
     }
 
     /// Room for some ten thousand tests.
@@ -49,7 +50,7 @@ struct CatalogueFile {
     }
 
     private mutating func read(line text: String) throws {
-        guard !text.isEmpty, !text.hasPrefix("#") else { return }
+        guard !text.isEmpty, !text.hasPrefix("#"), !text.hasPrefix("//") else { return }
         guard text.utf8.count <= Self.lineBytesMax,
             text.utf8.allSatisfy({ $0 >= 0x20 || $0 == 0x09 })
         else { throw fault("use at most \(Self.lineBytesMax) bytes, and no control characters") }
@@ -58,30 +59,57 @@ struct CatalogueFile {
             .split(separator: isHeading ? "]" : "=", maxSplits: 1).map(\.stripped)
         guard parts.count == 2 else { throw fault("expected `[CODE] Name` or `key = value`") }
         let key = parts[0].lowercased()
+        let isName = isHeading || ["source", "synonyms", "performers", "other codes"].contains(key)
+        let value = Self.uncommented(parts[1], isName: isName)
         if isHeading {
-            let analyte = Analyte(code: try loinc(key), name: parts[1])
+            let analyte = Analyte(code: try loinc(key), name: Self.unquoted(value))
             sections.append(Section(line: line, analyte: analyte))
         } else if var section = sections.popLast() {
-            try set(key, parts[1], in: &section)
+            try set(key, value, in: &section)
             sections.append(section)
         } else {
             guard key == "source", source == nil else {
                 throw fault("expected one `source = …`, then `[CODE] Name`")
             }
-            source = parts[1]
+            source = Self.unquoted(value)
         }
     }
 
+    /// Keeps the `#` of names and units such as "NEUT#", "Lab #2" and "#/uL".
+    private static func uncommented(_ text: String, isName: Bool) -> String {
+        guard text.contains("#") || text.contains("//") else { return text }
+        let comment = isName ? /\s(?:#(?![\d;]|$)|\/\/)/ : /#(?![\/}])|\s\/\//
+        return text[..<(text.firstMatch(of: comment)?.range.lowerBound ?? text.endIndex)].stripped
+    }
+
+    private static func unquoted(_ text: String) -> String {
+        let (quotes, inner) = ("\"'“”‘’`", text.dropFirst().dropLast())
+        let isQuoted =
+            text.count > 1 && (text.prefix(1) + text.suffix(1)).allSatisfy(quotes.contains)
+        return isQuoted && !inner.contains(text.suffix(1)) ? inner.stripped : text
+    }
+
     private func set(_ key: String, _ value: String, in section: inout Section) throws {
-        let items = value.split(separator: ";").map(\.stripped).filter { !$0.isEmpty }
+        let items = Self.unquoted(value).split(separator: ";").map { Self.unquoted($0.stripped) }
+            .filter { !$0.isEmpty }
         guard !items.isEmpty else { throw fault("\(key) has no value") }
+        section.items[key, default: []] += items
+        let value = items.joined(separator: "; ")
         if let kind = Analyte.Limit(rawValue: key) {
             for item in items { try add(item, to: &section.analyte.rules[kind, default: []]) }
             return
         }
         guard section.keys.insert(key).inserted else { throw fault("\(key) is given twice") }
         switch key {
-        case "unit": section.analyte.unit = value
+        case "unit":
+            guard items.count == 1, !value.contains(", "), !value.contains("\"") else {
+                throw fault("expected one unit, such as mmol/L; list more under `other units`")
+            }
+            section.analyte.unit = value
+            // Results do not repeat a remark such as "(SI)".
+            if let remark = value.firstRange(of: " (") {
+                section.analyte.factors[Analyte.folded(String(value[..<remark.lowerBound]))] = 1
+            }
         case "ucum": section.analyte.ucum = value
         case "other units":
             for item in items {
@@ -89,7 +117,7 @@ struct CatalogueFile {
                 guard parts.count == 2, let factor = Double(plain: parts[1]), factor > 0 else {
                     throw fault("\"\(item)\" is not a unit with its factor, such as g/L: 0.1")
                 }
-                section.analyte.factors[Analyte.folded(parts[0])] = factor
+                section.analyte.factors[Analyte.folded(Self.unquoted(parts[0]))] = factor
             }
         case "department":
             section.department = Department(rawValue: value.lowercased())
@@ -146,6 +174,9 @@ struct CatalogueFile {
     }
 
     private static func range(_ text: String, _ number: (String) -> Double?) -> ValueRange? {
+        let text =
+            text.contains("..")
+            ? text : text.replacing(/([\ddmy])\s*(?:-|–|to)\s*(?=\d)/) { "\($0.1).." }
         let ends = text.split(separator: "..", omittingEmptySubsequences: false).map(\.stripped)
         guard ends.count == 2, ends != ["", ""],
             ends.allSatisfy({ $0.isEmpty || number($0) != nil })
@@ -175,6 +206,8 @@ struct CatalogueFile {
             for name in codes + names where !taken.insert(name.lowercased()).inserted {
                 throw fault("\"\(name)\" is used twice")
             }
+            catalogue.definitions[codes[0]] = section.items.mapValues { $0.joined(separator: "; ") }
+            catalogue.definitions[codes[0]]?["name"] = section.analyte.name
             guard let analyte = try analyte(section) else { continue }
             for code in codes { catalogue.analytes[code] = analyte }
             for words in names.map(Catalogue.words) where !words.isEmpty {

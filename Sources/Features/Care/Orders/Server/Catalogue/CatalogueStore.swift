@@ -52,7 +52,7 @@ final class CatalogueStore: HealthSource, TermSource {
         return [inode, status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec]
     }
 
-    private static func read(_ path: String) throws -> Catalogue {
+    static func read(_ path: String) throws -> Catalogue {
         try FileSystem.readIfPresent(path, limitBytes: CatalogueFile.bytesMax)
             .map { try CatalogueFile.read($0, named: path) } ?? starter.get()
     }

@@ -23,10 +23,16 @@ extension OrdersFeature: PageContributor {
         case .home: return try await OrderHandler(context).home()
         case .patient(let patient) where isTreating:
             let items = try await OrderHandler(context).openOrders(ofPatient: patient.row.fhirID)
-            guard !items.isEmpty else { return nil }
+            let warnings = try await OrderHandler(context).earlyWarnings(of: patient)
+            guard !items.isEmpty || !warnings.isEmpty else { return nil }
             return { html in
                 html.styleSheet("orders.css")
-                html.section(localized("Open orders"), id: "open-orders", listing: items)
+                if !warnings.isEmpty {
+                    html.section(localized("Early warning"), id: "early-warning", listing: warnings)
+                }
+                if !items.isEmpty {
+                    html.section(localized("Open orders"), id: "open-orders", listing: items)
+                }
             }
         case .record(let stored, _) where isTreating:
             guard let path = try await OrderHandler(context).orderPath(of: stored) else {
@@ -54,6 +60,11 @@ extension OrdersFeature: ChartContributor {
 extension OrderHandler {
     fileprivate func home() async throws -> PageSection? {
         var sections = [PageSection]()
+        let vitals = try await lines(
+            of: node.alarms.vitals(for: reader, atMs: reader.access.clock()))
+        if !vitals.isEmpty {
+            sections.append { $0.section("Critical vital signs", id: "alarms", listing: vitals) }
+        }
         let escalated = try await escalations()
         if !escalated.isEmpty {
             sections.append { html in

@@ -68,12 +68,13 @@ extension OrderHandler {
                     order?.title ?? "Critical result", path: order?.path, detail: detail,
                     badge: "Not acknowledged", isUrgent: true))
         }
-        return items
+        return try await items
+            + lines(of: node.alarms.escalated(to: caller, atMs: reader.access.clock()))
     }
 
     static func escalationList(_ items: [WorkItem], _ html: inout HTML) {
         if !items.isEmpty {
-            html.paragraph("Reach the requester, or whoever covers for them, now.", style: "quiet")
+            html.paragraph("Reach the doctor, or whoever covers for them, now.", style: "quiet")
         }
         let minutes = Duration.milliseconds(ResultNotices.escalationMs).wholeMinutes
         html.limitedList(

@@ -5,7 +5,10 @@ extension OrderHandler {
     /// GET /results/{type}/{id}
     func resultPage() async throws -> Response {
         let (part, order) = try await namedResult()
-        let values = try await reader.orders.values(part.valueIDs, of: part)
+        let (set, others) = try await vitalSet(of: part)
+        let values = try await reader.orders.values(part.valueIDs, of: part) + others
+        let isAlarm = set?.pending.contains { $0.row.record == part.stored.row.record } == true
+        let (score, seen) = (try set?.score(for: reader), Self.seen([part] + others))
         let entries = try await node.criticalResults.acknowledgements
             .all(withKey: "\(part.stored.row.record)").map(\.value)
         var all = [(name: String, atMs: Int64)]()
@@ -14,8 +17,9 @@ extension OrderHandler {
             all.append((try await name(ofPerson: person) ?? "person \(person)", entry.atMs))
         }
         let isPending =
-            order == nil && (part.isCritical || !entries.isEmpty)
-            && !entries.contains { $0.version == part.key }
+            isAlarm
+            || order == nil && (part.isCritical || !entries.isEmpty)
+                && !entries.contains { $0.version == part.key }
         let (isDoctor, label) = (caller.holds(.practitioner), catalogue.label)
         let source = [
             part.resource.clinicalDate.map { FHIRTime.words($0.text) },
@@ -23,16 +27,19 @@ extension OrderHandler {
         ]
         return await page(title: part.title) { html in
             html.styleSheet("orders.css")
-            if isPending, part.isCritical {
+            if isPending, part.isCritical || isAlarm {
                 html.criticalAlert(isDoctor ? nil : "Tell a doctor now.")
             }
             html.element("section", [("class", "part result"), ("id", "result")]) { html in
                 html.paragraph(source.compactMap { $0 }.joined(separator: " · "), style: "quiet")
                 html.parts([part] + values, label: label)
+                if let score {
+                    html.paragraph("\(score). Not clinically validated.", style: "quiet")
+                }
                 if isPending, isDoctor {
                     html.postButton(
                         "Acknowledge", action: part.path + "/acknowledge",
-                        values: ["seen": part.key], isPrimary: true)
+                        values: ["seen": seen], isPrimary: true)
                 }
             }
             if !all.isEmpty { html.acknowledgements(all, isPending: isPending) }
@@ -45,16 +52,34 @@ extension OrderHandler {
         let values = try await FormValues(call)
         let (part, order) = try await namedResult()
         let isDue = try part.isCritical || node.criticalResults.wasAcknowledged(part.stored.row)
-        guard values["seen"] == part.key, order == nil, isDue else {
+        let (set, others) = try await vitalSet(of: part)
+        let isAlarm = set?.pending.isEmpty == false
+        guard values["seen"] == Self.seen([part] + others), isAlarm || order == nil && isDue else {
             throw NodeError(
                 .conflict, "this result has changed, has an order, or is not critical",
                 hint: "reload the page and review it")
         }
-        let new = ResultAcknowledgement(
-            record: "\(part.stored.row.record)", version: part.key, person: "\(caller.person)",
-            atMs: nowMs)
-        try await node.criticalResults.acknowledgements.update(part.key) { $0 == nil ? new : nil }
+        for part in [part] + others {
+            let new = ResultAcknowledgement(
+                record: "\(part.stored.row.record)", version: part.key, person: "\(caller.person)",
+                atMs: nowMs)
+            try await node.criticalResults.acknowledgements.update(part.key) {
+                $0 == nil ? new : nil
+            }
+        }
         return .saved(next: part.path)
+    }
+
+    /// The set that a vital sign belongs to, and its other values that the caller may read.
+    private func vitalSet(of part: ResultPart) async throws -> (VitalSet?, [ResultPart]) {
+        let record = part.stored.row.record
+        let set = try await node.criticalResults.vitalSets(of: part.stored.sidecar.patient)
+            .first { $0.records.contains { $0.row.record == record } }
+        return (set, try await readableParts(set?.records.filter { $0.row.record != record } ?? []))
+    }
+
+    private static func seen(_ parts: [ResultPart]) -> String {
+        parts.map(\.key).joined(separator: ",")
     }
 
     /// The result in the path, and this member's order for it.

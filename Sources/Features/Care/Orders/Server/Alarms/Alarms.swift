@@ -1,0 +1,170 @@
+import CairnKit
+
+/// A critical set of vital signs, or a critical result without an order, that awaits a doctor.
+struct Alarm: Sendable {
+    /// The result, or the gravest of the set.
+    let found: FoundRecord
+    let set: VitalSet?
+    let sinceMs: UInt64
+    /// The responsible doctors who may read it.
+    let doctors: Set<Identifier>
+    /// To whom it escalates, and when.
+    let superiors: [Identifier: UInt64]
+
+    /// When it reaches a doctor who may read it.
+    func dueMs(for doctor: Identifier) -> UInt64 {
+        sinceMs + (doctors.isEmpty || doctors.contains(doctor) ? 0 : ResultNotices.escalationMs)
+    }
+}
+
+/// Routes and escalates alarms. They follow from the records, so no way of writing bypasses them,
+/// and no write waits for them.
+final class Alarms: RecordNoticeSource {
+    /// A slower search is reused for a multiple of the excess, to bound its share of a core.
+    private static let quickSearch = Duration.milliseconds(50)
+    private static let reuseFactor = 20
+    private static let openVisit = ["arrived", "triaged", "in-progress", "onleave"]
+
+    private let results: CriticalResults
+    private let last = Mutex((freshUntil: ContinuousClock.now, alarms: [Alarm]()))
+    private let turns = KeyedMutex()
+    /// Pairs of a person and a version's locator. A restart repeats the mails.
+    private let mailed = Mutex((atMs: UInt64(0), mails: Set<[Identifier]>()))
+
+    init(_ results: CriticalResults) { self.results = results }
+
+    private var access: AccessControl { results.access }
+
+    /// The critical vital signs that have reached the reader's caller.
+    func vitals(for reader: RecordReader, atMs nowMs: UInt64) async throws -> [Alarm] {
+        let caller = reader.request.caller
+        guard caller.holds(.practitioner) else { return [] }
+        return try await pending().filter {
+            try $0.set != nil && $0.dueMs(for: caller.person) <= max(nowMs, $0.sinceMs)
+                && reader.mayRead($0.found)
+        }
+    }
+
+    func escalated(to caller: Caller, atMs nowMs: UInt64) async throws -> [Alarm] {
+        guard try access.isSuperior(caller.person) else { return [] }
+        return try await pending().filter { $0.superiors[caller.person, default: .max] <= nowMs }
+    }
+
+    func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
+        let (caller, limit) = (reader.request.caller, ResultNotices.noticesMax)
+        let own = try await vitals(for: reader, atMs: nowMs).prefix(limit).map {
+            Notice(
+                kind: .criticalVitals, atMs: $0.dueMs(for: caller.person),
+                about: $0.found.row.reference)
+        }
+        let others = try await escalated(to: caller, atMs: nowMs).prefix(limit).map {
+            Notice(
+                kind: .resultEscalated, atMs: $0.superiors[caller.person] ?? nowMs,
+                about: "\($0.found.row.record)")
+        }
+        return own + others
+    }
+
+    func address(of notice: Notice) -> String? {
+        notice.kind == .criticalVitals ? "/results/\(notice.about)" : nil
+    }
+
+    func takeUrgentRecipients(atMs nowMs: UInt64) async throws -> Set<Identifier> {
+        let lastMs = mailed.withLock { $0.atMs }
+        guard nowMs >= lastMs + ResultNotices.mailPauseMs || nowMs < lastMs else { return [] }
+        let mails = try await pending().flatMap { alarm in
+            alarm.doctors.union(alarm.superiors.filter { $0.value <= nowMs }.keys)
+                .map { [$0, alarm.found.row.locator] }
+        }
+        return mailed.withLock { mailed in
+            defer { mailed = (nowMs, Set(mails)) }
+            return Set(Set(mails).subtracting(mailed.mails).compactMap(\.first))
+        }
+    }
+
+    /// The newest first.
+    private func pending() async throws -> [Alarm] {
+        let turn = await turns.take(["search"])
+        defer { turn.end() }
+        let (before, start) = (last.withLock { $0 }, ContinuousClock.now)
+        if start >= before.freshUntil {
+            let alarms = try await search(beside: before.alarms).sorted { $0.sinceMs > $1.sinceMs }
+            let excess = ContinuousClock.now - start - Self.quickSearch
+            last.withLock { $0 = (.now + excess * Self.reuseFactor, alarms) }
+        }
+        return try last.withLock { $0.alarms }.filter {
+            try results.acknowledgements.rows(withKey: ResultPart.key($0.found.row)).isEmpty
+        }
+    }
+
+    /// - Parameter known: are checked again, however many records were written since.
+    private func search(beside known: [Alarm]) async throws -> [Alarm] {
+        var all = [Alarm?]()
+        let suspected = try await results.vitalSets(where: []).filter {
+            $0.value.contains { $0.isUrgent || $0.isUrgentInPregnancy }
+        }
+        for subject in Set(suspected.keys).union(known.map(\.found.data.subject)) {
+            for set in try await results.vitalSets(of: subject) {
+                if let gravest = set.pending.first { all.append(try await alarm(gravest, set)) }
+            }
+        }
+        let unordered = await FailureLog.attempt("looking for critical results") {
+            try await results.withoutRequester(nil, including: known.map(\.found.row.record))
+                .results
+        }
+        // `ResultNotices` escalates those with an order.
+        for (found, path) in unordered ?? [] where path.hasPrefix("/results/") {
+            all.append(try await alarm(found, nil))
+        }
+        return all.compactMap(\.self)
+    }
+
+    private func alarm(_ found: FoundRecord, _ set: VitalSet?) async throws -> Alarm? {
+        guard let stored = await access.openedOrLogged(found.row) else { return nil }
+        if set == nil, try await !access.part(stored).isCritical { return nil }
+        let sinceMs = UInt64(
+            clamping: (set?.pending ?? [found]).map(\.row.lastUpdatedMs).max() ?? 0)
+        let doctors = try await responsibleDoctors(found)
+        // A path leaves out its own person, who may be the only head. The member's has all.
+        let paths = try access.escalationPaths(
+            of: doctors.union([stored.sidecar.author, access.member])
+        ).values
+        let (supervisors, step) = (paths.flatMap(\.supervisors), ResultNotices.escalationMs)
+        var superiors = [Identifier: UInt64]()
+        for head in paths.flatMap(\.heads) {
+            superiors[head] = sinceMs + (supervisors.isEmpty ? step : 2 * step)
+        }
+        for supervisor in supervisors { superiors[supervisor] = sinceMs + step }
+        return Alarm(
+            found: found, set: set, sinceMs: sinceMs, doctors: doctors, superiors: superiors)
+    }
+
+    /// The doctors of the patient's open visits, or else their general practitioners.
+    private func responsibleDoctors(_ found: FoundRecord) async throws -> Set<Identifier> {
+        guard let subject = found.data.subject else { return [] }
+        let about: [IndexClause] = [.subject(anyOf: [subject]), CopyMark.absent]
+        let visits = try await access.resources(
+            results.newest("Encounter", about + [.status(Self.openVisit)], nil))
+        let present = visits.flatMap { $0.items("participant") }.filter {
+            ($0.period("period")?.endMs ?? .max) >= found.row.lastUpdatedMs
+        }
+        let attending = try doctors(present.flatMap { $0.references("individual") }, reading: found)
+        guard attending.isEmpty else { return attending }
+        let patients = try await access.resources(results.newest("Patient", about, nil))
+        return try doctors(
+            patients.flatMap { $0.references("generalPractitioner") }, reading: found)
+    }
+
+    private func doctors(_ references: [ReferenceView], reading found: FoundRecord) throws -> Set<
+        Identifier
+    > {
+        let named = references.compactMap { $0.identifier?.value(in: Records.personSystem) }
+        let people = try references.flatMap {
+            try access.records.index.people(behind: $0.literal ?? "")
+        }
+        return try Set(people + named.compactMap { Identifier(hex: $0) }).filter {
+            guard let reader = try access.listener($0, .treat) else { return false }
+            return try reader.request.caller.holds(.practitioner) && reader.mayRead(found)
+        }
+    }
+}
