@@ -209,7 +209,8 @@ let features = [
         ],
         [.contract, .tests], settings: unoptimised),
     Feature(.pharmacy, "EPCIS", [.tests]),
-    Feature(.pharmacy, "Formulary", uses: ["Terminology"], [.assets, .tests]),
+    Feature(
+        .pharmacy, "Formulary", uses: ["SpreadsheetsParser", "Terminology"], [.assets, .tests]),
     Feature(
         .pharmacy, "Prescriptions",
         uses: [

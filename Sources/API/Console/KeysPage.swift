@@ -52,6 +52,7 @@ extension ConsoleHandler {
                         localized("Create a passkey"))
                 }
                 html.element("p", [("role", "status"), ("id", "state")], "")
+                html.element("p") { $0.link(localized("Report a stolen key"), "/stolen-keys") }
                 KeysPage.writeBrowserKey(&html)
                 KeysPage.write(applications, to: &html)
                 stamping.write(&html)

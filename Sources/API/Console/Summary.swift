@@ -123,7 +123,7 @@ struct Summary {
         var current = [Line]()
         let unread = try await each("AllergyIntolerance", patient, reader) { record in
             let (resource, reading) = (record.resource, record.reading)
-            let isOver = resource["clinicalStatus"]?.hasCode(["inactive", "resolved"]) == true
+            let isOver = !ClinicalState.isCurrent(allergy: resource)
             let ended = reading.mistake ?? (isOver ? reading.state : nil)
             let risk = resource["criticality"]?.string
             let isGrave = risk == "high" && ended == nil
@@ -165,8 +165,7 @@ struct Summary {
         var lines = [(key: String, line: Line)]()
         let unread = try await each("Condition", patient, reader) { record in
             let (resource, reading) = (record.resource, record.reading)
-            guard reading.mistake == nil, resource["abatementDateTime"] == nil,
-                resource["clinicalStatus"]?.hasCode(["inactive", "remission", "resolved"]) != true
+            guard ClinicalState(resource, nowMs: Int64(clamping: reader.records.clock())).isCurrent
             else { return }
             let hasOnset = resource["onsetDateTime"] != nil || resource["onsetPeriod"] != nil
             let since = reading.time.start.map {

@@ -288,7 +288,7 @@ struct Timeline {
     private static func flag(_ resource: JSONView) -> Int {
         let said = ([resource] + resource.items("component")).compactMap { $0["interpretation"] }
         guard !said.isEmpty, Reading(resource: resource).mistake == nil else { return 0 }
-        if said.contains(where: { $0.hasCode(["HH", "LL", "AA"]) }) { return 2 }
+        if said.contains(where: { $0.hasCode(ClinicalState.criticalFlags) }) { return 2 }
         return said.contains { $0.hasCode(["H", "L", "A", "HU", "LU", "POS"]) } ? 1 : 0
     }
 }

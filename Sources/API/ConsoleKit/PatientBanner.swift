@@ -93,8 +93,7 @@ package struct PatientBanner {
                 name: reading.name ?? substance ?? localized("Unnamed substance"),
                 isHighRisk: resource["criticality"]?.string == "high")
             comparison.add(allergy, resource, from: stored.sidecar)
-            let isOver = resource["clinicalStatus"]?.hasCode(["inactive", "resolved"]) == true
-            if reading.mistake == nil, !isOver { current.append(allergy) }
+            if ClinicalState.isCurrent(allergy: resource) { current.append(allergy) }
         }
         let (disputed, denied) = (Set(comparison.conflicts.joined()), Set(comparison.denials))
         var seen = Set<String>()

@@ -84,15 +84,7 @@ package struct Reading {
 
     /// "entered in error", "refuted" or, of a result, "cancelled" if the resource is void.
     package var mistake: String? {
-        let verification = resource["verificationStatus"]
-        if resource["status"]?.string == "entered-in-error"
-            || verification?.hasCode(["entered-in-error"]) == true
-        {
-            return "entered in error"
-        }
-        let isResult = ["DiagnosticReport", "Observation"].contains(resource.resourceType)
-        if isResult, state == "cancelled" { return state }
-        return verification?.hasCode(["refuted"]) == true ? "refuted" : nil
+        ClinicalState.voidCode(of: resource)?.replacing("-", with: " ")
     }
 
     /// Its status, such as active, completed or final.

@@ -120,6 +120,7 @@ package struct DemoCommand: AsyncParsableCommand {
             try await layout.step("contracts-3", DemoGovernance(layout: layout).activateContracts)
             try await research.defineRole()
         }
+        try await layout.step("care-providers", DemoGovernance(layout: layout).nameCareProviders)
         try await concurrently(layout.users, people.enrol)
         // The others need what the next step prepares, such as the patient's second account.
         if isNew { try people.offerLogins(DemoUser.clinical.filter { $0.role != "patient" }) }

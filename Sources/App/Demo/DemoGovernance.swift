@@ -69,6 +69,21 @@ struct DemoGovernance {
         }
     }
 
+    /// Leaves break-glass access to the members that treat patients.
+    func nameCareProviders() async throws {
+        try await layout.client(layout.founder).with { client in
+            let status = try await client.contracts(channel: DemoClient.channel)
+            let others = DemoMember.further.map(\.name)
+            let members = status.roll.filter { !others.contains($0.name) }.map(\.id).sorted()
+            let command = PeopleCommand.nameAuthorities(
+                attribute: CareProviders.attribute, members: members)
+            guard status.runs("people", command.version),
+                !status.authorities.contains(where: { $0.attribute == CareProviders.attribute })
+            else { return }
+            try await decide(command.bytes, of: "people", version: command.version, status, client)
+        }
+    }
+
     func vote(onBridge command: [UInt8]) async throws {
         try await layout.client(layout.founder).with { client in
             let status = try await client.contracts(channel: DemoClient.channel)

@@ -63,7 +63,8 @@ struct DemoStory {
                 "path":"/identifier/\(place.map(String.init) ?? "-")",\
                 "value":{"system":"\(Self.personSystem)","value":"\(account.person)"}}]
                 """
-            try await staff.send(.patch, target, patch.utf8, as: "application/json-patch+json")
+            try await layout.client(clinic).send(
+                .patch, target, patch.utf8, as: "application/json-patch+json")
         }
         try await layout.run(["portal", "connect", clinic.name], as: patient)
     }

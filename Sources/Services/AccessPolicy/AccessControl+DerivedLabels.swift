@@ -1,7 +1,7 @@
 import AccessAudit
 package import Contracts
 import Identity
-import LedgerCore
+package import LedgerCore
 import LedgerRuntime
 import NodeSupport
 package import RecordStore
@@ -76,6 +76,17 @@ extension AccessControl {
         // Ignore a current suspension: they had access when they wrote.
         reader.steps = AccessStep.allCases
         return reader
+    }
+
+    /// What an author would read as the treating doctor, for a check that shows nobody a record.
+    package func reader(checkingFor person: Identifier) throws -> RecordReader {
+        let caller = Caller(
+            person: person, member: member, roles: [.practitioner], tier: .bearer, key: nil,
+            evidence: .zero)
+        var reader = try reader(
+            AccessRequest(caller, purpose: .treat, workstation: ""), trail(), records)
+        (reader.house.needsRelationship, reader.steps) = (false, AccessStep.allCases)
+        return reader.withoutRoleLimits()
     }
 
     /// A caller for writing on an author's behalf; `nil` if they may no longer write.

@@ -16,6 +16,21 @@ package struct Relabelled: Hashable, Sendable {
     package let to: Choice<Sensitivity>
 }
 
+extension Relabelled {
+    /// Of a private record, under the name by which its feature shows it.
+    package init(_ reference: String, of found: FoundRecord, to classes: Choice<Sensitivity>) {
+        self.init(
+            reference: reference, subject: found.data.subject, from: found.data.sensitivity,
+            to: classes)
+    }
+}
+
+/// A service whose private records an officer can label.
+package protocol LabelledValueSource: Sendable {
+    /// `nil` if it has none of that name.
+    func relabel(_ reference: String, as classes: Choice<Sensitivity>) async throws -> Relabelled?
+}
+
 /// A version that set or changed its record's label.
 package struct LabelChange: Hashable, Sendable {
     package let version: UInt32
@@ -37,7 +52,12 @@ extension AccessControl {
     package func relabel(
         type: String, id: String, as classes: Choice<Sensitivity>, by caller: Caller
     ) async throws -> [Relabelled] {
-        try await relabel(type: type, id: id, from: nil, to: classes, by: caller)
+        for source in services.all((any LabelledValueSource).self) {
+            if let changed = try await source.relabel("\(type)/\(id)", as: classes) {
+                return [changed]
+            }
+        }
+        return try await relabel(type: type, id: id, from: nil, to: classes, by: caller)
     }
 
     /// The same, or a `conflict` if the record's label is no longer `former`.

@@ -1,5 +1,6 @@
 package import Identity
 package import LedgerCore
+package import RecordStore
 
 /// A service that keeps imported data with the right patient. It also runs in the background; these
 /// calls are for operations that need it to be up to date.
@@ -8,4 +9,6 @@ package protocol ImportFollower: Sendable {
     func refile(_ record: Identifier, by caller: Caller) async throws
     /// Files the queued imports whose patient has become known, so that an erasure finds them.
     func fileQueue() async throws
+    /// The queued imports of no patient that have at least two of a Patient's details.
+    func unmatched(naming patient: Identifier) async throws -> [VersionRow]
 }

@@ -32,6 +32,10 @@ package struct Receiver: Hashable, Sendable {
         (self.kind, self.name, self.owner, self.detail) = (kind, name, owner, detail)
     }
 
+    /// Takes all mail.
+    package static let mailServer = Receiver(
+        .mail, "The mail server", detail: "Invitations, and that somebody has news")
+
     /// As the access log names it.
     package var title: String { "\(name) (by \(kind.rawValue))" }
 }

@@ -51,6 +51,7 @@ package final class RuleTable: Sendable {
     private let member: Identifier
     private let state: Mutex<State>
     private let writing = Mutex(())
+    private let voided = Mutex<Set<Digest>>([])
 
     /// Cache limits per generation: lookups, and rules (about 250 bytes each).
     private static let recentMax = 4_096
@@ -82,7 +83,7 @@ package final class RuleTable: Sendable {
                     }
                     return rule
                 }
-                .filter { $0.concerns(caller) }
+                .filter { $0.concerns(caller) && !isVoid($0.source) }
         }
         state.withLock { if $0.changes == moment ?? changes { $0.keep(rules, for: asked) } }
         return rules
@@ -116,6 +117,14 @@ package final class RuleTable: Sendable {
 
     /// The sources of all stored rules.
     package func sources() throws -> Set<Digest> { try index.ask { try $0.ruleSources } }
+
+    /// Makes grants count for nothing although the ledger still has them, until the node restarts.
+    package func void(_ sources: [Digest]) throws {
+        try change { _ in voided.withLock { $0.formUnion(sources) } }
+    }
+
+    /// Whether `void` has named it.
+    package func isVoid(_ source: Digest) -> Bool { voided.withLock { $0.contains(source) } }
 
     /// Forgets all rules of a source.
     package func remove(_ source: Digest) throws { try change { try $0.removeRules(from: source) } }

@@ -4,6 +4,20 @@ package import LedgerCore
 import Synchronization
 
 extension LedgerState {
+    /// The keys that a person has lost. This reads all keys.
+    package func revokedKeys(of person: Identifier) throws -> [Digest] {
+        var revoked: [Digest] = []
+        try entries(prefix: Array(StateKey.key(.zero).bytes.dropLast(Digest.size))) { name, value in
+            let key = try Wire.entry(WireKeyState.self, from: value)
+            if key.revoked, Identifier(key.person) == person,
+                let id = Digest(name.suffix(Digest.size))
+            {
+                revoked.append(id)
+            }
+        }
+        return revoked
+    }
+
     /// A basis for access, such as a consent or objection, by the id of its opening transaction.
     package func basis(_ id: Digest) throws -> WireBasisState? {
         let local = provisional.bases.objections[id]

@@ -1,3 +1,4 @@
+package import AccessPolicy
 package import FeatureKit
 
 extension Notice.Kind {
@@ -53,6 +54,26 @@ extension Notice.Kind {
     /// which administrators are told: the intent's id.
     package static let network = Notice.Kind(
         "network", "Members, nodes, rules or proposals of the network changed")
+
+    /// Another account reads one's chart: that person's id.
+    package static let accountLinked = Notice.Kind(
+        "account-linked", "Another account was given access to your records")
+
+    /// A guardian did something in one's name: an audit event's number.
+    package static func guardian(_ act: GuardianAct) -> Notice.Kind {
+        let headline =
+            switch act {
+            case .correction: "A guardian requested a correction for you"
+            case .erasure: "A guardian requested an erasure for you"
+            case .insurance: "A guardian dealt with your insurance"
+            case .message: "A guardian wrote to your care team"
+            case .questionnaire: "A guardian answered or declined a questionnaire for you"
+            case .release: "A guardian decided on the release of a record for you"
+            case .research: "A guardian made a research choice for you"
+            case .travel: "A guardian made a travel pass for you"
+            }
+        return Notice.Kind("guardian-\(act.rawValue)", headline) { "audit event \($0)" }
+    }
 
     /// A kind whose line in `cairn inbox` is its headline, followed by a detail made from `about`.
     private init(

@@ -33,6 +33,13 @@ package struct Guardianship: Hashable, Sendable {
         self.scope = scope
     }
 
+    /// Whether it grants no more than another one.
+    package func isWithin(_ other: Guardianship) -> Bool {
+        fromMs >= other.fromMs && untilMs <= other.untilMs
+            && (other.scope.decides || !scope.decides)
+            && other.scope.except.bits & ~scope.except.bits == 0
+    }
+
     /// The encoding in the index.
     fileprivate var text: String {
         let acts = scope.decides ? "all" : "read"

@@ -116,6 +116,12 @@ final class Network {
         throw Problem(description: "nobody knocks")
     }
 
+    /// Lets members break the glass, by the votes of the hospital and the clinic.
+    func nameCareProviders(_ names: String...) async throws {
+        try await approve(
+            Network.proposal(hospital.run(["network", "authorities", "care-provider"] + names)))
+    }
+
     /// The id of a proposal, out of what the command said that made it.
     static func proposal(_ result: CommandResult) throws -> String {
         let words = result.stdout.split(separator: " ")

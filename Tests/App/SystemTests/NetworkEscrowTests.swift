@@ -81,6 +81,7 @@ struct NetworkEscrowTests {
     @Test func theGlassOpensWithoutWhoOrdersAndKeepsTheRecords() async throws {
         let network = try await Network.pair()
         let laboratory = try await network.partner("Laboratory")
+        try await network.nameCareProviders("Laboratory")
         let pharmacy = try await network.partner("Pharmacy")
         // The third holder is one that others reach.
         let port = try Network.freePort()
@@ -100,6 +101,7 @@ struct NetworkEscrowTests {
     @Test func aLostNodeComesBackWithTwoOfThree() async throws {
         let network = try await Network.pair()
         let laboratory = try await network.partner("Laboratory")
+        try await network.nameCareProviders("Laboratory")
         let pharmacy = try await network.partner("Pharmacy")
         let clinic = try network.second()
         let bench = ErasureBench(

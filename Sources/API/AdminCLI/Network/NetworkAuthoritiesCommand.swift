@@ -10,7 +10,8 @@ struct NetworkAuthoritiesCommand: AsyncParsableCommand {
         discussion: """
             An administrator of any of these members can then grant the attribute to people of any \
             member with `cairn person grant`. Grants by other members no longer count. Attributes \
-            without authorities are attested by a person's own member.
+            without authorities are attested by a person's own member. Only the authorities of \
+            care-provider may break the glass for other members' records.
             """, examples: "", "specialty 'Medical Board' Hospital", "specialty --none")
 
     @Argument(help: "The attribute's name, for example specialty. (default: list all)")

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CLIKit
 import CairnClient
+import Contracts
 import FHIR
 import Identity
 import LedgerCore
@@ -134,6 +135,26 @@ enum Admission {
         "\(request.member)  \(request.name)  authority \(request.authorityFingerprint)"
     }
 
+    /// Before its first admission, the founder names itself the only care provider.
+    private static func reserveBreakGlass(
+        _ status: ContractsStatus, _ acting: Acting, _ client: CairnHTTPClient, _ wallet: Wallet
+    ) async throws {
+        let command = PeopleCommand.nameAuthorities(
+            attribute: CareProviders.attribute, members: status.roll.map(\.id))
+        if !status.authorities.contains(where: { $0.attribute == CareProviders.attribute }) {
+            guard status.members == 1, status.runs("people", command.version) else { return }
+            _ = try await client.submit(
+                command.bytes, to: "people", version: command.version, wallet,
+                channel: acting.channel.channel)
+        }
+        guard !acting.output.json else { return }
+        Output.error(
+            "note: a member that treats patients needs a further vote for break-glass "
+                + "access: under Votes, or `cairn network authorities care-provider "
+                + "ALL-PROVIDERS…`\n"
+        )
+    }
+
     /// Asks for confirmation if `asks`, then signs and submits the admission.
     static func admit(
         _ request: JoinRequest, _ acting: Acting, _ client: CairnHTTPClient, _ wallet: Wallet,
@@ -156,6 +177,7 @@ enum Admission {
         }
         let status = try await client.contracts(channel: acting.channel.channel)
         let (what, about) = ("admitted \(request.member)", [("member", "\(request.member)")])
+        try await reserveBreakGlass(status, acting, client, wallet)
         guard !status.runs("members", 2) else {
             return try await acting.act(
                 request.command, status, client, wallet, what, about: about)

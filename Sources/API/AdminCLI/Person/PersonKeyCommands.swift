@@ -1,6 +1,7 @@
 import ArgumentParser
 import CLIKit
 import CairnClient
+import FHIR
 import Identity
 import LedgerCore
 
@@ -79,10 +80,15 @@ struct PersonRevokeKeyCommand: AsyncParsableCommand {
 
     @Argument(help: "The person's id.") var person: String
     @Argument(help: "The key's id, 64 hexadecimal digits.") var key: String
+    @Flag(help: "List what the key signed, and end the access that it granted.") var stolen = false
+    @Option(help: "With --stolen: the earliest day of the theft, as 2026-05-17.") var since: String?
     @OptionGroup var change: PeopleChange
 
     func validate() throws {
         _ = try PeopleChange.person(person)
+        if let since, !stolen || since.count != 10 || FHIRTime.range(since) == nil {
+            throw ValidationError("--since requires --stolen and a day such as 2026-05-17")
+        }
         guard Digest(hex: key) != nil else {
             throw ValidationError("a key id must be 64 lower-case hexadecimal digits")
         }
@@ -95,8 +101,31 @@ struct PersonRevokeKeyCommand: AsyncParsableCommand {
             let command = PeopleCommand.revokeKey(person: person, key: key)
             // Before version 3, revoking even one's own key requires an administrator.
             let status = try await client.contracts(channel: change.channel.channel)
-            try await change.hand(
-                in: command, client, wallet, version: status.runs("people", 3) ? 3 : nil)
+            // A key that revokes itself can ask nothing afterwards.
+            let isSigner = try wallet.defaultKey.signingKey.publicKey().id == key
+            if stolen, isSigner { try await reportTheft(client) }
+            do {
+                try await change.hand(
+                    in: command, client, wallet, version: status.runs("people", 3) ? 3 : nil)
+            } catch let error as ClientError
+                where stolen && !isSigner
+                && ["key-revoked", "unknown-subject", "unknown-key"].contains(error.code)
+            {
+                // It was revoked before the theft was known; the report checks that.
+            }
+            if stolen, !isSigner { try await reportTheft(client) }
+        }
+    }
+
+    private func reportTheft(_ client: CairnHTTPClient) async throws {
+        let body = try await client.send(
+            ClientRequest(
+                .post, "/api/v1/stolen-keys/\(key)" + (since.map { "?since=\($0)" } ?? ""))
+        ).body
+        guard !change.output.json else { return Output.json(body) }
+        let report = try JSONDocument(parsing: body).root
+        for (name, words) in [("ended", "ended"), ("toReview", "still in effect, check")] {
+            for line in report.items(name).compactMap(\.string) { Output.line("\(words): \(line)") }
         }
     }
 }

@@ -123,3 +123,18 @@ package struct Field: Sendable {
             ? localized("Remove the control characters.") : nil
     }
 }
+
+extension Field {
+    /// The labelling rules read codes and titles, but neither a note's text nor a file.
+    package static var sensitivity: Field {
+        Field(
+            "sensitivity", localized("Sensitive information"),
+            .select([
+                ("PSY", localized("Mental health")), ("SUD", localized("Substance use")),
+                ("HIV", localized("HIV")),
+                ("SEX", localized("Sexual and reproductive health")),
+                ("GDIS", localized("Genetic findings")),
+                ("SDV", localized("Abuse and violence")),
+            ]), hint: localized("Sensitive records are left out of ordinary sharing."))
+    }
+}

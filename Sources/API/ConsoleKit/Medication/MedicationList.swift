@@ -11,7 +11,7 @@ package import RecordStore
 package struct MedicationEntry: Sendable {
     package let stored: StoredVersion
     package let json: JSONView
-    package let state: MedicationState
+    package fileprivate(set) var state: MedicationState
     /// A statement that it was stopped, by a member that cannot change this record.
     package fileprivate(set) var reportedStop: JSONView?
 
@@ -21,8 +21,11 @@ package struct MedicationEntry: Sendable {
     package init(_ stored: StoredVersion, nowMs: Int64, dispenses: [Dispense] = []) throws {
         (self.stored, self.dispenses) = (stored, dispenses)
         json = try stored.parsed()
-        state = MedicationState(json, nowMs: nowMs, dispenses: dispenses)
+        state = MedicationState(json, nowMs: nowMs, dispenses: dispenses.compactMap(\.handedOverMs))
     }
+
+    /// Whether it is on hold for a severe alert, and not by its status.
+    package var awaitsOverride: Bool { state == .onHold && json["status"]?.string != "on-hold" }
 
     /// The last dispense, if that was of another product.
     package var substitute: Dispense? { dispenses.last.flatMap { $0.isSubstitute ? $0 : nil } }
@@ -50,10 +53,12 @@ package struct MedicationEntry: Sendable {
     }
 
     /// When it began, or else was prescribed or recorded.
-    package var startMs: Int64? { Course(json).startMs }
+    package var startMs: Int64? { MedicationCourse(json).startMs }
 
     /// When its course ends, if it has an end.
-    package var endMs: Int64? { Course(json).endMs(after: dispenses) }
+    package var endMs: Int64? {
+        MedicationCourse(json).endMs(after: dispenses.compactMap(\.handedOverMs))
+    }
 
     /// Why it is not simply being taken: "on hold", "stopped".
     package var caveat: String? {
@@ -102,6 +107,17 @@ package struct MedicationList: Sendable {
 
     /// - Parameter patient: the record of the Patient.
     package init(of patient: Identifier, in reader: RecordReader, withPast: Bool = false)
+        async throws
+    {
+        try await self.init(asRecordedFor: patient, in: reader, withPast: withPast)
+        let held = try await reader.heldOrders(among: current.map(\.stored.row))
+        for place in current.indices where held.contains(current[place].stored.row.record) {
+            current[place].state = .onHold
+        }
+    }
+
+    /// Without the holds of the safety check, which reads this list itself.
+    package init(asRecordedFor patient: Identifier, in reader: RecordReader, withPast: Bool)
         async throws
     {
         let reader = reader.forPeople()

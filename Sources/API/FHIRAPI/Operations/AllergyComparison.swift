@@ -50,8 +50,9 @@ package struct AllergyComparison<Item> {
         func codes(_ name: String) -> Set<String> {
             Set(resource[name]?.items("coding").compactMap { $0["code"]?.string } ?? [])
         }
-        let states = codes("clinicalStatus").union(codes("verificationStatus"))
-        guard !states.contains("entered-in-error"), statements.count < Self.statementsMax else {
+        guard ClinicalState.voidCode(of: resource) != "entered-in-error",
+            statements.count < Self.statementsMax
+        else {
             return
         }
         let names = Self.names(resource.items("code"))
@@ -59,7 +60,7 @@ package struct AllergyComparison<Item> {
         statements.append(
             Statement(
                 item: item, filing: [sidecar.patient, sidecar.origin?.custodian], names: names,
-                isCurrent: states.isDisjoint(with: ["refuted", "inactive", "resolved"]),
+                isCurrent: ClinicalState.isCurrent(allergy: resource),
                 criticality: criticality == "unable-to-assess" ? nil : criticality,
                 reactions: Self.names(
                     resource.items("reaction").flatMap { $0.items("manifestation") }),

@@ -79,6 +79,10 @@ package enum ActWords {
                 + " \(Hex.encode(plan.person)) a new key"
         case .authorities(let authorities):
             let members = authorities.members.map { Hex.encode($0) }
+            if authorities.attribute.hasPrefix(CareProviders.attribute), !members.isEmpty {
+                return "name as care providers, who may break the glass: "
+                    + members.joined(separator: " and ")
+            }
             return "let " + (members.isEmpty ? "each member" : members.joined(separator: ", "))
                 + " vouch for \(authorities.attribute)"
         case .recover(let recover):

@@ -24,7 +24,7 @@ package enum AbroadFeature: NodeFeature, StoreOwner, NoticeKindProvider {
         context.services.add(
             try PassService(context), as: (any BackgroundWorker).self, (any BlockObserver).self,
             (any BridgeCallHandler).self, (any ForeignConsentSource).self,
-            (any ForeignCopySource).self, (any MemberCallHandler).self,
+            (any ForeignCopySource).self, (any KeyGrantSource).self, (any MemberCallHandler).self,
             (any ReceiverSource).self, (any RecordNoticeSource).self, (any RemainderSource).self)
         context.services.add(
             VisitorService(context), as: (any BackgroundWorker).self, (any BridgeCallHandler).self)

@@ -54,10 +54,12 @@ extension InboxFeature: StoreOwner, BackupParticipant {
 }
 
 extension InboxFeature: NoticeKindProvider {
-    package static let noticeKinds: [Notice.Kind] = [
-        .read, .refused, .erased, .written, .shared, .arrived, .consent, .proposalAwaits, .recovery,
-        .person, .network,
-    ]
+    package static let noticeKinds: [Notice.Kind] =
+        [
+            .read, .refused, .erased, .written, .shared, .arrived, .consent, .proposalAwaits,
+            .recovery,
+            .person, .network, .accountLinked,
+        ] + GuardianAct.allCases.map(Notice.Kind.guardian)
     /// The kinds that a stored event about a patient can have.
     static let aboutPatients = noticeKinds + BreakGlassFeature.noticeKinds
 }

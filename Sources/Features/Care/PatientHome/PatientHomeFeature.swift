@@ -12,7 +12,9 @@ package enum PatientHomeFeature: NodeFeature, NoticeKindProvider {
     package static let noticeKinds: [Notice.Kind] = [.patientMessage, .messageAnswered]
 
     package static func open(_ context: NodeContext) {
-        context.services.add(Conversations(context), as: (any RecordNoticeSource).self)
+        context.services.add(
+            Conversations(context), as: (any DownloadSource).self, (any LabelledValueSource).self,
+            (any RecordNoticeSource).self)
     }
 }
 

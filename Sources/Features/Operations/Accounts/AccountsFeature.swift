@@ -15,8 +15,14 @@ package enum AccountsFeature: NodeFeature {
     package static let requiredServices: [any Sendable.Type] = [Roster.self]
 
     package static func open(_ context: NodeContext) {
+        let invitations = Invitations(context)
         context.services.add(
-            Invitations(context), as: (any IntentValidator).self, (any MailLanguageSource).self)
+            LinkNotices(
+                invitations: invitations, queue: RetryQueue("account-mail", context.services)),
+            as: (any AccountLinkObserver).self, (any BackgroundWorker).self,
+            (any RecordNoticeSource).self)
+        context.services.add(
+            invitations, as: (any IntentValidator).self, (any MailLanguageSource).self)
     }
 
     /// Sets the mail server for a node's invitations. Without one, they are only shown.

@@ -11,7 +11,7 @@ package enum ProgramsFeature: NodeFeature {
         let runner = ProgramRunner(main: context.ledgers.main)
         context.services.add(runner, as: (any BackgroundWorker).self, (any ChannelWorker).self)
         context.services.add(
-            ProgramPreflight(state: context.records.state, runner: runner),
+            ProgramPreflight(state: context.records.state, runner: runner, clock: context.clock),
             as: (any ChannelValidator).self, (any IntentValidator).self)
     }
 }

@@ -50,6 +50,11 @@ package enum SetupFeature: EndpointProvider, NodeFeature {
             summary: "Prepares the member's new name for signing."
         ) { try await SetupPages($0).nameMember() }
         + Endpoint.form(
+            "/setup/sensitive", name: "chooseReaders",
+            permission: .roles([.administrator, .privacyOfficer]), traits: [],
+            summary: "Prepares the choice of who sees sensitive records for signing."
+        ) { try await SetupPages($0).chooseReaders() }
+        + Endpoint.form(
             "/setup/introduction", name: "nameFounder", permission: administrators,
             summary: "Writes the first administrator's Practitioner."
         ) { try await SetupPages($0).introduce() }

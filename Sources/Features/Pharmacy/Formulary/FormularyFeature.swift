@@ -10,7 +10,8 @@ package enum FormularyFeature: NodeFeature, SiteFileOwner, PageContributor {
 
     package static let requiredServices: [any Sendable.Type] = [TermStore.self]
     package static let siteFiles = [
-        SiteFile("formulary.txt"), SiteFile("cds-hooks.json", isSecret: true),
+        SiteFile(FormularyFiles.base), SiteFile(FormularyFiles.additions),
+        SiteFile("cds-hooks.json", isSecret: true),
     ]
     package static let assets = [
         "safety.css": Asset.File(PackageResources.safety_css, "text/css; charset=utf-8")
@@ -27,10 +28,13 @@ package enum FormularyFeature: NodeFeature, SiteFileOwner, PageContributor {
                 throw NodeError(.conflict, "\(path): \(error)", hint: formatHint)
             }
         }
+        let files = FormularyFiles(folder: context.configuration.directory.path)
+        if !files.stamps.isEmpty, let fault = try files.current().fault {
+            throw NodeError(.conflict, fault, hint: formatHint)
+        }
         context.services.add(
             FormularyStore(
-                site: try read(
-                    "formulary.txt", DrugKnowledge.fileBytesMax, DrugKnowledge.init(file:)),
+                files: files,
                 decisionSupport: try read(
                     "cds-hooks.json", CDSService.bytesMax, CDSService.init(file:))),
             as: (any ReceiverSource).self, (any TermSource).self)
@@ -39,13 +43,13 @@ package enum FormularyFeature: NodeFeature, SiteFileOwner, PageContributor {
     static let formatHint = "docs/guides/formulary.md describes the file's format"
 }
 
-/// What the site has configured, as it was when the node started.
+/// What the site has configured.
 package struct FormularyStore: TermSource {
-    let site: DrugKnowledge?
+    let files: FormularyFiles
     let decisionSupport: CDSService?
 
     /// The site's formulary, or else the starter set.
-    package func current() throws -> DrugKnowledge { try site ?? .starter() }
+    package func current() throws -> DrugKnowledge { try files.current() }
 
     package func terms(of kind: TermKind) throws -> [Term] {
         guard kind == .medicine || kind == .allergen else { return [] }

@@ -21,7 +21,7 @@ package enum PrescriptionsFeature: NodeFeature {
     package static func open(_ context: NodeContext) throws {
         let issuer = Issuer(PrescriptionLedger(access: context.access), context.services)
         let pharmacy = Pharmacy(issuer, context)
-        context.services.add(issuer, as: (any MemberCallHandler).self)
+        context.services.add(issuer, as: (any MedicationGate).self, (any MemberCallHandler).self)
         context.services.add(pharmacy, as: (any RemainderSource).self)
         context.services.add(
             pharmacy.channelPacks, as: (any BackgroundWorker).self, (any ChannelWorker).self)
@@ -43,6 +43,6 @@ package enum PrescriptionsFeature: NodeFeature {
 
 extension PrescriptionsFeature: NoticeKindProvider {
     package static let noticeKinds: [Notice.Kind] = [
-        .dispenseRecalled, .medicineRecalled, .allergyConflict, .medicineStopped,
+        .dispenseRecalled, .medicineRecalled, .allergyConflict, .medicineStopped, .medicineHeld,
     ]
 }

@@ -2,12 +2,13 @@ package import CairnKit
 import Erasure
 
 /// Carries records between members, under shares, orders and treatment relationships.
-package enum SharingFeature: NodeFeature {
+package enum SharingFeature: NodeFeature, StoreOwner {
     package static let extensionPoints: [Any.Type] = [
         (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
         (any IndexContributor.Type).self, (any NodeFeature.Type).self,
-        (any PeerEndpointProvider.Type).self,
+        (any PeerEndpointProvider.Type).self, (any StoreOwner.Type).self,
     ]
+    package static let stores = [StolenKeys.declaration]
 
     package static let requiredServices: [any Sendable.Type] = [Eraser.self]
 
@@ -15,6 +16,7 @@ package enum SharingFeature: NodeFeature {
         let exchange = try ShareExchange(context)
         try await exchange.receiver.reindex()
         try exchange.receiver.noteFiles()
+        context.services.add(try StolenKeys(context, exchange.sender), as: (any BlockObserver).self)
         context.services.add(
             exchange, as: (any BackgroundWorker).self, (any BlockObserver).self,
             (any CopyLagSource).self, (any IntentValidator).self, (any RecordHolderSource).self)

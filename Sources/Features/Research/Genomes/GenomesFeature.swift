@@ -14,7 +14,8 @@ package enum GenomesFeature: NodeFeature, StoreOwner {
     package static let stores = [BeaconService.declaration]
 
     package static func open(_ context: NodeContext) throws {
-        context.services.add(GenomeService(), as: (any Importer).self, (any Refiler).self)
+        context.services.add(
+            GenomeService(), as: (any Importer).self, (any Refiler).self, (any VariantSource).self)
         context.services.add(try BeaconService(context), as: (any SummandSource).self)
     }
 }

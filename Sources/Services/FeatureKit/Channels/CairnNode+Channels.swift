@@ -19,7 +19,9 @@ extension CairnNode {
             let contracts = try channel.engine.state.contracts().contracts.map(\.name)
                 .filter { $0 != Contracts.Name.members.rawValue }
             let validators = services.all((any ChannelValidator).self)
-            var (transactions, failures) = ([UnverifiedTransaction](), [Int: NodeError]())
+            var (transactions, failures) = (
+                [UnverifiedTransaction](), [Int: Result<SubmittedOutcome, NodeError>]()
+            )
             for (place, item) in items.enumerated() {
                 do {
                     let transaction = try Self.transaction(item, among: contracts)
@@ -30,11 +32,15 @@ extension CairnNode {
                         try await validator.validate(transaction.intent, item.stamps, on: channel)
                     }
                     transactions.append(transaction)
-                } catch { failures[place] = IntentSubmitter.problem(error) }
+                } catch let refusal as EarlyRefusal {
+                    failures[place] = .success(refusal.outcome)
+                } catch {
+                    failures[place] = .failure(IntentSubmitter.problem(error))
+                }
             }
             var decided = await channel.engine.submit(transactions)[...]
             return items.indices.map { place in
-                if let failure = failures[place] { return .failure(failure) }
+                if let failure = failures[place] { return failure }
                 return decided.removeFirst().map { SubmittedOutcome(receipt: $0.receipt) }
                     .mapError(IntentSubmitter.problem)
             }

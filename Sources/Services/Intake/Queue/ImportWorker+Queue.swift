@@ -1,7 +1,8 @@
 import AccessAudit
 import AccessPolicy
 package import FHIR
-import LedgerCore
+package import LedgerCore
+import LedgerRuntime
 import NodeSupport
 package import RecordStore
 import SearchIndex
@@ -115,7 +116,9 @@ extension ImportWorker {
             guard let input = try await self.input(file, of: item) else { continue }
             // A text may name several patients, or be too malformed to describe one.
             let isText = importer.format.isText && input.large == nil
-            if isText, Self.names(patient, in: input.bytes) { return true }
+            if isText, Self.has(Self.details(of: patient).prefix(2).joined(), input.bytes) {
+                return true
+            }
             guard let read = try await importer.readable(input) else {
                 if isText { continue }
                 return true
@@ -126,14 +129,39 @@ extension ImportWorker {
         return false
     }
 
-    /// Whether a text has a Patient's number or family name.
-    private static func names(_ patient: JSONView, in bytes: [UInt8]) -> Bool {
+    package func unmatched(naming patient: Identifier) async throws -> [VersionRow] {
+        let items = try await unfiled().map(\.row).filter {
+            try records.state.erasure(of: $0.record) == nil
+        }
+        guard !items.isEmpty,
+            let row = try records.index.history(record: patient).first(where: { !$0.deleted })
+        else { return [] }
+        let details = Self.details(of: try await records.open(row).parsed())
+        var named: [VersionRow] = []
+        for row in items {
+            guard let item = try QueueItem(try await records.open(row)),
+                let input = try await input(item.original, of: item)
+            else { continue }
+            let text = try await describe(row)?.1.patient ?? input.bytes
+            if details.count(where: { Self.has($0, text) }) > 1 { named.append(row) }
+        }
+        return named
+    }
+
+    /// Numbers, family names, given names and the birth date.
+    private static func details(of patient: JSONView) -> [[String]] {
+        let born = patient["birthDate"]?.string ?? ""
+        return [
+            patient.identifiers.compactMap(\.value), patient.names.compactMap(\.family),
+            patient.names.flatMap(\.given), [born, born.filter(\.isNumber)],
+        ]
+    }
+
+    private static func has(_ marks: some Sequence<String>, _ bytes: [UInt8]) -> Bool {
         func lowered(_ bytes: some Sequence<UInt8>) -> [UInt8] {
             bytes.map { (0x41...0x5a).contains($0) ? $0 | 0x20 : $0 }
         }
         let text = lowered(bytes)
-        let marks =
-            patient.identifiers.compactMap(\.value) + patient.names.compactMap(\.family)
         return marks.contains {
             $0.count >= markLengthMin && text.firstRange(of: lowered($0.utf8)) != nil
         }

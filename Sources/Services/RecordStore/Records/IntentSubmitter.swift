@@ -56,7 +56,11 @@ package struct IntentSubmitter: Sendable {
             do {
                 ready.append(try await prepare(item))
                 places.append(place)
-            } catch { outcomes[place] = .failure(Self.problem(error)) }
+            } catch let refusal as EarlyRefusal {
+                outcomes[place] = .success(refusal.outcome)
+            } catch {
+                outcomes[place] = .failure(Self.problem(error))
+            }
         }
         let results = await records.committer.commit(ready, caller: caller)
         for (place, result) in zip(places, results) {

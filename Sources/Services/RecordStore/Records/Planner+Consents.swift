@@ -5,12 +5,16 @@ extension Planner {
     /// Consent scopes that are not about access, such as do-not-resuscitate orders.
     private static let otherScopes: Set<String> = ["adr", "treatment"]
 
-    /// Refuses a Consent that appears to deny access, since a stored resource enforces nothing.
+    /// Refuses a Consent that appears to deny or narrow access, since a stored resource enforces
+    /// nothing.
     func requireHarmless(_ consent: JSONView) throws {
-        let scopes = consent.codes("scope")
-        guard consent["status"]?.string == "active",
-            !scopes.contains(where: Planner.otherScopes.contains),
-            Planner.optsOut(consent) || consent["provision"].map(Planner.denies) ?? false
+        let provision = consent["provision"]
+        let isOther =
+            consent.codes("scope").contains(where: Planner.otherScopes.contains)
+            && provision?["action"] == nil && provision?["securityLabel"] == nil
+        guard consent["status"]?.string == "active", !isOther,
+            consent["policyRule"].map({ ConsentPolicyRule.closes($0) || $0.hasCode(["OPTINR"]) })
+                == true || provision.map(Planner.restricts) == true
         else { return }
         throw NodeError(
             .unprocessable, "a Consent stored as a plain resource does not restrict access",
@@ -19,14 +23,11 @@ extension Planner {
         )
     }
 
-    /// Whether its policy rule denies everybody, and its provision has at most a period.
-    private static func optsOut(_ consent: JSONView) -> Bool {
-        guard let rule = consent["policyRule"], ConsentPolicyRule.closes(rule) else { return false }
-        return consent["provision"]?.members.allSatisfy { key, _ in key.string == "period" } ?? true
-    }
-
-    private static func denies(_ provision: JSONView) -> Bool {
+    /// A nested provision is an exception, whatever its type.
+    private static func restricts(_ provision: JSONView) -> Bool {
         provision["type"]?.string == "deny"
-            || provision["provision"]?.elements.contains(where: denies) ?? false
+            || ["provision", "securityLabel", "class", "code", "data", "dataPeriod"].contains {
+                provision[$0] != nil
+            }
     }
 }

@@ -308,6 +308,7 @@ package struct Planner {
             try request.reader?.requireScope(
                 to: isCreation ? .create : .update, write.sidecar.type,
                 about: write.sidecar.patient)
+            try request.reader?.requireLinks(of: write, served)
             try label(&write, served, before: before)
         }
         guard let before else { return }

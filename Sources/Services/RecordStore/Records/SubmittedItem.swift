@@ -49,6 +49,15 @@ package struct SubmittedOutcome: Sendable {
     package init(receipt: WriteReceipt) { self.receipt = receipt }
 }
 
+/// Thrown by a validator for what the ledger would refuse, and must not keep.
+package struct EarlyRefusal: Error {
+    /// Its receipt has the reason, and no block.
+    package let outcome: SubmittedOutcome
+
+    /// With the receipt that the client gets.
+    package init(_ receipt: WriteReceipt) { outcome = SubmittedOutcome(receipt: receipt) }
+}
+
 /// Items of a request that go through the vault and to the ledger together: enough to share the
 /// cost of each step, and few enough that steps of several groups run side by side.
 enum SubmittedGroup {

@@ -30,6 +30,8 @@ package protocol WriteAuthorizer: Sendable {
     func requireOthersWord(on write: PlannedWrite, _ resource: JSONView) throws
     /// Refuses a change to the record that makes its author a guardian.
     func requireOthersWord(toChange write: PlannedWrite) throws
+    /// Refuses a link that would give existing records to an account or to another member.
+    func requireLinks(of write: PlannedWrite, _ resource: JSONView) throws
     /// Refuses a resource that names a file which its author may not read.
     func requireFiles(namedIn resource: JSONView) throws
     /// Refuses to move a record with details of its former patient.

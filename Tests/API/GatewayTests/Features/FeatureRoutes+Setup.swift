@@ -4,10 +4,21 @@ extension FeatureRoutes {
             ("GET /api/v1/checks", "au"), ("GET /setup", "a"), ("GET /setup/checks", "au"),
             ("GET /setup/name", "a"), ("POST /setup/name", "a"),
             ("GET /setup/introduction", "a"), ("POST /setup/introduction", "a"),
+            ("GET /setup/sensitive", "ao"), ("POST /setup/sensitive", "ao"),
         ],
         // They read no patient's record. The checklist says only whether there is any.
         apart: [
             "checks", "checklist", "checksPage", "nameMember", "nameMemberSubmit", "nameFounder",
-            "nameFounderSubmit",
+            "nameFounderSubmit", "chooseReaders", "chooseReadersSubmit",
         ])
+}
+
+extension FeatureRoutes {
+    static let stolenKeys = FeatureRoutes(
+        permissions: [
+            ("POST /api/v1/stolen-keys/{key}", "h"), ("GET /stolen-keys", "h"),
+            ("POST /stolen-keys", "h"),
+        ],
+        // They name transactions, and no patient.
+        apart: ["reportStolenKey", "stolenKeyPage", "stolenKeyPageSubmit"])
 }

@@ -55,6 +55,8 @@ struct ConsortiumFailoverTests {
     @Test func withoutAnEtcdMajorityOnlyWritesStop() async throws {
         let network = try await EtcdNetwork()
         let (clinic, laboratory) = (network.members[1], network.members[2])
+        try await network.decide(
+            ["network", "authorities", "care-provider", clinic.name], by: network.members)
         let own = try #require(try await clinic.createPatient("4711").headers["cairn-record"])
         let other = try #require(try await laboratory.createPatient("4712").headers["cairn-record"])
         try await network.agree()

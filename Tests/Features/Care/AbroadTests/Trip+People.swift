@@ -88,6 +88,8 @@ extension Trip {
             "people", PeopleCommand.revokeKey(person: mother.id, key: key).bytes)
         #expect(try await doctor.get(stolen.page).status != 200)
         #expect(try await service.grant(former) == nil)
+        #expect(try await officer.send("POST", "/api/v1/stolen-keys/\(key)").shows(stolen.pass))
+        try await ada.wait("/inbox", for: "A guardian made a travel pass")
         try await requireErased(at: home[0])
     }
 }

@@ -118,7 +118,7 @@ struct AlarmTests {
             #expect(!page.shows("Otitis") && !page.shows("Lithium"))
             form["withoutSummary"] = "yes"
             let bare = try await doctor.get(doctor.save("/care/patients/41/referral", form))
-            #expect(bare.shows("Nothing is attached") && !bare.shows("Current medicines:"))
+            #expect(bare.shows("Nothing is attached") && !bare.shows("not included by default"))
         }
     }
 }

@@ -11,6 +11,7 @@ import NodeSupport
 @testable import Programs
 @testable import ProgramsContract
 import Proofs
+import RecordStore
 import Synchronization
 import Testing
 
@@ -52,6 +53,19 @@ struct ProgramNetworkTests {
             try await patient.stamp("programs", call)
         }
         #expect(error?.reason.contains("only members' staff") == true)
+        let height = network[0].node.engine.head.tip.height
+        let trapped = await #expect(throws: SharingParty.Refused.self) {
+            try await network[0].administrator.stamp(
+                "programs",
+                ProgramCommand.call(name: "faulty", method: "divide", input: Array("zqsecret".utf8))
+                    .bytes)
+        }
+        #expect(trapped?.reason == "program-trap")
+        for height in height...network[0].node.engine.head.tip.height {
+            #expect(
+                try !network[0].node.records.reader.whole(height).batchBytes.contains(
+                    Array("zqsecret".utf8)))
+        }
         // A role that writes no records.
         try await network[2].enrol(.auditor).stamp("programs", call)
     }

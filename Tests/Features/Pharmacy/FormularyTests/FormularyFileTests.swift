@@ -10,9 +10,8 @@ import Testing
             #expect(product.isRecognised && product.ingredients == name.targets, "\(name.written)")
         }
         let others = """
-            hydroxyzine clozapine fosinopril nimodipine prednislone dapoxetine Zyprexa
-            lormetazepam ganciclovir aripiprazole metolazone lamivudine tiagabine azacitidine
-            norepinephrine dihydrocodeine glimepiride sufentanil esmolol trandolapril quinine
+            fosinopril nimodipine prednislone dapoxetine lormetazepam ganciclovir metolazone
+            tiagabine azacitidine sufentanil esmolol trandolapril
             """
         for name in Vocabulary.set(others) {
             #expect(starter.product(name).ingredients == [], "\(name)")
@@ -50,12 +49,65 @@ import Testing
                 == [.ingredient, .strength, .form])
     }
 
+    @Test func thePublishedListsAreCovered() throws {
+        let starter = try DrugKnowledge.starter()
+        #expect(
+            DrugKnowledge.list(PublishedLists.essentialMedicines).filter {
+                !starter.product($0).isRecognised
+            } == [])
+        for row in SafetyCheckTests.rows(PublishedLists.highPriority) {
+            let sides = row.map {
+                DrugKnowledge.list($0).flatMap { starter.product($0).substances }
+            }
+            for one in sides[0] {
+                let missed = sides[1].filter {
+                    $0.name != one.name
+                        && !starter.interactions.joining(one, $0).contains {
+                            $0.severity == .severe
+                        }
+                }
+                #expect(missed.map(\.name) == [], "\(one.name)")
+            }
+        }
+        #expect(
+            (starter.interactions.map(\.origin) + starter.cautions.map(\.origin)).allSatisfy {
+                $0.source != nil
+            })
+    }
+
+    @Test func whatPeopleTypeMeansWhatItSays() throws {
+        let file = """
+            formulary | Ours
+            Medicine | codeine; Codipar  # since March
+            dose | codeine | PO | 0-12 years, 12-18 years | Avoid
+            dose | codeine | PO/IV | 18+ years | 4,000 mg per day
+            interaction | codeine | Codipar | Severe | sedation
+            end
+            """
+        let knowledge = try DrugKnowledge(file: Array(file.utf8))
+        for (years, dose, interrupts) in [
+            (5.0, "1 mg", true), (15, "1 mg", true), (30, "4 g", false), (30, "5 g", true),
+        ] {
+            let check = SafetyCheck(
+                knowledge: knowledge, patient: MedicationProfile(nowMs: 0, ageMonths: years * 12))
+            #expect(
+                check.report(medicine: .init(text: "Codipar", dose: dose + " po daily")).interrupts
+                    == interrupts)
+        }
+        var site = knowledge
+        try site.extend(csv: Array("dose;codeine;oral;18+ years;3 g/day;\r\n".utf8))
+        #expect(knowledge.weakened(in: site) == [])
+        try site.extend(
+            csv: Array("dose,codeine,oral,all,9 g/day\ninteraction,codeine,codeine,none,x".utf8))
+        #expect(knowledge.weakened(in: site).map { $0.prefix(4) } == ["dose", "inte"])
+    }
+
     @Test func aFaultyFileIsRefusedWithItsLine() {
         let faults = [
             "medicin | b": "line 3: unknown entry", "medicine | ONE": "declared twice",
             "medicine | b | nsaids": "declared above", "medicine | b,": "must be a name",
             "interaction | one | one | bad | x": "unknown severity", "cross | one": "4 fields",
-            "dose | one | mouth | all | 1 g/day": "unknown route",
+            "dose | one | mail | all | 1 g/day": "unknown route",
             "dose | one | oral | 9-3 years | 1 g/day": "a range",
             "dose | one | oral | all | 1,5 g/day": "not a limit",
             "dose | one | oral | all | 0 g/day": "not a limit", "medicine | b": "complete",

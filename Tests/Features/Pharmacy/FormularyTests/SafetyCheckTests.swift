@@ -57,8 +57,10 @@ import Testing
     @Test func everyEffectIsTranslated() throws {
         let knowledge = try DrugKnowledge.starter()
         Language.$current.withValue(.markedSpanish) {
-            for rule in knowledge.interactions + knowledge.crossReactions {
-                #expect(translatedTerm(rule.text) != rule.text)
+            for text in (knowledge.interactions + knowledge.crossReactions).map(\.text)
+                + knowledge.cautions.map(\.text)
+            {
+                #expect(translatedTerm(text) != text)
             }
         }
     }
@@ -76,11 +78,11 @@ import Testing
             penicillin antibiotics | doxycycline | - | -
             penicillin | meropenem | allergy | -
             penicillin | nafcillin | allergy! | not in the formulary
-            penicillin | cefixime | allergy! | not in the formulary
+            penicillin | cefprozil | allergy! | not in the formulary
             penicillin | amoxasilin | allergy! | Is amoxicillin meant
             penicillin | amoxi\u{200B}cillin | allergy! | -
             penicillin | azithromycin | - | -
-            penicillin | penicillamine | - | not in the formulary
+            penicillin | penicillamine | - | -
             penicillin | 阿莫西林 | - | not in the formulary
             sulfa drugs | Bactrim DS | allergy! | *
             sulpha | morphine sulfate | - | -
@@ -89,7 +91,7 @@ import Testing
             NSAID | naproxen sodium | allergy! | -
             NSAIDs | Tylenol | - | -
             codeine | Tylenol #3 | allergy! | -
-            ACE-inhibitor | perindopril | allergy! | not in the formulary
+            ACE-inhibitor | fosinopril | allergy! | not in the formulary
             zorblax | Zorblax 5 mg | allergy! | not in the formulary
             zorblax | amoxicillin | - | The allergy "zorblax"
             penicillin and zorblax | metformin | - | "zorblax" is not
@@ -108,7 +110,7 @@ import Testing
     @Test func interactionsAndDuplicatesAreFoundInBothDirections() throws {
         let table = """
             Warfarin Sodium 5 MG Oral Tablet | fluconazole | interaction! | -
-            Coumadin | voriconazole | interaction! | not in the formulary
+            Coumadin | isavuconazole | interaction! | not in the formulary
             warfrin | Eliquis | interaction! | read as warfarin
             simvastatin | Biaxin | interaction! | -
             MTX | TMP-SMX | interaction! | -

@@ -92,12 +92,6 @@ struct Participant: Sendable {
         (self.feature, self.stores) = (feature, stores)
     }
 
-    /// For a feature whose patient data needs a second network. AbroadTests takes it through
-    /// labels, a move, objections, erasure and a restore. Its routes are asked here too.
-    init(acrossBridge feature: any Feature.Type, stores: [String]) {
-        (self.feature, self.stores) = (feature, stores)
-    }
-
     /// The GET routes that must answer somebody; otherwise they were read in vain.
     var filledRoutes: Set<String> {
         guard give != nil, let provider = feature as? any EndpointProvider.Type else { return [] }
@@ -110,7 +104,7 @@ struct Participant: Sendable {
         .init(FHIREndpoints.self, idleRoutes: ["/api/v1/uploads/{id}"]) {
             try await $0.registerPatients()
         },
-        .init(SharingFeature.self) { try await $0.share() },
+        .init(SharingFeature.self, stores: ["stolen-keys"]) { try await $0.share() },
         .init(PatientIdentityFeature.self) { try await $0.registerAtClinic() },
         .init(PortalFeature.self) { try await $0.requestAccess() },
         .init(CareFeature.self) { try await $0.chart() },
@@ -231,7 +225,9 @@ struct Participant: Sendable {
         .init(withoutPatientData: BackupFeature.self, stores: ["restores", "restore-reviews"]),
         .init(withoutPatientData: ReplicasFeature.self),
         .init(
-            withoutPatientData: ReceiversFeature.self, stores: ["receivers", "erasure-receivers"]),
+            ReceiversFeature.self, stores: ["receivers", "erasure-receivers"],
+            idleRoutes: ["/receivers/{id}"]
+        ) { try await $0.connectReceiver() },
         .init(withoutPatientData: ReindexingFeature.self),
         // It has no routes. DICOMNetworkTests hides and erases what it serves.
         .init(withoutPatientData: DICOMNetworkFeature.self),
@@ -243,7 +239,10 @@ struct Participant: Sendable {
         .init(withoutPatientData: SignInEndpoints.self),
         .init(withoutPatientData: SampleLoginFeature.self),
         .init(withoutPatientData: DirectoryFeature.self),
-        .init(acrossBridge: AbroadFeature.self, stores: ["copies-abroad", "receipts-abroad"]),
+        .init(
+            AbroadFeature.self, stores: ["copies-abroad", "receipts-abroad"],
+            idleRoutes: AbroadFeature.endpoints.map(\.pattern).filter { $0.contains("{") }
+        ) { try await $0.travel() },
         .init(withoutPatientData: BridgesFeature.self),
         // It writes only FHIR records, and needs a second network: see CrossBorderTests.
         .init(withoutPatientData: CrossBorderFeature.self),
@@ -256,7 +255,7 @@ struct Participant: Sendable {
         .init(
             withoutPatientData: PublicAnchorFeature.self,
             stores: ["anchor-account", "anchor-payments"]),
-        .init(withoutPatientData: FormularyFeature.self),
+        .init(FormularyFeature.self) { try await $0.quoteMedicines() },
         .init(withoutPatientData: TerminologyFeature.self),
         .init(withoutPatientData: ProfilesFeature.self, stores: ["packages", "profiles"]),
         .init(withoutPatientData: EPCISFeature.self),

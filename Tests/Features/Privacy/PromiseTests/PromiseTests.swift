@@ -61,7 +61,9 @@ struct PromiseTests {
                 }
                 try await sweep.client.shutdown()
             }
-            for words in story.promises.compactMap(\.remainsAs) + ["earlier versions of"] {
+            for words in story.promises.compactMap(\.remainsAs) + [
+                "earlier versions of", "sent to 127.0.0.1",
+            ] {
                 #expect(story.remainders.contains(words), "\(story.remainders)")
             }
             #expect(story.unanswered.sorted() == [], "give them paths, or list them as idle")
@@ -80,9 +82,8 @@ struct PromiseTests {
             kinds += text.matches(of: /static let kind = "(.+)"/).map { String($0.1) }
         }
         #expect(!kinds.isEmpty)
-        // These two need a second network: see `Participant.init(acrossBridge:stores:)`.
-        for kind in kinds where !["travel-pass", "visitor"].contains(kind) {
-            let stored = try story.network.members.flatMap {
+        for kind in kinds {
+            let stored = try (story.network.members + story.abroad.members).flatMap {
                 try $0.node.records.index.privateRecords(withKeys: [kind])
             }
             #expect(!stored.isEmpty, "no participant stores a \(kind)")

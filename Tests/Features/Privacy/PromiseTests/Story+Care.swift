@@ -152,7 +152,10 @@ extension Story {
         let question = marker("a referral")
         let referral = try await doctor.save(
             chart + "/referral",
-            ["to": "\(self[.clinic].id)", "topic": "Lungs", "question": "\(question)"])
+            [
+                "to": "\(self[.clinic].id)", "topic": "Lungs", "withoutSummary": "yes",
+                "question": "\(question)",
+            ])
         add(
             Promise(
                 marker: question, record: "ServiceRequest/\(referral.id)",

@@ -68,6 +68,7 @@ extension Story {
         try expectAudited(reads, after: before)
         try await expectLogged(reads.filter(\.promise.isFiled), in: &logs)
         try await expectNotStored()
+        try await checkOutside()
     }
 
     /// Records an issue for each marker and route, with all readers concerned.

@@ -8,11 +8,17 @@ import LocalEtcd
 import NodeSupport
 @testable import NodeTestSupport
 import RecordStore
+import Synchronization
+import TestSupport
 import Testing
 
 /// Three members, a person for each role at each, and what the features have given Ada.
 final class Story {
     let network: TestNetwork
+    /// A bridged network, its page with her summary, and the code of her pass.
+    let abroad: TestNetwork
+    var visit = (page: "", code: "")
+    let receiver: NoticeReceiver
     /// Holds etcd, the hospital's fragments, its replica and all backups.
     let folder: String
     private(set) var people: [Reader: TestPerson] = [:]
@@ -53,6 +59,9 @@ final class Story {
         let etcd = try LocalEtcd(folder: folder.path + "/etcd", count: 1)
         defer { withExtendedLifetime(folder) { etcd.stop() } }
         try await etcd.start()
+        let receiver = try NoticeReceiver()
+        defer { receiver.stop() }
+        TestMember.noticeHosts.withLock { _ = $0.insert("127.0.0.1:\(receiver.port)") }
         try await TestNetwork.with(["Hospital", "Clinic", "Office"]) { configuration in
             configuration.etcd.endpoints = etcd.endpoints
             (configuration.etcd.authority, configuration.etcd.key) = (etcd.authority, etcd.key)
@@ -66,11 +75,16 @@ final class Story {
             try Data(#"{"providers":[\#(backends.joined(separator: ","))]}"#.utf8)
                 .write(to: URL(filePath: configuration.directory.providersFile))
         } _: { network in
-            try await body(try await Story(network, folder: folder.path))
+            try await TestNetwork.with(["Miramar"]) {
+                try await body(try await Story(network, $0, receiver, folder: folder.path))
+            }
         }
     }
 
-    private init(_ network: TestNetwork, folder: String) async throws {
+    private init(
+        _ network: TestNetwork, _ abroad: TestNetwork, _ receiver: NoticeReceiver, folder: String
+    ) async throws {
+        (self.abroad, self.receiver) = (abroad, receiver)
         (self.network, self.folder) = (network, folder)
         for reader in Reader.all {
             people[reader] = try await self[reader.place].enrol(

@@ -34,6 +34,21 @@ import Testing
     }
 }
 
+struct SubstanceUseTests {
+    @Test func aSubstanceUseCaseIsWithheldAndStaffAreTold() async throws {
+        try await TestNetwork.with(["Hospital", "Clinic", "Office"]) { network in
+            let story = try await ReportingStory(network)
+            try await story.start()
+            try await story.diagnose("rash", story.measles)
+            try await story.officer.wait(story.api + "/cases", for: "Condition/rash")
+            try await story.privacy.label("Condition", "rash", as: "sud")
+            try await story.privacy.wait(
+                story.api + "/reporting", for: "42 CFR 2.54", "Condition/rash")
+            try await network.eventually("the report is gone") { try story.copies().isEmpty }
+        }
+    }
+}
+
 struct ReportingStory {
     let network: TestNetwork
     let hospital, clinic, office: TestMember

@@ -3,6 +3,7 @@ import BridgesContract
 import CairnKit
 import Consent
 import Portal
+import Sharing
 
 /// At home: answers a provider abroad, and passes its questions on to the patient's other members.
 final class PassService: BridgeCallHandler {
@@ -46,14 +47,7 @@ final class PassService: BridgeCallHandler {
             return try keys.contains { try access.state.keyState($0)?.revoked != false }
         }
         // A pass of 0.6.0 names no keys, so any that its signer ever lost may have signed it.
-        var isRevoked = false
-        try access.state.entries(prefix: Array(StateKey.key(.zero).bytes.dropLast(Digest.size))) {
-            _, value in
-            let key = try Wire.decode(
-                WireKeyState.self, from: value, what: "key", limitBytes: value.count)
-            if key.revoked, Identifier(key.person) == pass.signer { isRevoked = true }
-        }
-        return isRevoked
+        return try !access.state.revokedKeys(of: pass.signer).isEmpty
     }
 
     func grant(_ pass: TravelPass, to clinician: Clinician? = nil) async throws -> PassGrant? {
@@ -184,5 +178,15 @@ extension PassService: ForeignConsentSource {
                     id: $0.id, grantee: $0.provider.name, classes: Choice(bits: $0.classes),
                     untilMs: $0.untilMs)
             }
+    }
+}
+
+extension PassService: KeyGrantSource {
+    func grants(of person: Identifier, key: Digest) async throws -> [String] {
+        try await passes.all().map(\.value).filter {
+            $0.signer == person && $0.keys?.contains(key) != false
+                && $0.isInForce(atMs: access.clock())
+        }
+        .map { "travel pass for \($0.scope.provider.name), \($0.id)" }
     }
 }

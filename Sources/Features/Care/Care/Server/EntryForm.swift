@@ -156,18 +156,6 @@ extension Field {
         Field("time", label, .dateTime, isRequired: true, initial: "now")
     }
 
-    /// The labelling rules read codes and titles, but neither a note's text nor a file.
-    static var sensitivity: Field {
-        Field(
-            "sensitivity", localized("Sensitive information"),
-            .select([
-                ("PSY", localized("Mental health")), ("SUD", localized("Substance use")),
-                ("HIV", localized("HIV")),
-                ("SEX", localized("Sexual and reproductive health")),
-                ("GDIS", localized("Genetic findings")),
-                ("SDV", localized("Abuse and violence")),
-            ]), hint: localized("Sensitive records are left out of ordinary sharing."))
-    }
 }
 
 extension FormValues {

@@ -207,6 +207,7 @@ struct Corrector {
                 .unprocessable, "values in the chart were made from these answers",
                 hint: "mark the answers as entered in error, then open them and choose Enter again")
         }
+        try await reader.medicationGate?.requireSafe(next, after: stored, reader)
         let numbers = [resource, next].map {
             $0.quantity("valueQuantity")?.displayText ?? $0["valueString"]?.string
         }

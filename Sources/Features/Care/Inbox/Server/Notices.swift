@@ -93,6 +93,10 @@ extension AccessControl {
     func notice(
         _ receipt: WireAccessReceipt, to person: Identifier, hiding classes: Choice<Sensitivity>
     ) throws -> Notice? {
+        if let act = GuardianAct(receipt) {
+            guard try isPatient(person, Identifier(receipt.subject)) else { return nil }
+            return Notice(kind: .guardian(act), atMs: receipt.atMs, about: String(receipt.number))
+        }
         if receipt.rule == AccessStep.own.rawValue {
             // Of copies, another member knows who it was.
             guard !receipt.hasTold, let reader = Identifier(receipt.person), reader != person,

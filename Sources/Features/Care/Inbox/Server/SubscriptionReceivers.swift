@@ -5,7 +5,7 @@ extension Subscriptions {
     /// It is named by its host, since the rest of an address may hold a secret or a patient's name.
     func receiver(of entry: Entry) throws -> Receiver {
         let kept = entry.kept
-        guard kept.channel != SubscriptionDocument.mail else { return Self.mailServer }
+        guard kept.channel != SubscriptionDocument.mail else { return .mailServer }
         let host = URLComponents(string: kept.endpoint)?.encodedHost ?? "an unknown host"
         var receiver = Receiver(
             .subscription, host, owner: Identifier(kept.person), detail: "Notices, without content")
@@ -34,8 +34,6 @@ extension Subscriptions {
         }
     }
 
-    fileprivate static let mailServer = Receiver(
-        .mail, "The mail server", detail: "That somebody has news, without content")
 }
 
 /// Puts subscriptions and mail on the register of receivers.
@@ -56,7 +54,7 @@ final class SubscriptionReceivers: ReceiverSource, BackgroundWorker {
     func receivers() throws -> [Receiver] {
         try subscriptions.load()
         return try entries.map(subscriptions.receiver)
-            + (transport.withLock { $0?.mail == nil } ? [] : [Subscriptions.mailServer])
+            + (transport.withLock { $0?.mail == nil } ? [] : [.mailServer])
     }
 
     func receiversDidChange() { subscriptions.work.step() }

@@ -24,7 +24,7 @@ struct Conversation: PatientRecordValue {
     let isByGuardian: Bool
     /// For a refill, the ledger id of the MedicationRequest.
     var prescription: Identifier?
-    /// The prescription's classes.
+    /// From the prescription, the words of its messages, and their authors' labels.
     var sensitivity: [String] = []
     var messages: [Message] = []
 

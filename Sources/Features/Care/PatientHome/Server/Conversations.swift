@@ -1,4 +1,5 @@
 import CairnKit
+import Portal
 
 /// Stores conversations and decides who reads them. They are private records, because the ledger
 /// takes FHIR resources only from staff.
@@ -46,6 +47,10 @@ final class Conversations: Sendable {
         var data = AccessedData(
             record: subject, type: "Communication", subject: subject, dataMs: conversation.lastMs)
         (data.contexts, data.entries) = ([], [])
+        // A guardian reads what they wrote, whatever its words.
+        if !isFamily || conversation.messages.contains(where: { $0.person != caller.person }) {
+            data.sensitivity = conversation.filing.sensitivity
+        }
         let decision = try reader.judge(FoundRecord(row: patient.row, data: data), .read).decision
         return decision.isPermitted ? decision : nil
     }
@@ -113,6 +118,9 @@ final class Conversations: Sendable {
                 return nil
             }
             conversation.messages.append(message)
+            conversation.sensitivity = Set(
+                conversation.sensitivity + draft.sensitivity + (try classes(of: message.text))
+            ).sorted()
             if message.person == draft.author {
                 try await requireDeliverable(conversation)
             } else if seen != earlier.count {
@@ -122,6 +130,14 @@ final class Conversations: Sendable {
             }
             return conversation
         }
+    }
+
+    /// By its words, and by the member's policy for free text.
+    private func classes(of text: String) throws -> [String] {
+        let label = SensitivityLabel(
+            of: try JSONObject(["text": text]).parsed(), by: access.records.sensitivity)
+        return try label.codes
+            + Choice<Sensitivity>(bits: access.state.accessPolicy(of: access.member).unknown).codes
     }
 
     private func requireDeliverable(_ conversation: Conversation) async throws {
@@ -157,5 +173,43 @@ extension Conversations: RecordNoticeSource {
 
     func address(of notice: Notice) -> String? {
         PatientHomeFeature.noticeKinds.contains(notice.kind) ? Conversation.path(notice.about) : nil
+    }
+}
+
+/// Officers and downloads know a conversation as `Communication/ID`.
+extension Conversations: LabelledValueSource, DownloadSource {
+    func relabel(_ reference: String, as classes: Choice<Sensitivity>) async throws -> Relabelled? {
+        guard let entry = try await store.get(String(reference.trimmingPrefix("Communication/")))
+        else { return nil }
+        try await store.update(entry.value.id) { stored in
+            var conversation = stored
+            conversation?.sensitivity = classes.codes
+            return conversation
+        }
+        return Relabelled(reference, of: entry.found, to: classes)
+    }
+
+    func resources(of patient: VersionRow, _ reader: RecordReader) async throws -> [JSONObject] {
+        let patients = try reader.combined(patient.record).patients.map(\.row.record)
+        let own = try await all("\(reader.request.caller.person)", reader).filter {
+            try patients.contains($0.value.patient) && open($0, reader)
+        }
+        return own.map(\.value).flatMap { conversation in
+            conversation.messages.enumerated().map { place, message in
+                JSONObject([
+                    "resourceType": "Communication",
+                    "id": conversation.id + (place == 0 ? "" : "-\(place)"), "status": "completed",
+                    "subject": JSONObject.reference(patient.reference),
+                    "topic": JSONObject(["text": conversation.title]),
+                    "sent": Instant.format(message.atMs),
+                    "sender": JSONObject([
+                        "identifier": JSONObject.identifier(
+                            Records.personSystem, "\(message.person)")
+                    ]),
+                    "payload": message.text.isEmpty
+                        ? nil : [JSONObject(["contentString": message.text])],
+                ])
+            }
+        }
     }
 }

@@ -95,6 +95,7 @@ extension QuestionnaireHandler {
         {
             return try await page(of: reader.read(type: found.row.type, id: id))
         }
+        if request.isOpen, try isOwn(request) { try await requireSpeaker(request) }
         guard request.isOpen, try isOwn(request) else {
             return await page(title: request.title) { html in
                 html.element("p", "\(request.byline). \(request.state).")
@@ -133,6 +134,8 @@ extension QuestionnaireHandler {
                 "output": [output],
             ])
             try await write(result.entries + [done], as: clinician)
+            try await node.access.note(
+                .questionnaire, by: caller.person, for: request.stored.sidecar.patient)
             return .saved(next: request.path)
         }
     }
@@ -143,7 +146,10 @@ extension QuestionnaireHandler {
         let request = try await namedRequest()
         try requireOpen(request)
         if try isOwn(request) {
+            try await requireSpeaker(request)
             try await write([request.changing(["status": "rejected"])], as: clinician(of: request))
+            try await node.access.note(
+                .questionnaire, by: caller.person, for: request.stored.sidecar.patient)
         } else {
             try await write([request.changing(["status": "cancelled"])], as: reader)
         }
@@ -161,6 +167,18 @@ extension QuestionnaireHandler {
 
     private func isOwn(_ request: PatientRequest) throws -> Bool {
         try request.stored.sidecar.patient.map(reader.request.own.contains) == true
+    }
+
+    private func requireSpeaker(_ request: PatientRequest) async throws {
+        if let subject = request.stored.sidecar.patient,
+            let speaker = try await records.authority.speaker(caller.person, for: subject),
+            speaker.capacity != .witnessed
+        {
+            return
+        }
+        throw NodeError(
+            .forbidden, translatable("you may not answer for this patient"),
+            hint: translatable("only the patient can, or a guardian who decides for them"))
     }
 
     private func requireOpen(_ request: PatientRequest) throws {

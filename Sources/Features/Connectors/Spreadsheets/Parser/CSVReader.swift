@@ -8,7 +8,7 @@ package struct Row: Sendable {
 }
 
 /// Reads RFC 4180 with any separator and any line ends. It allows spaces around quoted cells.
-struct CSVReader {
+package struct CSVReader {
     private let bytes: [UInt8]
     private let separator: UInt8
     private var at = 0
@@ -16,10 +16,11 @@ struct CSVReader {
 
     private static let quote = UInt8(ascii: "\"")
 
-    init(_ utf8: [UInt8], separator: UInt8) { (bytes, self.separator) = (utf8, separator) }
+    /// At the first row.
+    package init(_ utf8: [UInt8], separator: UInt8) { (bytes, self.separator) = (utf8, separator) }
 
     /// The next row that has any content.
-    mutating func next() throws(RegisterError) -> Row? {
+    package mutating func next() throws(RegisterError) -> Row? {
         while at < bytes.count {
             number += 1
             let start = at

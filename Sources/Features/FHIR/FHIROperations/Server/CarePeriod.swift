@@ -8,7 +8,7 @@ struct CarePeriod {
     /// such as Claim, `active` only means valid.
     private static let lastingTypes: Set<String> = [
         "CarePlan", "CommunicationRequest", "Consent", "DeviceRequest", "DeviceUseStatement",
-        "Goal", "MedicationAdministration", "MedicationRequest", "MedicationStatement",
+        "Goal", "MedicationAdministration",
         "NutritionOrder", "Procedure", "RequestGroup", "ServiceRequest", "SupplyRequest", "Task",
         "VisionPrescription",
     ]
@@ -43,28 +43,17 @@ struct CarePeriod {
             date.start.flatMap(FHIRTime.range)?.lowMs ?? .min, min)
         let highMs = times.map(\.highMs)
             .reduce(date.end.flatMap(FHIRTime.range)?.highMs ?? .max, max)
-        return lowMs <= toMs && (highMs >= fromMs || Self.isRunning(resource, date))
+        return lowMs <= toMs && (highMs >= fromMs || isRunning(resource, date))
     }
 
-    private static func isRunning(_ resource: JSONView, _ date: ClinicalDate) -> Bool {
+    private func isRunning(_ resource: JSONView, _ date: ClinicalDate) -> Bool {
         let type = resource.resourceType ?? ""
-        if type == "Condition" || type == "AllergyIntolerance" {
-            if resource.has("clinicalStatus", in: ["active", "recurrence", "relapse"]) {
-                return true
-            }
-            return resource.choice("abatement") == nil
-                && !resource.has("clinicalStatus", in: ["inactive", "resolved"])
-                && !resource.has("verificationStatus", in: ["refuted", "entered-in-error"])
+        if (["AllergyIntolerance", "Condition"] + MedicationList.types).contains(type) {
+            return ClinicalState(resource, nowMs: fromMs).isCurrent
         }
-        // A stated end outweighs a status that nobody has updated. The end of a prescription's
-        // validity is none: it limits dispensing, not taking.
-        let courses = (resource.items("dosageInstruction") + resource.items("dosage")).map {
-            $0["timing"]?["repeat"]?["boundsPeriod"]?["end"]
-        }
-        let hasEnd =
-            date.isPeriod || !courses.isEmpty && courses.allSatisfy { $0 != nil }
-            || resource["provision"]?["period"]?["end"] != nil
-        return lastingTypes.contains(type) && !hasEnd
-            && resource.has(type == "Goal" ? "lifecycleStatus" : "status", in: openStatuses)
+        // A stated end outweighs a status that nobody has updated.
+        let hasEnd = date.isPeriod || resource["provision"]?["period"]?["end"] != nil
+        return Self.lastingTypes.contains(type) && !hasEnd
+            && resource.has(type == "Goal" ? "lifecycleStatus" : "status", in: Self.openStatuses)
     }
 }

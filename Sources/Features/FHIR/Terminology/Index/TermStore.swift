@@ -66,6 +66,21 @@ package final class TermStore: Sendable {
         return try index(system)?.entry(code)?.term(in: system)
     }
 
+    /// An imported concept with all its names, and then its ancestors.
+    package func ancestry(system: String, code: String) throws -> [(code: String, names: [String])]
+    {
+        guard let system = TermSystem(rawValue: system), system != .rxNorm else { return [] }
+        return try index(system)?.ancestors(of: code).map { ($0.code, $0.names) } ?? []
+    }
+
+    /// The names of a SNOMED CT concept's descendants; none if they are more than a drug class has.
+    package func descendants(snomed code: String) throws -> [String] {
+        guard let index = index(.snomed) else { return [] }
+        return try index.descendants(of: code, atMost: 300)?.compactMap {
+            try index.entry($0)?.display
+        } ?? []
+    }
+
     /// The ingredients of an RxNorm ingredient, salt, brand, product or pack; none if unknown.
     package func ingredients(rxNorm code: String) throws -> [Term] {
         try ingredients(index(.rxNorm)?.entry(code)?.parents ?? [])

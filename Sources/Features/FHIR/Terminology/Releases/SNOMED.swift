@@ -52,15 +52,45 @@ struct SNOMED {
         return found.keys.sorted().compactMap { found[$0].map { ($0.isActive, $0.value) } }
     }
 
+    /// The descriptions that a language reference set prefers. A national set ranks highest.
+    private func preferred() throws -> [Int: Int] {
+        let (british, american, preferred) = (
+            "900000000000508004", "900000000000509007", "900000000000548007"
+        )
+        let all = files.filter {
+            $0.name.hasPrefix("der2_crefset_language") && !$0.name.contains("delta")
+        }
+        let snapshots = all.filter { $0.name.contains("snapshot") }
+        var newest: [SIMD2<Int>: (time: Int, isPreferred: Bool)] = [:]
+        for file in snapshots.isEmpty ? all : snapshots {
+            try file.rows(separator: "\t", columns: 7) { row in
+                guard !row[0].equals("id") else { return }
+                let key = SIMD2(
+                    try row[5].number(),
+                    row[4].equals(british) ? 0 : row[4].equals(american) ? 1 : 2)
+                let (time, isPreferred) = (
+                    try row[1].number(), row[2].equals("1") && row[6].equals(preferred)
+                )
+                if time > newest[key]?.time ?? 0 || time == newest[key]?.time && isPreferred {
+                    newest[key] = (time, isPreferred)
+                }
+            }
+        }
+        return Dictionary(
+            newest.filter(\.value.isPreferred).keys.map { ($0.x, $0.y) }, uniquingKeysWith: max)
+    }
+
     private mutating func release() throws -> TermRelease {
         var entries: [Int: TermEntry] = [:]
         for (isActive, id) in try latest("Concept", columns: 5, { try $0[0].number() }) {
             entries[id] = TermEntry(code: "\(id)", isActive: isActive, names: [])
         }
         let descriptions = try latest("Description", columns: 9) {
-            try ($0[4].number(), $0[6].equals(Self.fullySpecifiedName), $0[7].text())
+            try (
+                $0[4].number(), $0[6].equals(Self.fullySpecifiedName), $0[7].text(), $0[0].number()
+            )
         }
-        for case (true, let (id, isFull, term)) in descriptions where !term.isEmpty {
+        for case (true, let (id, isFull, term, _)) in descriptions where !term.isEmpty {
             if isFull, term.hasSuffix(")"), let open = term.lastIndex(of: "(") {
                 entries[id]?.names.insert(String(term[..<open]).trimmed, at: 0)
                 if let kinds = Self.kinds[term[open...].dropFirst().dropLast()] {
@@ -69,6 +99,14 @@ struct SNOMED {
             } else {
                 entries[id]?.names.append(term)
             }
+        }
+        let ranks = try preferred()
+        let terms = descriptions.filter { $0.isActive && !$0.value.1 && ranks[$0.value.3] != nil }
+            .map(\.value)
+        for (id, _, term, _) in terms.sorted(by: { ranks[$0.3] ?? 0 < ranks[$1.3] ?? 0 })
+        where !term.isEmpty {
+            entries[id]?.names.removeAll { $0 == term }
+            entries[id]?.names.insert(term, at: 0)
         }
         let edges = try latest("Relationship", columns: 10) {
             try $0[7].equals(Self.isA) ? ($0[4].number(), $0[5].number()) : nil

@@ -259,6 +259,9 @@ extension InsuranceService {
             claim: view.id, policy: view.policy, isDispute: isDispute,
             text: try Self.checked(text, "statement"))
         let report: ClaimReport = try await ask(entry.insurer, .object, objection)
+        try await access.note(
+            .insurance, by: reader.request.caller.person,
+            for: source(of: about, reader)?.data.subject)
         _ = try await self.entry(id, revision: report.revision)
         return try await claim(reader, view.id)
     }

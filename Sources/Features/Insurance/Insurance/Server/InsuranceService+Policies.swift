@@ -319,5 +319,6 @@ extension InsuranceService: IntentValidator {
                 .forbidden, "only the patient or their guardian can sign this policy",
                 hint: "`cairn policy list` shows your policies")
         }
+        try await access.note(.insurance, by: intent.author, for: subject)
     }
 }

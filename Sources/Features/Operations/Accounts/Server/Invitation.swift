@@ -36,7 +36,10 @@ struct Invitation: PatientRecordValue {
                 hidesSensitive
                     ? localized("Sensitive records stay hidden.")
                     : localized("It includes sensitive records."),
-            ] + (isReadOnly ? [] : [localized("They decide on consents and erasure.")])
+            ]
+                + (isReadOnly
+                    ? []
+                    : [localized("They act for the patient, as in consents, erasure and research.")])
         }
     }
 
@@ -64,7 +67,10 @@ struct Invitation: PatientRecordValue {
     /// For a further ward: whether a practitioner or nurse asked for it.
     var isByClinician: Bool?
 
-    var addsWard: Bool { guardian?.account != nil }
+    /// The account that a patient has already, such as one derived from a wallet.
+    var account: Identifier?
+
+    var usesAccount: Bool { guardian?.account ?? account != nil }
 
     mutating func activate(by signer: Identifier) {
         (signers, progress) = (signers.filter { $0 != signer } + [signer], .activated)
@@ -87,8 +93,8 @@ struct Invitation: PatientRecordValue {
     func sentence(atMs nowMs: UInt64) -> String {
         switch state(atMs: nowMs) {
         case .sent: localized("The link has not been used yet.")
-        case .answered where addsWard: localized("A second member of staff must confirm this.")
-        case .activated where addsWard: localized("The chart was added to their account.")
+        case .answered where usesAccount: localized("A second member of staff must confirm this.")
+        case .activated where usesAccount: localized("The chart was added to their account.")
         case .answered: localized("A passkey was created and waits for its code.")
         case .activated: localized("The passkey was activated.")
         case .withdrawn: localized("The invitation was withdrawn.")

@@ -5,10 +5,16 @@ import Governance
 final class Invitations: IntentValidator {
     let store: PatientRecordStore<Invitation>
     let mailServer = Mutex<MailServer?>(nil)
-    let records: Records
+    let access: AccessControl
+
+    var records: Records { access.records }
+    /// `nil` also while a privacy officer has stopped mail.
+    var permittedServer: MailServer? {
+        get throws { try access.refusal(of: .mailServer) == nil ? mailServer.withLock { $0 } : nil }
+    }
 
     init(_ context: NodeContext) {
-        (store, records) = (PatientRecordStore(context), context.records)
+        (store, access) = (PatientRecordStore(context), context.access)
     }
 
     /// Refuses a restoration's second signature once its link was withdrawn or replaced. On the

@@ -46,7 +46,7 @@ struct PatientChart {
 
     /// The transaction entry that opens the chart to an invited patient or guardian.
     func linking(_ invitation: Invitation) -> JSONObject {
-        let person = invitation.guardian?.account ?? invitation.person
+        let person = invitation.guardian?.account ?? invitation.account ?? invitation.person
         let identifier = JSONObject.identifier(Records.personSystem, "\(person)")
         guard let guardian = invitation.guardian else {
             return identified(by: identifiers { $0 == nil } + [identifier])

@@ -24,7 +24,7 @@ extension ProgramCommands {
     struct Call: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             "program call", "Sign a call of a method, and print its events and output.",
-            discussion: "The input stays on the ledger, even if the call is refused.",
+            discussion: "The input stays on the ledger, unless your node refuses the call.",
             examples: "counter add 5", "rebate settle q1 496791 --channel trade")
 
         @OptionGroup var call: Invocation

@@ -4,23 +4,25 @@ import ProgramsContract
 /// Keeps a node from submitting what would halt it: it compiles a module before it uploads or votes
 /// for it. So the majority that deploys a program can also run it.
 ///
-/// It also stops calls that were meant for another channel: a chain keeps refused inputs too.
+/// It also stops calls that would be refused: a chain keeps refused inputs too.
 struct ProgramPreflight: IntentValidator, ChannelValidator {
     /// Of the main ledger, which knows all people.
     let state: LedgerState
     let runner: ProgramRunner
+    let clock: @Sendable () -> UInt64
     /// A block that calls a program right after its deployment or a restart can wait this long.
     var compileTimeMax = Duration.seconds(3)
 
     func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?) async throws {
-        try await check(intent, stamps, on: state)
+        try await check(intent, stamps, on: runner.main.engine)
     }
 
     func validate(_ intent: Intent, _ stamps: [EStamp], on channel: ChannelLedger) async throws {
-        try await check(intent, stamps, on: channel.engine.state)
+        try await check(intent, stamps, on: channel.engine)
     }
 
-    private func check(_ intent: Intent, _ stamps: [EStamp], on ledger: LedgerState) async throws {
+    private func check(_ intent: Intent, _ stamps: [EStamp], on engine: LedgerEngine) async throws {
+        let ledger = engine.state
         guard let act = try act(of: intent, on: ledger),
             act.contract == Contracts.Name.programs.rawValue
         else { return }
@@ -48,11 +50,16 @@ struct ProgramPreflight: IntentValidator, ChannelValidator {
                         hint: "the proposer must deploy it again")
                 }
                 try await compile(code, for: intent, stamps)
-            case .call(let name, let method, _):
+            case .call(let name, let method, let input):
                 guard try program(name, of: intent, on: ledger).methods.contains(method) else {
                     throw Self.missing("the program \(name) has no such method")
                 }
-                try await runner.compile(name, in: ledger)
+                guard intent.contract == act.contract else {
+                    throw LedgerProblem.error("not-proposable")
+                }
+                let transaction = try UnverifiedTransaction(
+                    intentBytes: intent.bytes, stamps: stamps, attachment: Attachment())
+                try await rehearse(transaction, name, method, input, on: engine)
             case .pause(let name), .resume(let name): _ = try program(name, of: intent, on: ledger)
             case nil: break
             }
@@ -60,6 +67,32 @@ struct ProgramPreflight: IntentValidator, ChannelValidator {
             throw NodeError(.unprocessable, "the module cannot be a program: \(invalid.message)")
         } catch let failure as ExecutionFailure {
             throw NodeError(.unavailable, failure.message, hint: failure.hint)
+        }
+    }
+
+    /// Runs a call without keeping its effects. A refusal is tried once more after a moment,
+    /// since this node may lag behind the one that took the preceding call.
+    private func rehearse(
+        _ transaction: UnverifiedTransaction, _ name: String, _ method: String, _ input: [UInt8],
+        on engine: LedgerEngine
+    ) async throws {
+        guard let signer = try Authority.signer(transaction.intent.author, state.overlay) else {
+            return
+        }
+        for isLast in [false, true] {
+            let call = ProgramCall(
+                method: method, input: input, member: signer.member, person: signer.person,
+                roles: signer.roles,
+                timeMs: max(clock(), engine.head.tip.timeMs))
+            // A retry of an accepted call gets its first receipt.
+            guard let reason = try await runner.refusal(of: call, to: name, in: engine.state),
+                try engine.state.store.transaction(transaction.id) == nil
+            else { return }
+            if isLast {
+                throw EarlyRefusal(
+                    engine.localAnswer(transaction, refusal: reason, timeMs: call.timeMs).receipt)
+            }
+            try await Task.sleep(for: .milliseconds(250))
         }
     }
 

@@ -7,7 +7,7 @@ final class ProgramRunner: BackgroundWorker, ChannelWorker {
     /// Each runs one job at a time, since the vault needs the same threads.
     enum Queue: String { case proposed, deployed, queries }
 
-    private let main: ChannelLedger
+    let main: ChannelLedger
     private let queues = KeyedMutex()
     /// The digests of the deployed modules that have been compiled.
     let compiled = Mutex<Set<Digest>>([])
@@ -56,6 +56,22 @@ final class ProgramRunner: BackgroundWorker, ChannelWorker {
         try await compile(name, in: state)
         return try await perform(on: .queries) {
             try Self.readConsistently(state.store) { try $0.queryProgram(name, call) }
+        }
+    }
+
+    /// Why the ledger would refuse a call now.
+    func refusal(of call: ProgramCall, to name: String, in state: LedgerState) async throws
+        -> RefusalReason?
+    {
+        try await compile(name, in: state)
+        return try await perform(on: .queries) {
+            try Self.readConsistently(state.store) { overlay in
+                var scratch = overlay
+                do { try ProgramContract.call(name, call, in: .zero, &scratch) } catch let refusal
+                    as Refusal
+                { return refusal.reason }
+                return nil
+            }
         }
     }
 

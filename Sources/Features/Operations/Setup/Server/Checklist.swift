@@ -44,6 +44,9 @@ struct Checklist: RouteHandler {
                 title: "Prepare for lost passkeys", check: .run("restoration", restoration),
                 link: ("People", "/people")),
             Step(
+                title: "Decide who sees sensitive records", check: .run("sensitive", sensitive),
+                link: ("Choose", "/setup/sensitive")),
+            Step(
                 title: "Load terminology", check: .run("terminology", terminology),
                 isOptional: true),
             Step(
@@ -126,6 +129,25 @@ struct Checklist: RouteHandler {
                     + "three days. Until then, keep your wallet file safe: it logs you in.")
         }
         return Check(.passed, "Two colleagues can restore your access on the same day." + trustees)
+    }
+
+    private func sensitive() throws -> Check {
+        guard
+            let policy = try records.state.overlay.value(
+                .accessPolicy(of: node.identity.member), as: WireAccessPolicy.self)
+        else {
+            return Check(
+                .failed,
+                "Every doctor and nurse here reads all records, also on HIV or mental health.",
+                remedy: "We propose that only the treating team does.")
+        }
+        let who =
+            policy.needsRelationship
+            ? "Only the treating team reads" : "Every doctor and nurse reads"
+        let classes = Choice<Sensitivity>(bits: policy.restricted).codes.joined(separator: ", ")
+        return Check(
+            .passed,
+            "\(who) a chart." + (classes.isEmpty ? "" : " These classes need consent: \(classes)."))
     }
 
     private func terminology() -> Check {

@@ -30,6 +30,7 @@ struct Doctor {
                 .run("etcd") { Self.etcd(node.consortium.status) },
                 .run("programs") { Self.programs(in: ChildProcess.searchPath) },
                 .run("mail", mail), .run("jobs", jobs), .run("writes", writes),
+                .run("emergencies", careProviders),
             ] + (node.outbox.isActive ? [Check.run("outbox", outbox)] : [])
         }
     }
@@ -77,6 +78,19 @@ struct Doctor {
                     + "helps if you lose it. For a service, see docs/operations/node-keys.md.",
                 command: commands.local("secrets protect --passphrase"))
         }
+    }
+
+    private func careProviders() throws -> Check {
+        let members = try node.peers.members().filter { $0.until == nil }
+        guard members.count > 1 else { return Check(.skipped, "There is no other member.") }
+        guard let named = try CareProviders.all(records.state.overlay) else {
+            return Check(
+                .failed, "Every member may break the glass, even an insurer.",
+                remedy: "Propose the members that treat patients.",
+                command: commands.signed("network authorities care-provider MEMBERS"))
+        }
+        let names = members.filter { named.contains($0.id) }.map(\.name).joined(separator: ", ")
+        return Check(.passed, "Only these may break the glass for others' records: \(names).")
     }
 
     private func time() throws -> Check {

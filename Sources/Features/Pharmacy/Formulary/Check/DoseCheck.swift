@@ -27,7 +27,7 @@ struct DoseCheck {
             let usual = bounds.first.flatMap { $0.covers("oral") ? nil : $0.routes.first } ?? "oral"
             routes = [usual]
             let age = patient.ageMonths ?? Self.adultMonths
-            if bounds.contains(where: { $0.ageMonths.contains(age) && !$0.covers(usual) }) {
+            if bounds.contains(where: { $0.fits("month", age) && !$0.covers(usual) }) {
                 report.skip(
                     "No route is given. Only the \(usual) limits of \(ingredient) were used.")
             }
@@ -102,9 +102,23 @@ struct DoseCheck {
         if patient.ageMonths == nil {
             report.skip("The patient's exact age is not known. Only adult dose limits were used.")
         }
-        let found = limits.filter { limit in
-            limit.ageMonths.contains(patient.ageMonths ?? Self.adultMonths)
-                && limit.weightKg.map { band in weightKg().map(band.contains) ?? false } ?? true
+        let kidneys = patient.facts.first { $0.factor == PatientFact.eGFR }
+        let fitting = limits.filter {
+            $0.fits("month", patient.ageMonths ?? Self.adultMonths)
+                && $0.fits("egfr", kidneys?.value) && $0.fits("kg", weightKg())
+        }
+        if let kidneys, fitting.contains(where: { $0.bands["egfr"] != nil }) {
+            used += kidneys.records
+            report.alert(
+                .contraindication, .moderate,
+                "Caution with \(ingredient): a lower dose limit applies. \(kidneys.sentence).",
+                kidneys.records)
+        }
+        let found = fitting.map { limit in
+            var kept = limit
+            kept.maxima.removeAll { maximum in fitting.contains { $0.replaces(maximum, of: limit) }
+            }
+            return kept
         }
         if found.allSatisfy(\.maxima.isEmpty) {
             report.skip("The formulary has no dose limit for \(ingredient) at this age or weight.")
@@ -112,7 +126,8 @@ struct DoseCheck {
         guard !found.flatMap(\.maxima).contains(where: { !$0.isPerKg }) else { return found }
         return found
             + limits.filter {
-                $0.ageMonths.contains(Self.adultMonths) && $0.weightKg == nil && !$0.isAvoided
+                $0.fits("month", Self.adultMonths) && $0.bands.keys.allSatisfy { $0 == "month" }
+                    && !$0.isAvoided
             }
     }
 
@@ -127,6 +142,14 @@ struct DoseCheck {
             report.skip("Dose by weight: there is no weight in the records that you may read.")
             return nil
         }
+        if patient.isWeightImplausible {
+            report.alert(
+                .dose, .severe,
+                "Dose by weight: \(weight.kg.short) kg does not fit the child's age or "
+                    + "height. Weigh again.",
+                [weight.record])
+            return nil
+        }
         if let heaviestKg, weight.kg > heaviestKg * Self.implausible {
             report.skip("Dose by weight: \(weight.kg.short) kg is implausible at this age.")
             return nil
@@ -137,7 +160,7 @@ struct DoseCheck {
             let day = weight.atMs.map(FHIRTime.day) ?? "an unknown day"
             report.skip("Dose by weight: \(weight.kg.short) kg, of \(day), is out of date.")
         }
-        used = [weight.record]
+        if !used.contains(weight.record) { used.append(weight.record) }
         return weight.kg
     }
 

@@ -27,5 +27,37 @@ package struct MedicationProfile: Sendable {
     /// `atMs` is `nil` if it is undated.
     var weight: (kg: Double, atMs: Int64?, record: Identifier)?
 
+    /// By the growth tables.
+    var isWeightImplausible = false
+    var isFemale: Bool?
+    /// The newest of each factor first.
+    var facts: [PatientFact] = []
+    /// The factors that were looked for.
+    var sought: Set<String> = []
+    /// Medicines that somebody stopped, with the reason.
+    var stopped: [(entry: Entry, reason: String)] = []
+
+    /// The problems and latest results that any rule depends on.
+    package var relevant: [String] {
+        var (factors, texts) = (Set<String>(), Set<String>())
+        return facts.filter {
+            ($0.value == nil || factors.insert($0.factor).inserted)
+                && texts.insert($0.text).inserted
+        }.map(\.text)
+    }
+
     package var isDeceased: Bool { death != nil }
+}
+
+/// What the records say of a `PatientFactor`.
+struct PatientFact: Sendable {
+    static let (eGFR, pregnancy) = ("egfr", "pregnancy")
+
+    let factor, text, memberName: String
+    let records: [Identifier]
+    /// In the formulary's unit.
+    var value: Double?
+    var atMs = Int64.max
+
+    var sentence: String { "\(text.line(atMost: 200)) is recorded at \(memberName)" }
 }

@@ -6,6 +6,8 @@ package struct ProposedMedicine: Sendable {
     let text: String
     private(set) var codings: [(system: String, code: String)]
     let dose: String?
+    /// Of one supply.
+    private(set) var quantity: (value: Double, unit: String)?
     /// The displays of its codes, its ingredients, and the substances of its reactions.
     private(set) var otherNames: [String] = []
 
@@ -35,6 +37,8 @@ package struct ProposedMedicine: Sendable {
         self.init(text: names.first ?? "", dose: DosageText.words(of: resource))
         codings = all.compactMap { coding in coding.code.map { (coding.system ?? "", $0) } }
         otherNames = names.filter { $0 != text }
+        let supply = resource["dispenseRequest"]?.quantity("quantity")
+        quantity = supply?.value.map { ($0, supply?.unitText ?? "") }
     }
 
     var rxNormCodes: [String] {

@@ -4,6 +4,7 @@ extension SafetyAlert {
     private static let actCodes = "http://terminology.hl7.org/CodeSystem/v3-ActCode"
     private static let codes: [SafetyAlert.Kind: String] = [
         .allergy: "ALGY", .interaction: "DRG", .duplicate: "DUPTHPY", .dose: "DOSE",
+        .contraindication: "COND",
     ]
 
     /// The elements of the DetectedIssue that do not depend on where it is stored.

@@ -6,6 +6,9 @@ struct SafetyCheck {
     var ingredientsOfCode: [String: [String]] = [:]
     var ingredientsOfName: (String) -> [String] = { _ in [] }
 
+    /// By code, an imported terminology's names of a concept and of those above and below it.
+    var relatives: [String: (synonyms: [String], above: [String], below: [String])] = [:]
+
     typealias Taken = (entry: MedicationProfile.Entry, product: Product)
 
     /// Shorter unknown words are abbreviations that unrelated medicines share.
@@ -50,6 +53,22 @@ struct SafetyCheck {
             }
             noteInteractions(product, current, entry, &report)
         }
+        noteFinished(product, &report)
+        // One text may name two medicines.
+        var named = product
+        named.substances.removeAll { $0.kind != .ingredient }
+        while let last = named.substances.popLast() {
+            noteInteractions(named, Product(substances: [last]), nil, &report)
+        }
+        checkDose(medicine.dose, of: product, beside: taken, &report)
+        noteCautions(product, &report)
+        noteEarlierStops(product, &report)
+        noteQuantity(medicine, product, &report)
+        for gap in patient.gaps { report.skip(gap) }
+        return report
+    }
+
+    private func noteFinished(_ product: Product, _ report: inout SafetyReport) {
         for (entry, endMs) in patient.finished {
             var past = resolve(entry.item)
             if endMs <= patient.nowMs - MedicationProfile.lingerMs {
@@ -62,15 +81,6 @@ struct SafetyCheck {
                 report.skip("Whether \(entry.name.quoted) still acts: its course has just ended.")
             }
         }
-        // One text may name two medicines.
-        var named = product
-        named.substances.removeAll { $0.kind != .ingredient }
-        while let last = named.substances.popLast() {
-            noteInteractions(named, Product(substances: [last]), nil, &report)
-        }
-        checkDose(medicine.dose, of: product, beside: taken, &report)
-        for gap in patient.gaps { report.skip(gap) }
-        return report
     }
 
     func report(allergy: ProposedMedicine) -> SafetyReport {
@@ -117,6 +127,7 @@ struct SafetyCheck {
         }
         for (place, (entry, current)) in taken.enumerated() {
             noteDoubts(current, "The medicine", entry.item, "Allergies and interactions", &report)
+            noteCautions(current, &report)
             for other in taken[..<place] { noteInteractions(current, other.product, nil, &report) }
         }
         for gap in patient.gaps + ["Doses and duplicates."] { report.skip(gap) }
@@ -126,6 +137,10 @@ struct SafetyCheck {
     /// In a list of allergies, "pen" is no device.
     private func resolve(allergy: ProposedMedicine) -> Product {
         var allergen = resolve(allergy)
+        if allergen.ingredients.isEmpty {
+            allergen.described += allergy.codings.flatMap { relatives[$0.code]?.below ?? [] }
+                .flatMap(knowledge.substances(named:)).filter { $0.kind == .ingredient }
+        }
         let parts = Tokens(allergy.text).items.split { [",", ";", "/", "+", "and"].contains($0) }
         if parts.contains(where: { $0.first == "pen" }) {
             for meant in knowledge.product("penicillins").substances {
@@ -136,7 +151,7 @@ struct SafetyCheck {
     }
 
     /// Everything that the text, the other names and the codes stand for.
-    private func resolve(_ item: ProposedMedicine) -> Product {
+    func resolve(_ item: ProposedMedicine) -> Product {
         var product = knowledge.product(item.text, lookUp: ingredientsOfName)
         let coded = item.rxNormCodes.flatMap { ingredientsOfCode[$0] ?? [] }
         for name in coded { knowledge.add(ingredient: name, to: &product) }
@@ -144,6 +159,21 @@ struct SafetyCheck {
             let other = knowledge.product(name, lookUp: ingredientsOfName)
             for substance in other.substances { product.add(substance) }
             product.corrections += other.corrections
+        }
+        for (synonyms, above, _) in item.codings.compactMap({ relatives[$0.code] }) {
+            let same = synonyms.flatMap(knowledge.substances(named:))
+            if !same.isEmpty, synonyms.contains(item.text) {
+                product.substances.removeAll { $0.kind == .unknown || $0.kind == .lookAlike }
+            }
+            for substance in same { product.add(substance) }
+            // As tags, since an allergy to one antibiotic is not one to all.
+            let tags =
+                same.isEmpty && !product.isRecognised
+                ? Set(above.flatMap(knowledge.substances(named:)).flatMap(\.tags)) : []
+            if !tags.isEmpty {
+                product.substances.append(
+                    Substance(kind: .unknown, name: synonyms[0].lowercased(), tags: tags))
+            }
         }
         if product.substances.allSatisfy({ !$0.tags.isDisjoint(with: knowledge.local) }) {
             let routes = Directions(Tokens(item.dose ?? "")).routes
@@ -210,7 +240,7 @@ struct SafetyCheck {
         return isSameCode ? "(same substance)." : found
     }
 
-    private func reaction(to product: Product, _ allergen: Product, isSameCode: Bool) -> (
+    func reaction(to product: Product, _ allergen: Product, isSameCode: Bool) -> (
         SafetyAlert.Severity, String
     )? {
         if let found = overlap(product, allergen, isSameCode: isSameCode, isAllergy: true) {
@@ -218,7 +248,7 @@ struct SafetyCheck {
         }
         return pairs(product.substances, allergen.substances + allergen.described).flatMap {
             one, two, proviso in
-            knowledge.crossReactions.filter { $0.joins(one, two) }.map {
+            knowledge.crossReactions.joining(one, two).map {
                 ($0.severity, "(cross-reactivity with \(one.name): \($0.text)).\(proviso)")
             }
         }.min { $0.0.rank < $1.0.rank }
@@ -232,14 +262,16 @@ struct SafetyCheck {
         let isTopical = product.staysLocal || current.staysLocal
         for (one, two, proviso) in pairs(product.substances, current.substances)
         where one.name != two.name {
-            let rules = knowledge.interactions.filter { $0.joins(one, two) }
+            let rules = knowledge.interactions.joining(one, two)
             guard let worst = rules.map(\.severity).min(by: { $0.rank < $1.rank }) else { continue }
-            let effects = rules.filter { $0.severity == worst }.map(\.text).joined(separator: "; ")
+            var seen = Set<String>()
+            let gravest = rules.filter { $0.severity == worst && seen.insert($0.text).inserted }
+            let effects = gravest.map(\.text).joined(separator: "; ")
             report.alert(
                 .interaction, isTopical && worst == .severe ? .moderate : worst,
                 "Interaction of \(one.name) with \(two.name): \(effects).\(origin)\(proviso)"
                     + (isTopical ? " Less is absorbed through the skin." : ""),
-                entry.map { [$0.record] } ?? [])
+                entry.map { [$0.record] } ?? [], source: gravest.last?.origin.source)
         }
     }
 

@@ -5,6 +5,8 @@ package struct SafetyAlert: Codable, Hashable, Sendable {
     /// The hazard. Cross-reactivity is `allergy`.
     package enum Kind: String, Codable, CaseIterable, Sendable {
         case allergy, interaction, duplicate, dose, deceased
+        /// The patient's condition, results, age, genotype or earlier adverse effect.
+        case contraindication
         /// Only at a pharmacy: another member reports the medicine as stopped.
         case stopped
     }
@@ -20,10 +22,12 @@ package struct SafetyAlert: Codable, Hashable, Sendable {
     package let kind: Kind
     package let severity: Severity
     package let text: String
+    /// Where its rule comes from.
+    package internal(set) var source: String?
     /// The patient's records that the text tells of. Not encoded.
     package internal(set) var records: [Identifier] = []
 
-    private enum CodingKeys: CodingKey { case kind, severity, text }
+    private enum CodingKeys: CodingKey { case kind, severity, text, source }
 
     package init(kind: Kind, severity: Severity, text: String) {
         (self.kind, self.severity, self.text) = (kind, severity, text)
@@ -44,9 +48,8 @@ package struct SafetyReport: Codable, Sendable {
     package var source: String
     /// What no check covers. It is the same for every patient, and so reveals no hidden record.
     package var scope =
-        "Only the formulary's rules and the records that you may read are used. Pregnancy, "
-        + "kidney and liver function, diagnoses, excipients, low doses and medicines stopped "
-        + "weeks ago or on an unknown day are never checked."
+        "Only the formulary's rules and the records that you may read are used. "
+        + "Excipients, low doses and whatever stands only in a note are never checked."
 
     /// Whether going on needs a reason.
     package var interrupts: Bool { alerts.contains { $0.severity == .severe } }
@@ -67,13 +70,13 @@ package struct SafetyReport: Codable, Sendable {
 
     mutating func alert(
         _ kind: SafetyAlert.Kind, _ severity: SafetyAlert.Severity, _ text: String,
-        _ records: [Identifier] = []
+        _ records: [Identifier] = [], source: String? = nil
     ) {
         var alert = SafetyAlert(kind: kind, severity: severity, text: text)
         if let known = alerts.firstIndex(where: { $0.text == text && $0.severity == severity }) {
             return alerts[known].records += records
         }
-        alert.records = records
+        (alert.records, alert.source) = (records, source)
         alerts.insert(alert, at: alerts.count { $0.severity.rank <= severity.rank })
     }
 

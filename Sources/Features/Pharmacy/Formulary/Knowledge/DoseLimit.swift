@@ -9,28 +9,49 @@ struct DoseLimit: Sendable {
     }
 
     let routes: [String]
-    private(set) var ageMonths = 0..<Double.infinity
-    private(set) var weightKg: Range<Double>?
-    private(set) var maxima: [Maximum] = []
+    let origin: DrugKnowledge.Origin
+    /// By `month`, `kg` or `egfr`. A patient must be in one band of each.
+    private(set) var bands: [String: [Range<Double>]] = [:]
+    var maxima: [Maximum] = []
     /// Whether it is taken on only one day of the week.
     private(set) var isWeekly = false
     /// Whether these patients should not get it at all.
     private(set) var isAvoided = false
 
-    init(routes: String, patients: String, maxima: String) throws {
+    init(routes: String, patients: String, maxima: String, _ origin: DrugKnowledge.Origin) throws {
+        self.origin = origin
         let known = Set(Vocabulary.routes.values).sorted()
-        self.routes = routes == "any" ? known : DrugKnowledge.split(routes)
+        self.routes =
+            ["any", "all"].contains(routes.lowercased())
+            ? known
+            : DrugKnowledge.list(routes.replacing("/", with: ",")).map {
+                Vocabulary.routes[Tokens($0).items.filter { $0 != "by" }.joined()] ?? $0
+            }
         if let route = self.routes.first(where: { !known.contains($0) }) {
             throw FormularyFault(
                 "unknown route \(route.quoted); expected any, or some of "
                     + "\(known.joined(separator: ", "))"
             )
         }
-        for band in DrugKnowledge.split(patients) where band != "all" { try add(band: band) }
-        for text in DrugKnowledge.split(maxima) {
-            var tokens = Tokens(
-                items: Tokens(text).items.map { ["units": "unit", "puffs": "puff"][$0] ?? $0 })
-            tokens.take("weekly") { _, _ in isWeekly = true }
+        for text in DrugKnowledge.list(patients) where !["any", "all"].contains(text.lowercased()) {
+            guard let band = Self.band(text) else {
+                throw FormularyFault(
+                    "\(text.quoted) is not all, or a range such as 3-12 months, 18+ years, "
+                        + "0-50 kg or 30-45 eGFR"
+                )
+            }
+            bands[band.unit, default: []].append(band.range)
+        }
+        let ungrouped =
+            maxima.utf8.split(separator: 0x2c).dropFirst().contains { $0.first != 0x20 }
+            ? maxima.replacing(/\b[1-9]\d{0,2}(?:,\d{3})+(?!\d| ?g)/) { $0.0.filter(\.isNumber) }
+            : maxima
+        for text in DrugKnowledge.list(ungrouped) {
+            if text.lowercased() == "weekly" {
+                isWeekly = true
+                continue
+            }
+            var tokens = Tokens(text).canonical
             tokens.take("avoid") { _, _ in isAvoided = true }
             tokens.replace("# \(Measure.units)|puff / kg? /? dose|day|week") { numbers, words in
                 guard numbers[0] > 0, let span = Span(rawValue: words[5]) else { return nil }
@@ -47,22 +68,32 @@ struct DoseLimit: Sendable {
         }
     }
 
-    private mutating func add(band: String) throws {
-        var tokens = Tokens(band)
-        tokens.replace("# -|+ #? months|years|kg") { numbers, words in
-            let bounds = (numbers + [.infinity]).map { words[3] == "years" ? $0 * 12 : $0 }
-            guard bounds[0] < bounds[1], (words[1] == "+") == words[2].isEmpty else { return nil }
-            if words[3] == "kg" {
-                weightKg = bounds[0]..<bounds[1]
-            } else {
-                ageMonths = bounds[0]..<bounds[1]
+    static func band(_ text: String) -> (unit: String, range: Range<Double>)? {
+        var (tokens, band) = (Tokens(text).canonical, (String, Range<Double>)?.none)
+        tokens.take("# -|to|+ #? month|year|years|yrs|y|kg|egfr") { numbers, words in
+            let isYears = words[3].hasPrefix("y")
+            let bounds = (numbers + [.infinity]).map { isYears ? $0 * 12 : $0 }
+            guard bounds[0] < bounds[1], (words[1] == "+") == words[2].isEmpty else { return }
+            band = (isYears ? "month" : words[3], bounds[0]..<bounds[1])
+        }
+        return tokens.items == [""] ? band : nil
+    }
+
+    /// The value is only asked for if there is such a band.
+    func fits(_ unit: String, _ value: @autoclosure () -> Double?) -> Bool {
+        guard let ranges = bands[unit] else { return true }
+        return value().map { value in ranges.contains { $0.contains(value) } } ?? false
+    }
+
+    /// Whether it is a site's, and takes the place of another line's maximum for the patients of
+    /// both.
+    func replaces(_ maximum: Maximum, of other: DoseLimit) -> Bool {
+        origin.isSites && !other.origin.isSites
+            && (bands["egfr"] == nil) == (other.bands["egfr"] == nil)
+            && maxima.contains {
+                $0.span == maximum.span && $0.isPerKg == maximum.isPerKg
+                    && $0.amount.unit == maximum.amount.unit
             }
-            return [""]
-        }
-        guard tokens.items == [""] else {
-            throw FormularyFault(
-                "\(band.quoted) is not all, or a range such as 3-12 months, 18+ years or 0-50 kg")
-        }
     }
 
     func covers(_ route: String) -> Bool {

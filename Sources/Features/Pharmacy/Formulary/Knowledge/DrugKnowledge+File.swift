@@ -1,4 +1,5 @@
 import Foundation
+import SpreadsheetsParser
 
 /// What is wrong with a formulary's file.
 struct FormularyFault: Error, CustomStringConvertible {
@@ -15,22 +16,20 @@ extension DrugKnowledge {
     private static let fieldCounts: [String: ClosedRange<Int>] = [
         "formulary": 1...1, "class": 1...2, "group": 1...2, "medicine": 1...2, "product": 2...2,
         "allergen": 1...1, "unlisted": 1...1, "cross": 4...4, "interaction": 4...4, "dose": 4...4,
-        "high-risk": 1...1, "local": 1...1, "long-acting": 1...1,
+        "high-risk": 1...1, "local": 1...1, "long-acting": 1...1, "source": 1...1,
+        "condition": 1...2, "result": 4...4, "genotype": 4...4, "caution": 4...4, "supply": 2...2,
     ]
 
     init(file: [UInt8]) throws {
-        guard let text = String(validating: file, as: UTF8.self), !file.contains(0) else {
-            throw FormularyFault("the file is not UTF-8 text")
-        }
-        let lines = text.drop { $0 == "\u{FEFF}" }.split(
+        let lines = try Self.text(file).split(
             omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         var hasEnded = false
         for (place, line) in lines.enumerated() {
-            let fields = Self.split(line, at: "|")
-            if fields == [""] || fields[0].hasPrefix("#") { continue }
-            hasEnded = fields == ["end"]
+            let fields = Self.withoutComment(Self.split(line, at: "|"))
+            if fields.isEmpty { continue }
+            hasEnded = fields.map { $0.lowercased() } == ["end"]
             do {
-                if !hasEnded { try add(fields[0], Array(fields.dropFirst())) }
+                if !hasEnded { try add(fields[0].lowercased(), Array(fields.dropFirst())) }
             } catch { throw FormularyFault("line \(place + 1): \(error)") }
         }
         guard !label.isEmpty, ingredientCount > 0 else {
@@ -40,6 +39,57 @@ extension DrugKnowledge {
         guard hasEnded else {
             throw FormularyFault("the last line must be \"end\"; is the file complete?")
         }
+    }
+
+    /// Adds a site's entries, which have one cell for each field.
+    mutating func extend(csv file: [UInt8]) throws {
+        let text = try Self.text(file)
+        let separator = text.split(whereSeparator: \.isNewline).first {
+            !$0.prefix(2).contains("#")
+        }?.utf8.first(where: ",;\t".utf8.contains)
+        var reader = CSVReader(Array(text.utf8), separator: separator ?? UInt8(ascii: ","))
+        let count = lines.count
+        origin = Origin(source: "This site", isSites: true)
+        while let row = try reader.next() {
+            let fields = Self.withoutComment(
+                row.cells.map { $0.trimmingCharacters(in: .whitespacesAndNewlines) })
+            guard let kind = fields.first?.lowercased(),
+                !["end", "entry", "kind", "type"].contains(kind)
+            else { continue }
+            do { try add(kind, Array(fields.dropFirst())) } catch {
+                throw FormularyFault("line \(row.number): \(error)")
+            }
+        }
+        guard lines.count > count else { throw FormularyFault("the file has no entries") }
+    }
+
+    private static func text(_ file: [UInt8]) throws -> Substring {
+        guard let text = String(validating: file, as: UTF8.self), !file.contains(0) else {
+            throw FormularyFault("the file is not UTF-8 text")
+        }
+        return text.drop { $0 == "\u{FEFF}" }
+    }
+
+    /// Also without empty fields at the end. `Tylenol #3` has no comment.
+    private static func withoutComment(_ all: [String]) -> [String] {
+        var fields: [String] = []
+        for field in all {
+            let comment = field.utf8.contains(0x23) ? field.firstRange(of: /^#|\s*#(?!\d\b)/) : nil
+            fields.append(String(field[..<(comment?.lowerBound ?? field.endIndex)]))
+            if comment != nil { break }
+        }
+        while fields.last == "" { fields.removeLast() }
+        return fields
+    }
+
+    /// The items between commas or semicolons.
+    static func list(_ field: String) -> [String] { split(field, at: ";").flatMap { split($0) } }
+
+    static func days(_ field: String) throws -> Int {
+        let words = Tokens(field).canonical.items
+        guard words.count == 2, words[1] == "day", let days = Int(words[0]), 1...36_600 ~= days
+        else { throw FormularyFault("\(field.quoted) is not a period such as 30 days") }
+        return days
     }
 
     static func split(_ text: some StringProtocol, at separator: Character = ",") -> [String] {
@@ -57,10 +107,27 @@ extension DrugKnowledge {
             throw FormularyFault(
                 "expected \(counts.upperBound) fields after \"\(kind)\", none empty")
         }
-        let list = Self.split(fields[0])
+        let list = Self.list(fields[0])
+        origin.line = ([kind] + fields).joined(separator: " | ")
+        lines.append(origin.line)
         switch kind {
         case "formulary": label = fields[0]
+        case "source": origin.source = fields[0]
+        case "condition", "result", "genotype":
+            guard origin.isSites || factors[list[0].lowercased()] == nil else {
+                throw FormularyFault("\(list[0].quoted) is declared twice")
+            }
+            factors[list[0].lowercased()] = try PatientFactor(kind, fields)
+        case "supply":
+            supplies.append(
+                (
+                    Set(try declared(fields[0], as: [.medicine, .group])), try Self.days(fields[1]),
+                    origin
+                ))
         case "class", "group", "medicine":
+            // A site adds names and groups to what is known.
+            let known = origin.isSites ? names[Self.key(Tokens(list[0]).items)]?.targets.first : nil
+            let name = known ?? list[0]
             let groups = try fields.dropFirst().flatMap { try declared($0, as: [.group]) }
             let found =
                 kind == "medicine"
@@ -68,11 +135,14 @@ extension DrugKnowledge {
                 : list.dropFirst().filter { $0.count > 1 && ($0.first == "-" || $0.last == "-") }
             try declare(
                 list.filter { !found.contains($0) }, kind == "medicine" ? .medicine : .group,
-                [list[0]])
-            stems += found.map { ($0.lowercased(), list[0]) }
-            tags[list[0]] = Set(groups.flatMap { tags[$0] ?? [] } + [list[0]])
-            if kind == "class" { classes.insert(list[0]) }
-            if kind == "medicine" { ingredientCount += 1 }
+                [name])
+            stems += found.map { ($0.lowercased(), name) }
+            let all = Set(groups.flatMap { tags[$0] ?? [] } + [name])
+            for member in known == nil
+                ? [name] : tags.filter({ $0.value.contains(name) }).map(\.key)
+            { tags[member, default: []].formUnion(all) }
+            if kind == "class" { classes.insert(name) }
+            if kind == "medicine", known == nil { ingredientCount += 1 }
         case "product": try declare(list, .medicine, try declared(fields[1], as: [.medicine]))
         case "high-risk": highRisk.formUnion(try declared(fields[0], as: [.medicine, .group]))
         case "long-acting": longActing.formUnion(try declared(fields[0], as: [.medicine, .group]))
@@ -80,19 +150,36 @@ extension DrugKnowledge {
         case "allergen": try declare(list, .allergen, [])
         case "unlisted": try declare(list, .unlisted, [])
         case "dose":
-            let limit = try DoseLimit(routes: fields[1], patients: fields[2], maxima: fields[3])
+            let limit = try DoseLimit(
+                routes: fields[1], patients: fields[2], maxima: fields[3], origin)
             for name in try declared(fields[0], as: [.medicine]) {
                 limits[name, default: []].append(limit)
             }
-        default:
-            guard let severity = SafetyAlert.Severity(rawValue: fields[2]) else {
-                throw FormularyFault(
-                    "unknown severity \(fields[2].quoted); expected severe, moderate or minor")
-            }
-            let sides = try fields.prefix(2).map { Set(try declared($0, as: [.medicine, .group])) }
-            let rule = Rule(sides: (sides[0], sides[1]), severity: severity, text: fields[3])
-            if kind == "cross" { crossReactions.append(rule) } else { interactions.append(rule) }
+        default: try add(rule: kind, fields)
         }
+    }
+
+    private mutating func add(rule kind: String, _ fields: [String]) throws {
+        let word = fields[2].lowercased()
+        let severity = SafetyAlert.Severity(
+            rawValue: ["major": "severe", "contraindicated": "severe", "mild": "minor"][word]
+                ?? word)
+        guard severity != nil || word == "none" && origin.isSites else {
+            throw FormularyFault(
+                "unknown severity \(fields[2].quoted); expected severe, moderate or minor")
+        }
+        let first = Set(try declared(fields[0], as: [.medicine, .group]))
+        guard kind != "caution" else {
+            return cautions.append(
+                Caution(
+                    medicines: first, triggers: try Self.list(fields[1]).map(trigger),
+                    severity: severity, text: fields[3], origin: origin))
+        }
+        let rule = Rule(
+            sides: (first, Set(try declared(fields[1], as: [.medicine, .group]))),
+            severity: severity ?? .minor, text: fields[3], origin: origin, isLifted: severity == nil
+        )
+        if kind == "cross" { crossReactions.append(rule) } else { interactions.append(rule) }
     }
 
     private mutating func declare(_ list: [String], _ kind: Name.Kind, _ targets: [String]) throws {
@@ -103,7 +190,12 @@ extension DrugKnowledge {
                 throw FormularyFault(
                     "\(written.quoted) must be a name of 1 to \(Self.nameTokensMax) words")
             }
-            guard names[key] == nil else {
+            guard
+                names[key] == nil
+                    || origin.isSites
+                        && (names[key]?.kind == .unlisted
+                            || names[key]?.kind == kind && names[key]?.targets == targets)
+            else {
                 throw FormularyFault("\(written.quoted) is declared twice")
             }
             names[key] = Name(
@@ -112,7 +204,7 @@ extension DrugKnowledge {
     }
 
     private func declared(_ field: String, as kinds: [Name.Kind]) throws -> [String] {
-        try Self.split(field).map { written in
+        try Self.list(field).map { written in
             guard let name = names[Self.key(Tokens(written).items)], kinds.contains(name.kind),
                 name.targets.count == 1
             else {

@@ -56,6 +56,18 @@ extension DrugKnowledge {
         return product
     }
 
+    /// What a terminology's name stands for, if the formulary has exactly that name.
+    func substances(named text: String) -> [Substance] {
+        let all = Tokens(text).items
+        var product = Product()
+        for words in [all, all.filter { !Vocabulary.fillers.contains($0) }] {
+            if let (name, length) = name(at: 0, in: words), length == words.count {
+                add(name, to: &product)
+            }
+        }
+        return product.substances
+    }
+
     /// Adds an ingredient that a terminology names, and which therefore has no typing error.
     func add(ingredient: String, to product: inout Product) {
         let named = self.product(ingredient)

@@ -17,11 +17,23 @@ package struct DrugKnowledge: Sendable {
         }
     }
 
+    /// Where a rule comes from.
+    struct Origin: Hashable, Sendable {
+        var source: String?
+        /// The rule as it was written.
+        var line = ""
+        /// Whether it is from the site's CSV file, and so overrides.
+        var isSites = false
+    }
+
     /// Cross-reactivity or an interaction, between any of one side and any of the other.
     struct Rule: Sendable {
         let sides: (Set<String>, Set<String>)
         let severity: SafetyAlert.Severity
         let text: String
+        let origin: Origin
+        /// Whether it only lifts earlier rules.
+        let isLifted: Bool
 
         func joins(_ one: Substance, _ other: Substance) -> Bool {
             !sides.0.isDisjoint(with: one.tags) && !sides.1.isDisjoint(with: other.tags)
@@ -49,6 +61,17 @@ package struct DrugKnowledge: Sendable {
     var interactions: [Rule] = []
     var limits: [String: [DoseLimit]] = [:]
     var ingredientCount = 0
+    /// By their first name in lower case.
+    var factors: [String: PatientFactor] = [:]
+    var cautions: [Caution] = []
+    /// The longest supply of a medicine or group.
+    var supplies: [(medicines: Set<String>, days: Int, origin: Origin)] = []
+    /// Of the line that is being read.
+    var origin = Origin()
+    /// All entries, to tell what an import changes.
+    var lines: [String] = []
+    /// Why the site's newest files are not in use.
+    var fault: String?
 
     /// The most words, numbers and hyphens in a name.
     static let nameTokensMax = 8
@@ -62,5 +85,15 @@ package struct DrugKnowledge: Sendable {
     /// A name without its spaces and hyphens.
     static func key(_ tokens: some Sequence<String>) -> String {
         tokens.filter { $0 != "-" }.joined()
+    }
+}
+
+extension [DrugKnowledge.Rule] {
+    /// A site's rule replaces the others about the same pair.
+    func joining(_ one: Substance, _ other: Substance) -> Self {
+        let all = filter { $0.joins(one, other) }
+        return all.filter {
+            !$0.isLifted && ($0.origin.isSites || !all.contains(where: \.origin.isSites))
+        }
     }
 }

@@ -16,6 +16,9 @@ extension HTML {
                 html.element("p", [("class", "alert \(alert.severity.rawValue)"), ("role", role)]) {
                     $0.element("strong", translatedTerm(alert.severity.label) + ". ")
                     $0.text(words(alert))
+                    if let source = alert.source {
+                        $0.element("small", [("lang", "en")], " (\(source))")
+                    }
                 }
             }
             if !report.notChecked.isEmpty {

@@ -4,9 +4,9 @@ extension MedicationProfile {
     private static let subjects: KeyValuePairs = [
         "AllergyIntolerance": "Allergies", "MedicationRequest": "Prescriptions",
         "MedicationStatement": "Home medicines", "Observation": "Weights",
-        "MedicationDispense": "Substitutes",
+        "MedicationDispense": "Substitutes", "Condition": "Problems",
     ]
-    private static let pastStates: Set = ["refuted", "inactive", "resolved", "entered-in-error"]
+
     private static let weightCodes = PatientBanner.weightCodes
     private static let kilograms = [
         "kg": 1, "g": 0.001, "[lb_av]": 0.453_592_37, "lb": 0.453_592_37, "lbs": 0.453_592_37,
@@ -34,13 +34,17 @@ extension MedicationProfile {
         try readDemographics([patient] + (try await open(linked, reader)))
         for stored in try await open(try reader.list("AllergyIntolerance", of: person), reader) {
             let json = try stored.parsed()
-            if Self.isCurrent(allergy: json) { allergies.append(try entry(stored, json)) }
+            if ClinicalState.isCurrent(allergy: json) { allergies.append(try entry(stored, json)) }
         }
-        let list = try await MedicationList(of: patient.row.record, in: reader, withPast: true)
+        let list = try await MedicationList(
+            asRecordedFor: patient.row.record, in: reader, withPast: true)
         medicines = try list.current.map {
             try entry($0.stored, try JSONDocument(parsing: $0.stored.served()).root)
         }
         for past in list.past {
+            if let reason = past.json["statusReason"]?.concept {
+                stopped.append((try entry(past.stored, past.json), reason))
+            }
             guard let endMs = past.lastTakenMs else { continue }
             finished.append((try entry(past.stored, past.json), endMs))
         }
@@ -70,7 +74,7 @@ extension MedicationProfile {
                 gaps.append("\(subject): this application may not read all of them.")
             }
         }
-        gaps += try await reader.missing.members(asking: patient.row.record).map(\.sentence)
+
         if reader.withheldCopies != nil {
             gaps.append("Other members' records are unavailable.")
         } else if reader.access.copiesMayBeStale {
@@ -78,16 +82,11 @@ extension MedicationProfile {
         }
     }
 
-    static func isCurrent(allergy: JSONView) -> Bool {
-        let states = allergy.items("clinicalStatus") + allergy.items("verificationStatus")
-        return !states.contains { $0.hasCode(pastStates) }
-    }
-
     private static func unreadable(_ row: VersionRow) -> String {
         "One of the patient's \(row.type) records cannot be read at the moment."
     }
 
-    private mutating func open(_ found: [FoundRecord], _ reader: RecordReader) async throws
+    mutating func open(_ found: [FoundRecord], _ reader: RecordReader) async throws
         -> [StoredVersion]
     {
         let start = ContinuousClock.now
@@ -114,6 +113,7 @@ extension MedicationProfile {
                 death = ("Deceased: the patient is recorded as having died.", stored.row.record)
             }
             readAge(born: json["birthDate"]?.string)
+            isFemale = isFemale ?? ["female": true, "male": false][json["gender"]?.string]
         }
     }
 
@@ -129,23 +129,70 @@ extension MedicationProfile {
 
     private mutating func readWeight(_ patient: StoredVersion, _ reader: RecordReader) async throws
     {
-        let query = try SearchQuery(
-            type: "Observation",
-            parameters: [
-                ("patient", patient.row.reference),
-                ("code", Self.weightCodes.joined(separator: ",")),
-                ("status", "preliminary,final,amended,corrected,unknown"),
-            ])
-        let found = try await reader.list(matching: query).sorted {
-            ($0.data.dataMs, $0.row.lastUpdatedMs) > ($1.data.dataMs, $1.row.lastUpdatedMs)
-        }
-        for record in found.prefix(Self.weightsMax) {
+        guard
+            let (kg, atMs, record) = try await measured(
+                Self.weightCodes, Self.kilograms, patient, reader)
+        else { return }
+        weight = (kg, atMs, record)
+        guard let months = ageMonths, months < 18 * 12 else { return }
+        let then = max(
+            0, months + 0.5 - Double(nowMs - (atMs ?? nowMs)) / Double(Duration.hours(730).ms))
+        let height = try await height(around: atMs ?? nowMs, patient, reader)
+        isWeightImplausible = GrowthTables.isImplausible(
+            kg: kg, cm: height?.cm, months: then, isFemale: isFemale)
+    }
+
+    /// A child's newest height, unless they have outgrown it.
+    mutating func height(around ms: Int64, _ patient: StoredVersion, _ reader: RecordReader)
+        async throws -> (cm: Double, record: Identifier)?
+    {
+        let units = ["cm": 1, "m": 100, "mm": 0.1, "[in_i]": 2.54, "in": 2.54]
+        guard
+            let (cm, atMs, record) = try await measured(
+                ["8302-2", "8306-3", "8308-9", "3137-7"], units, patient, reader),
+            abs((atMs ?? ms) - ms) <= Duration.days(ageMonths ?? 0 < 12 ? 30 : 180).signedMs
+        else { return nil }
+        return (cm, record)
+    }
+
+    private mutating func measured(
+        _ codes: [String], _ units: [String: Double], _ patient: StoredVersion,
+        _ reader: RecordReader
+    ) async throws -> (Double, Int64?, Identifier)? {
+        for record in try await reader.observations(of: patient, codes: codes).prefix(
+            Self.weightsMax)
+        {
             guard let json = try await open([record], reader).first?.parsed(),
                 let quantity = json.quantity("valueQuantity"), quantity.comparator == nil,
                 let value = quantity.value, value > 0,
-                let factor = Self.kilograms[(quantity.code ?? quantity.unit ?? "").lowercased()]
+                let factor = units[(quantity.code ?? quantity.unit ?? "").lowercased()]
             else { continue }
-            return weight = (value * factor, json.clinicalDate?.timeMs, record.row.record)
+            return (value * factor, json.clinicalDate?.timeMs, record.row.record)
+        }
+        return nil
+    }
+}
+
+extension RecordReader {
+    /// A patient's results with one of these codes, or whose name begins with one of these, the
+    /// newest first.
+    func observations(of patient: StoredVersion, codes: [String], names: [String] = []) async throws
+        -> [FoundRecord]
+    {
+        var found: [Identifier: FoundRecord] = [:]
+        for (parameter, values) in [("code", codes), ("code:text", names)] where !values.isEmpty {
+            let query = try SearchQuery(
+                type: "Observation",
+                parameters: [
+                    ("patient", patient.row.reference), (parameter, values.joined(separator: ",")),
+                    ("status", "preliminary,final,amended,corrected,unknown"),
+                ])
+            for one in try await list(matching: query) { found[one.row.record] = one }
+        }
+        return found.values.sorted {
+            ($0.data.dataMs, $0.row.lastUpdatedMs, $0.row.record) > (
+                $1.data.dataMs, $1.row.lastUpdatedMs, $1.row.record
+            )
         }
     }
 }

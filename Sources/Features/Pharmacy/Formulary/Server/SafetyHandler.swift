@@ -12,7 +12,22 @@ package struct SafetyHandler: RouteHandler {
 
     /// The allergies and current medicines that the caller may read, at any member.
     package func medicationProfile(of patient: StoredVersion) async throws -> MedicationProfile {
-        try await MedicationProfile(of: patient, reader)
+        try await check(patient).profile
+    }
+
+    /// The same, with the problems and results that any rule depends on.
+    package func prescribingProfile(of patient: StoredVersion) async throws -> MedicationProfile {
+        var check = try await check(patient)
+        try await check.readOverview()
+        return check.profile
+    }
+
+    private func check(_ patient: StoredVersion) async throws -> RecordCheck {
+        var check = try await RecordCheck(of: patient, reader)
+        check.profile.gaps += try await reader.missing.members(asking: patient.row.record).map(
+            \.sentence)
+        if let fault = try formulary().fault { check.profile.gaps.append(fault) }
+        return check
     }
 
     /// Checks a medicine by the formulary, and by the site's CDS Hooks service if it has one.
@@ -24,7 +39,9 @@ package struct SafetyHandler: RouteHandler {
         _ medicine: ProposedMedicine, for patient: StoredVersion, except: Set<Identifier> = [],
         replacing former: Identifier? = nil
     ) async throws -> SafetyReport {
-        var profile = try await medicationProfile(of: patient)
+        var check = try await check(patient)
+        try await check.read(for: [medicine])
+        var profile = check.profile
         let replaced = profile.medicines.filter { $0.order ?? $0.record == former }
         profile.finished += replaced.map { [nowMs = profile.nowMs] in ($0, nowMs) }
         let own = except.union([former].compactMap(\.self))
@@ -51,7 +68,9 @@ package struct SafetyHandler: RouteHandler {
 
     /// Checks the current medicines against the allergies and each other.
     package func safetyReview(of patient: StoredVersion) async throws -> SafetyReport {
-        try SafetyCheck(nil, try await medicationProfile(of: patient), services).review()
+        var check = try await check(patient)
+        try await check.read(for: check.profile.medicines.map(\.item))
+        return try SafetyCheck(nil, check.profile, services).review()
     }
 
     /// Checks what can be checked by somebody who may not read the patient's records.
@@ -71,7 +90,7 @@ package struct SafetyHandler: RouteHandler {
 }
 
 extension SafetyCheck {
-    fileprivate init(
+    init(
         _ item: ProposedMedicine?, _ profile: MedicationProfile, _ services: FeatureServices
     ) throws {
         let terms = services[TermStore.self]
@@ -81,17 +100,37 @@ extension SafetyCheck {
         for code in Set(recorded + (item?.rxNormCodes ?? [])) {
             ingredientsOfCode[code] = try terms.ingredients(rxNorm: code).map(\.display)
         }
+        let items =
+            (profile.allergies + profile.medicines + profile.stopped.map(\.entry)).map(\.item)
+            + [item].compactMap(\.self)
+        for (system, code) in items.flatMap(\.codings)
+        where system == TermSystem.snomed.rawValue && relatives[code] == nil {
+            let ancestry = try terms.ancestry(system: system, code: code)
+            guard let own = ancestry.first else { continue }
+            relatives[code] = (
+                own.names, ancestry.dropFirst().flatMap(\.names),
+                try terms.descendants(snomed: code)
+            )
+        }
         // A name that cannot be looked up is reported as unknown.
         ingredientsOfName = { (try? terms.ingredients(named: $0))?.map(\.display) ?? [] }
     }
 }
 
 extension ProposedMedicine {
+    /// Whether its dose or quantity is too high for anybody of this age.
+    package func exceedsDose(born: String?, _ access: AccessControl) throws -> Bool {
+        var profile = MedicationProfile(nowMs: Int64(clamping: access.clock()))
+        profile.readAge(born: born)
+        return try SafetyCheck(self, profile, access.services).report(medicine: self).alerts
+            .contains { $0.kind == .dose && $0.severity == .severe }
+    }
+
     /// Whether an AllergyIntolerance raises a severe alert for this medicine.
     package func conflicts(with allergy: StoredVersion, _ services: FeatureServices) throws -> Bool
     {
         let json = try allergy.parsed()
-        guard MedicationProfile.isCurrent(allergy: json) else { return false }
+        guard ClinicalState.isCurrent(allergy: json) else { return false }
         let entry = MedicationProfile.Entry(
             item: ProposedMedicine(resource: json), memberName: "", record: allergy.row.record)
         return try SafetyCheck(self, MedicationProfile(nowMs: 0, allergies: [entry]), services)

@@ -162,7 +162,7 @@ final class Issuer: Sendable {
     @discardableResult
     func synchronize(_ record: Identifier, issuing: Bool = false) async throws -> Source? {
         guard let source = try await source(record) else { return nil }
-        guard try command(for: source, issuing: issuing) != nil, !mustWait(record) else {
+        guard try await command(for: source, issuing: issuing) != nil, !mustWait(record) else {
             return source
         }
         let turn = await turns.take(["\(record)"])
@@ -170,7 +170,9 @@ final class Issuer: Sendable {
         // A fill that comes between can make an amendment a cancellation, and so on.
         for _ in 0..<4 {
             guard let source = try await self.source(record) else { return nil }
-            guard let command = try command(for: source, issuing: issuing) else { return source }
+            guard let command = try await command(for: source, issuing: issuing) else {
+                return source
+            }
             if let refusal = try await ledger.submit(command),
                 ![.quantityExceeded, .notDispensable].contains(refusal)
             {
@@ -180,7 +182,7 @@ final class Issuer: Sendable {
         throw NodeError(.busy, "the prescription is being changed", hint: "try again in a second")
     }
 
-    private func command(for source: Source, issuing: Bool) throws
+    private func command(for source: Source, issuing: Bool) async throws
         -> WirePrescriptionCommand.OneOf_Command?
     {
         for former in source.formerIDs where try ledger.entry(former)?.cancelledMs == 0 {
@@ -195,6 +197,7 @@ final class Issuer: Sendable {
             wanted = entry
             wanted.terms.held = true
             if let terms = try dispensableTerms(of: source) { wanted.terms = terms }
+            if try await isHeld(source) { wanted.terms.held = true }
             if wanted.total < entry.dispensed { return Self.cancellation(source.id) }
             guard wanted != entry else { return nil }
         } else {
@@ -242,7 +245,7 @@ final class Issuer: Sendable {
             try source.id == token.id(issuer: access.member), try ledger.entry(source.id) != nil
         else { throw PrescriptionToken.unknown }
         guard !mustWait(token.record),
-            try command(for: source, issuing: false) == nil || records.outbox == nil
+            try await command(for: source, issuing: false) == nil || records.outbox == nil
         else { throw Self.notSent }
         let request = AccessRequest(
             pharmacist, purpose: .treat, workstation: abroad ?? "prescription token")

@@ -89,6 +89,9 @@ struct PrescriptionHandler: RouteHandler {
                 blocking = open
             }
         }
+        if blocking == nil, !isNew, !rechecks, try await issuer.isHeld(draft) {
+            blocking = try await review(draft).open
+        }
         let issuing = !draft.isEnded && blocking == nil
         let source = try await issuer.synchronize(stored.row.record, issuing: issuing) ?? draft
         let (row, author) = (source.stored.row, source.stored.sidecar.author)

@@ -98,6 +98,10 @@ package final class BreakGlassService: Sendable {
     }
 
     var ledger: LedgerState { records.state }
+    /// Any other member opens only its own patients.
+    private var isCareProvider: Bool {
+        get throws { try CareProviders.include(identity.member, ledger.overlay) }
+    }
     var engine: LedgerEngine { records.committer.engine }
     /// Why not every journal is written to; `nil` where all are.
     package var problem: String? { journal.problem }
@@ -118,6 +122,11 @@ package final class BreakGlassService: Sendable {
         let other = custodian == identity.member ? nil : custodian
         guard caller.member == identity.member else {
             throw NodeError(.forbidden, "request break-glass access at your own member's node")
+        }
+        guard try other == nil || isCareProvider else {
+            throw NodeError(
+                .forbidden, "the network has not admitted your organisation as a care provider",
+                hint: "telephone the other member; a majority admits one under Votes")
         }
         try BreakGlassService.require(wanted, reason: reason)
         let start = ContinuousClock.now
@@ -176,7 +185,9 @@ package final class BreakGlassService: Sendable {
     /// Lets who broke the glass read what is here of the patients; gives their references.
     private func open(_ glass: BrokenGlass) throws -> [String] {
         let rule = AccessRule(emergency: glass.id, by: glass.person, untilMs: glass.untilMs)
-        let (now, rows) = (clock(), try find(glass.terms.wanted))
+        let (now, rows) = (
+            clock(), try find(glass.terms.wanted, isCareProvider ? [] : [CopyMark.absent])
+        )
         state.withLock { state in
             state.rules = state.rules.mapValues { $0.filter { $0.untilMs > now } }
                 .filter { !$0.value.isEmpty }

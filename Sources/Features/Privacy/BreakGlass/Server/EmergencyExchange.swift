@@ -69,11 +69,12 @@ extension BreakGlassService {
         throw NodeError(.forbidden, "node \(peer.id) sent a break-glass access that is not its own")
     }
 
-    /// Whether a node signed an event of its own people that asks a member.
+    /// Whether a care provider's node signed an event of its own people that asks a member.
     package func isOwn(
         _ glass: BrokenGlass, of peer: PeerDirectory.Node, _ keys: [ParsedKey],
         asking custodian: Identifier
     ) throws -> Bool {
+        guard try CareProviders.include(peer.member, ledger.overlay) else { return false }
         let person = try ledger.person(glass.person)
         return Identifier(glass.journalled.node) == peer.id
             && glass.custodian == custodian && glass.holds(under: keys, engine)

@@ -138,10 +138,14 @@ package struct ErasureRules: Sendable {
             let rows = try rows(request.records)
             try await requireOwn(rows, intent.author)
             try requireOnLedger(rows)
+            for subject in Set(try rows.map { try index.subject(of: $0.record) }) {
+                try await reader?.access.note(.erasure, by: intent.author, for: subject)
+            }
             // What stands in the way tells of the records: those hear of it who may decide.
             guard try !request.reason.isEmpty && mayDecide(intent.author) else { return }
             try await requireErasable(rows, ground: request.ground)
             if !isCosigned { try requireOfficer(intent.author) }
+            try await requireQueueResolved(rows, reader)
             try await reader?.lookup.noteErasure(of: rows)
         case .decide(let decide) where decide.approved:
             guard let id = Digest(decide.erasure), let erasure = try state.erasure(id),
@@ -152,9 +156,31 @@ package struct ErasureRules: Sendable {
             try await records.outbox?.requireSent()
             try await requireApprovable(rows, id, ground: erasure.ground)
             if !isCosigned, erasure.standing == .asked { try requireOfficer(intent.author) }
+            try await requireQueueResolved(rows, reader)
             try await reader?.lookup.noteErasure(of: rows)
         case .hold(let hold): try requireOnLedger(rows(hold.records))
         default: return
+        }
+    }
+
+    /// Refuses to erase a Patient while an unmatched import names them: afterwards nothing could
+    /// match it. It is not simply erased too, since it may be a namesake's only copy of a result.
+    private func requireQueueResolved(_ rows: [VersionRow], _ reader: RecordReader?) async throws {
+        for follower in reader?.access.services.all((any ImportFollower).self) ?? [] {
+            for patient in rows where patient.type == "Patient" {
+                let left = try await follower.unmatched(naming: patient.record).filter {
+                    !rows.contains($0)
+                }
+                guard let first = left.first else { continue }
+                throw NodeError(
+                    .conflict,
+                    "unmatched: the import queue has \(Counted.text(left.count, "item")) "
+                        + "that may be this patient's, such as \(first.reference)",
+                    hint:
+                        "have a clinician check /intake, then replay each for its patient "
+                        + "or erase it: cairn erase \(first.reference)"
+                )
+            }
         }
     }
 

@@ -192,6 +192,8 @@ package final class ReleaseService: Sendable {
                     + "shows what awaits your decision"
             )
         }
+        try await access.note(
+            .release, by: intent.author, for: file.flatMap { try patient(of: $0.found) })
         // Where all had agreed, the ledger opens a file anew for each who agrees later. It knows an
         // answer that is sent again because no reply came.
         guard answer.approved, entry.standing == .run,

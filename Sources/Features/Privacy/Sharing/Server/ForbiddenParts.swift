@@ -76,6 +76,7 @@ extension ShareSender.Given {
     /// False for what is decided before objections, and for a patient's own reading.
     var yieldsToObjections: Bool {
         if rule.kind == .order, let ground = terms.disclosureGround { return ground != .required }
+        if rule.kind == .order, terms.areOfAttachments { return true }
         return ![.emergency, .duty, .order].contains(rule.kind) && terms.portalToken == nil
     }
 

@@ -132,6 +132,7 @@ final class Orders: Sendable {
                 continue
             }
             let known = try records.vault.keystore.shareTerms(basis.opened.terms)
+            if found.row.type == "MedicationRequest", try isOfReferral(known) { continue }
             // It may have been about somebody else, by mistake, or have had something else with it.
             let isMeant =
                 performers.contains { $0.bytes.field == basis.opened.grantee }
@@ -152,6 +153,12 @@ final class Orders: Sendable {
                     after: { mayFollow($0, dueMs: dueMs) })
             }
         }
+    }
+
+    private func isOfReferral(_ terms: WireShareTerms?) throws -> Bool {
+        try terms?.records.contains {
+            try Identifier($0).flatMap(records.index.current(record:))?.type == "ServiceRequest"
+        } == true
     }
 
     /// When an order is to be carried out at the latest, in ms since 1970; 0 where it says nothing.
@@ -192,7 +199,7 @@ final class Orders: Sendable {
         else { return [] }
         func find(_ type: String, _ id: String) throws -> FoundRecord? {
             guard let one = try records.index.found(type: type, fhirID: id), !one.row.deleted,
-                one.data.share == nil, one.data.subject == found.data.subject,
+                type != "Patient", one.data.share == nil, one.data.subject == found.data.subject,
                 one.data.sensitivity.isPermitted(by: found.data.sensitivity),
                 try author.judge(one, .read).decision.isPermitted
             else { return nil }
@@ -201,8 +208,10 @@ final class Orders: Sendable {
         var all: Set<Identifier> = []
         for text in texts.prefix(Orders.attachedMax) {
             guard case .relative(let type, let id, _) = ReferenceTarget(text),
-                // Another order goes to who carries that out.
-                !OrderMark.isOrder(type), let one = try find(type, id),
+                // Another order goes to who carries that out, but a referral names the medicines.
+                !OrderMark.isOrder(type)
+                    || type == "MedicationRequest" && found.row.type == "ServiceRequest",
+                let one = try find(type, id),
                 all.insert(one.row.record).inserted,
                 // What cannot be read at the moment goes by itself.
                 let resource = await FailureLog.attempt(
@@ -320,6 +329,10 @@ final class Orders: Sendable {
 }
 
 extension WireShareTerms {
+    /// Whether an order's terms are those of its attachments: all others name their `patient` among
+    /// their records.
+    var areOfAttachments: Bool { records.count > 1 && !records.contains(patient) }
+
     /// Whether others are about the same records, to the same end.
     fileprivate func isAbout(_ other: WireShareTerms?) -> Bool {
         patient == other?.patient && records == other?.records

@@ -6,8 +6,10 @@ import Erasure
 // while its own records do not say that the signer is that patient or their guardian.
 
 extension ShareSender {
-    /// Whether it is a `PortalConsent` of somebody who no longer speaks for its patient.
+    /// Whether it is a `PortalConsent` of somebody who no longer speaks for its patient, or was
+    /// signed with a stolen key.
     func isDisowned(_ given: Given) throws -> Bool {
+        if rules.isVoid(given.id) { return true }
         guard given.terms.portalToken != nil else { return false }
         guard let person = Identifier(given.terms.speaker), let subject = try subject(of: given)
         else { return true }

@@ -210,3 +210,40 @@ extension GenomeService: Refiler {
             adding: entries, contents: [:])
     }
 }
+
+extension GenomeService: VariantSource {
+    func copies(of markers: [MarkerVariant], in patient: VersionRow, _ reader: RecordReader)
+        async throws -> [(genome: Identifier, copies: Int)]
+    {
+        var found: [(genome: Identifier, copies: Int)] = []
+        for genome in try await GenomeReader(reader).genomes(of: patient) {
+            var copies = 0
+            for marker in markers {
+                for position in Set(
+                    zip(Assembly.allCases, marker.positions).filter {
+                        genome.assembly ?? $0.0 == $0.0
+                    }.map(\.1))
+                {
+                    let region = Region(
+                        chromosome: Chromosome.name(marker.chromosome), first: position,
+                        last: position)
+                    for block in genome.blocks(in: region) {
+                        for call in try await GenomeRecord.variants(
+                            in: reader.read(type: "Binary", id: block.binary), region)
+                        where call.hasPassed && call.reference == marker.reference
+                            && call.alternate == marker.alternate
+                        {
+                            copies += ["homozygous", "hemizygous"].contains(call.zygosity) ? 2 : 1
+                        }
+                    }
+                }
+            }
+            if let row = try reader.records.index.current(
+                type: "DocumentReference", fhirID: genome.id)
+            {
+                found.append((row.record, copies))
+            }
+        }
+        return found
+    }
+}

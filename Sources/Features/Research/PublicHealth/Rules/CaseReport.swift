@@ -44,16 +44,8 @@ struct CaseReport: Codable, Equatable, Sendable {
 
     /// Why a Condition or an Observation is no case; `nil` if it is one.
     static func objection(to record: JSONView) -> String? {
-        guard isResult(record) else {
-            return ["entered-in-error", "refuted"].first {
-                record["verificationStatus"]?.hasCode([$0]) == true
-            }
-        }
-        if let status = record["status"]?.string,
-            ["entered-in-error", "cancelled"].contains(status)
-        {
-            return status
-        }
+        if let code = ClinicalState.voidCode(of: record) { return code }
+        guard isResult(record) else { return nil }
         let isPositive =
             record["valueCodeableConcept"]?.hasCode(positive) == true
             || record["interpretation"]?.hasCode(["POS", "DET"]) == true
@@ -61,11 +53,10 @@ struct CaseReport: Codable, Equatable, Sendable {
     }
 
     /// Whether it is a result or a past illness from before a moment, as in an imported history.
-    static func isHistory(_ record: JSONView, beforeMs: Int64) -> Bool {
+    static func isHistory(_ record: JSONView, beforeMs: Int64, nowMs: Int64 = .max) -> Bool {
         let (date, onset) = dates(of: record)
         let isOver =
-            isResult(record) || record["abatementDateTime"] != nil
-            || record["clinicalStatus"]?.hasCode(["resolved", "inactive", "remission"]) == true
+            isResult(record) || ClinicalState(record, nowMs: nowMs) == .past
         let lastMs = (onset ?? date).flatMap { FHIRTime.range($0)?.highMs }
         return isOver && lastMs ?? .max < beforeMs
     }

@@ -59,10 +59,15 @@ struct CaseFinder: Sendable {
         // No version of a report may be about another patient than the one it is filed under.
         if let former = known?.patient, former != "\(row.record)" { return retracting("moved") }
         if let reason = CaseReport.objection(to: resource) { return retracting(reason) }
+        if try isWithheld(found) { return retracting("withdrawn") }
         let codes = [CodeList.Code](concept: resource["code"])
         var filed = known
         if found.row.lastUpdatedMs >= sinceMs, let condition = conditions?.match(codes) {
-            if known == nil, CaseReport.isHistory(resource, beforeMs: sinceMs - Self.historyMs) {
+            if known == nil,
+                CaseReport.isHistory(
+                    resource, beforeMs: sinceMs - Self.historyMs,
+                    nowMs: Int64(clamping: records.clock()))
+            {
                 return nil
             }
             let report = CaseReport(resource, condition, patient: patient)
@@ -80,6 +85,16 @@ struct CaseFinder: Sendable {
         filed?.labels = found.data.sensitivity.bits | ofPatient
         filed?.patient = "\(row.record)"
         return filed.map(Finding.report)
+    }
+
+    /// A report identifies its patient, which 42 CFR 2.54 forbids for substance-use records.
+    func isWithheld(_ found: FoundRecord) throws -> Bool {
+        let patient = try found.data.subject.flatMap(CaseRecords(records).ownPatient).flatMap {
+            try records.index.found(record: $0.record)
+        }
+        return [found, patient].contains {
+            $0?.data.sensitivity.meets(Choice([.sud, .ethud, .opioidud])) == true
+        }
     }
 
     /// Decides by the index, so that other records are not decrypted.

@@ -45,7 +45,16 @@ final class CaseReporter: Sendable {
         do {
             let held: Int = try await calls.ask(authority, CaseMessage.received, true)
             let waiting = held < filed ? "the authority holds \(held) of \(filed)" : nil
-            return (held, problem ?? waiting)
+            let withheld = try finders().filter { $0.duty.authority == authority }.flatMap {
+                finder in
+                try finder.candidates().compactMap(access.records.index.found(record:)).filter(
+                    finder.isWithheld)
+            }
+            let consent =
+                "withheld as substance-use records (42 CFR 2.54); with the patient's "
+                + "consent, report these by hand: "
+                + withheld.map(\.row.reference).joined(separator: ", ")
+            return (held, problem ?? waiting ?? (withheld.isEmpty ? nil : consent))
         } catch let error as NodeError { return (nil, problem ?? error.message) }
     }
 

@@ -223,6 +223,11 @@ extension StudyService: IntentValidator {
                 .forbidden, "the signer is not authorised to make this choice for the patient",
                 hint: "it must be signed by the patient, or by a guardian with no limit of scope")
         }
+        for ward in wards
+        where try tokens(ward, studies).contains(where: { choices.tokens.contains($0.bytes.field) })
+        {
+            try await access.note(.research, by: author, for: ward)
+        }
     }
 
     /// A study may use any class of data, so a guardian who is kept from one does not decide.

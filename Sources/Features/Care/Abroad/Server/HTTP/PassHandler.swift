@@ -50,6 +50,7 @@ struct PassHandler: RouteHandler {
             holders: Set(try await holders(of: account).map(\.member)),
             keys: try node.people.person(caller.person)?.keys.map(\.id))
         guard try await service.grant(pass) != nil else { throw Self.empty }
+        try await node.access.note(.travel, by: caller.person, for: account.subject)
         try await service.passes.update("\(pass.id)") {
             guard $0 == nil, try service.copies.read(pass.id) == nil else {
                 throw NodeError(.conflict, "this pass exists already")

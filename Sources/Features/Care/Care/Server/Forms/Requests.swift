@@ -146,8 +146,7 @@ extension Chart {
         return options
     }
 
-    /// The current allergies and problems as attachments, and the medicines as text, because a
-    /// prescription cannot be attached.
+    /// The current allergies, problems and medicines.
     private func summary() async throws -> (references: [String], note: String?) {
         func isShareable(_ stored: StoredVersion) throws -> Bool {
             try stored.sidecar.origin == nil
@@ -165,12 +164,10 @@ extension Chart {
         }
         let list = try await MedicationList(of: patient.stored.row.record, in: handler.reader)
         guard list.unread.isEmpty else { throw CareHandler.unreadable }
-        let medicines = try list.current.filter { try isShareable($0.stored) }.map {
-            line($0.title, $0.detail)
-        }
-        let lines = ["Current medicines:"] + (medicines.isEmpty ? ["None listed."] : medicines)
+        references += try list.current.filter { try isShareable($0.stored) }.map(
+            \.stored.row.reference)
         let caveat = "Sensitive records and other members' records are not included by default."
-        return (references, (lines + [caveat]).joined(separator: "\n"))
+        return (references, caveat)
     }
 
     /// One ServiceRequest for each recipient, so that none learns of another's answer.

@@ -115,7 +115,11 @@ extension CareHandler {
         }
         let isUncoded = entry.json["medicationCodeableConcept"].map { $0.code == nil } == true
         var row = Row(
-            title: entry.title, path: "/patients/\(patient.id)#\(reference)",
+            title: entry.title,
+            path: entry.awaitsOverride && entry.stored.sidecar.origin == nil
+                && may(CareRoles.doctors)
+                ? "/prescriptions/\(entry.stored.row.fhirID)"
+                : "/patients/\(patient.id)#\(reference)",
             badge: entry.caveat.map(translated),
             directions: DosageText.shown(entry.json),
             notes: [line(try source(entry), purpose, isUncoded ? localized("uncoded") : nil)])

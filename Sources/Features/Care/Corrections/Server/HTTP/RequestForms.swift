@@ -52,6 +52,7 @@ extension CorrectionHandler {
                 let advice = isRefused ? " " + localized("Contact \(keeper) directly.") : ""
                 throw FormError(nil, ConsolePage.sentence(translated(error.message)) + advice)
             }
+            try await node.access.note(.correction, by: caller.person, for: stored.sidecar.patient)
             return .saved(next: "/corrections")
         }
     }

@@ -125,7 +125,15 @@ extension MedicationEntry {
     func write(_ html: inout HTML) {
         html.element("h2") { $0.element("bdi", title) }
         if let caveat { html.element("span", [("class", "badge urgent")], translated(caveat)) }
-        if let directions = DosageText.shown(json) {
+        if awaitsOverride {
+            html.paragraph(
+                localized(
+                    """
+                    A doctor must review this prescription. Ask them today, before you \
+                    start, change or stop this medicine.
+                    """
+                ), style: "alert")
+        } else if let directions = DosageText.shown(json) {
             html.element("p") { $0.element("bdi", directions) }
         }
         if substitute != nil {

@@ -46,7 +46,11 @@ extension HomeHandler {
         }
         let message = Conversation.Message(
             person: person, text: values["text"] ?? "", atMs: nowMs, key: values.idempotencyKey)
+        var conversation = conversation
+        conversation.sensitivity += values["sensitivity"].map { [$0.lowercased()] } ?? []
         try await conversations.add(message, to: conversation, seen: seen)
+        try await node.access.note(
+            .message, by: person, for: records.index.subject(of: conversation.patient))
         return .saved(next: conversation.path)
     }
 
@@ -91,7 +95,8 @@ extension HomeHandler {
             return await page(title: localized("Messages"), introduction)
         }
         let form = Form(
-            localized("Messages"), action: call.path, fields: [field], button: localized("Send"),
+            localized("Messages"), action: call.path, fields: [field, .sensitivity],
+            button: localized("Send"),
             introduction: introduction)
         return try await frame(account).answer(form: form) { values in
             try await send(
@@ -122,7 +127,7 @@ extension HomeHandler {
             isRequired: true)
         let form = Form(
             conversation.title, action: "\(call.path)?seen=\(conversation.messages.count)",
-            fields: [field], button: localized("Send"),
+            fields: [field, .sensitivity], button: localized("Send"),
             cancel: isOwn ? "/patients/\(patient.fhirID)/messages" : "/patient-messages"
         ) { html in
             html.styleSheet("home.css")

@@ -8,7 +8,9 @@ extension Exchange {
         let level = try Self.level(of: identifier)
         var keys = identifier.keys
         for tag in [DICOMTag.queryLevel, .retrieveTitle] { keys.attributes[tag] = nil }
-        var matches = try await audited { try await ImageArchive($0).find(keys, at: level) }
+        var matches = try await audited(sendingTo: requester.title) {
+            try await ImageArchive($0).find(keys, at: level)
+        }
         var wanted = identifier
         for tag in [DICOMTag.retrieveTitle, level.uniqueKey] { wanted.set(tag, .lo, nil) }
         for place in matches.found.indices {

@@ -57,7 +57,19 @@ extension OperationHandler {
         }
         try await set.append(referenced.map(\.row), reader)
         try await set.reserve(reader)
-        let records = try set.records.map { try $0.referring(to: patient, for: person.ids) }
+        let held = try await reader.heldOrders(among: set.records.map(\.row))
+        var records = try set.records.map { try $0.referring(to: patient, for: person.ids) }
+        for place in records.indices where held.contains(records[place].row.record) {
+            // An extract's entries must match their proofs.
+            if only == nil {
+                records[place].resource = try records[place].resource.setting(["status": "on-hold"])
+                    .parsed()
+            }
+        }
+        let gaps =
+            gaps
+            + (only == nil || held.isEmpty
+                ? [] : ["A listed prescription is on hold for a safety alert."])
         let isPartial = SummarySection.all.flatMap(\.types).contains(where: reader.rolesHide)
         var document = SummaryDocument(
             patient: patient, records: records, base: url,
@@ -178,7 +190,7 @@ extension OperationHandler {
                     used.insert(record.resource.reference("device")?.literal)
                 }
                 for (index, section) in sections.enumerated()
-                where section.types.contains(type) && section.includes(record.resource) {
+                where section.types.contains(type) && section.lists(record.resource, nowMs: nowMs) {
                     if section.isLatestOnly {
                         latest[index].add(record, subject: nil)
                     } else {

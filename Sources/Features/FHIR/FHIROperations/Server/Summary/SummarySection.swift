@@ -10,6 +10,8 @@ struct SummarySection: Sendable {
     /// What a required section says when it is empty; other empty sections are left out.
     var absence: Absence?
     let includes: @Sendable (JSONView) -> Bool
+    /// `nil` takes any.
+    var state: ClinicalState?
 
     /// An entry that says that nothing is known, which is not to say that there is nothing.
     struct Absence: Sendable {
@@ -24,13 +26,14 @@ struct SummarySection: Sendable {
             title: translatable("Problem List"), loinc: "11450-4", types: ["Condition"],
             absence: Absence(
                 type: "Condition", code: "no-problem-info", display: "No information about problems"
-            ), includes: { !isOver($0) }),
+            ), includes: { _ in true }, state: .current),
         SummarySection(
             title: translatable("Allergies and Intolerances"), loinc: "48765-2",
             types: ["AllergyIntolerance"],
             absence: Absence(
                 type: "AllergyIntolerance", code: "no-allergy-info",
-                display: "No information about allergies"), includes: { !isOver($0) }),
+                display: "No information about allergies"), includes: { _ in true }, state: .current
+        ),
         SummarySection(
             title: translatable("Medication Summary"), loinc: "10160-0",
             types: ["MedicationStatement", "MedicationRequest"],
@@ -62,7 +65,7 @@ struct SummarySection: Sendable {
             includes: { $0.has("category", in: ["vital-signs"]) }),
         SummarySection(
             title: translatable("History of Past Problems"), loinc: "11348-0", types: ["Condition"],
-            includes: { isOver($0) }),
+            includes: { _ in true }, state: .past),
         SummarySection(
             title: translatable("Social History"), loinc: "29762-2", types: ["Observation"],
             isLatestOnly: true,
@@ -74,8 +77,8 @@ struct SummarySection: Sendable {
 
     /// Whether a resource is a mistake, or records what did not happen: no section lists it.
     static func isVoid(_ resource: JSONView) -> Bool {
-        resource.has("status", in: ["entered-in-error", "not-done", "cancelled", "registered"])
-            || resource.has("verificationStatus", in: ["entered-in-error", "refuted"])
+        resource.has("status", in: ["not-done", "cancelled", "registered"])
+            || ClinicalState.voidCode(of: resource) != nil
     }
 
     /// Whether a medicine is current, says that there is none, or reports a listed one as stopped.
@@ -84,8 +87,8 @@ struct SummarySection: Sendable {
             || entry.json.stoppedMedicines.contains(where: listed.contains)
     }
 
-    private static func isOver(_ resource: JSONView) -> Bool {
-        resource.has("clinicalStatus", in: ["inactive", "resolved", "remission"])
+    func lists(_ resource: JSONView, nowMs: Int64) -> Bool {
+        includes(resource) && state.map { $0 == ClinicalState(resource, nowMs: nowMs) } != false
     }
 }
 

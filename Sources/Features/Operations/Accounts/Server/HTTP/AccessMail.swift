@@ -13,19 +13,27 @@ extension AccountHandler {
         }
     }
 
+    func notify(_ recipient: JSONView?, _ change: AccessChange, account: Identifier) async throws {
+        try await services[Invitations.self].notify(recipient, change, account: account)
+    }
+}
+
+extension Invitations {
     /// Does nothing without a mail server or an address. Staff see a failure, and can call instead.
     ///
     /// - Parameters:
     ///   - recipient: a Patient or RelatedPerson.
     ///   - account: the one that changed.
-    func notify(_ recipient: JSONView?, _ change: AccessChange, account: Identifier) async throws {
-        guard let server = services[Invitations.self].mailServer.withLock({ $0 }),
+    func notify(_ recipient: JSONView?, _ change: AccountHandler.AccessChange, account: Identifier)
+        async throws
+    {
+        guard let server = try permittedServer,
             let recipient, let address = recipient.email.flatMap({ MailAddress($0) })
         else { return }
         do {
             let (member, language) = (
-                try node.memberName,
-                try await services[Invitations.self].language(of: recipient, account)
+                try access.state.member(access.member)?.description_p.name ?? "",
+                try await language(of: recipient, account)
                     ?? Language.current.base
             )
             let (subject, lines) = Language.$current.withValue(language) {
@@ -34,7 +42,8 @@ extension AccountHandler {
             }
             try await server.send(
                 to: address, subject: subject, lines,
-                date: HTTPDate.format(Int64(clamping: clock())), id: "\(Identifier.random())")
+                date: HTTPDate.format(Int64(clamping: access.clock())), id: "\(Identifier.random())"
+            )
         } catch {
             throw NodeError(
                 .unavailable, translatable("the change is saved, but its email was not sent"),

@@ -7,7 +7,7 @@ extension AccountHandler {
     func accountPage() async throws -> Response {
         let account = try await account()
         if call.head.method == .post {
-            if account.invitation?.addsWard == true { return try await confirmWard(account) }
+            if account.invitation?.usesAccount == true { return try await confirmWard(account) }
             return try await answer(form: codeForm(account.path)) {
                 try await prepareSignature(account, $0)
             }
@@ -68,7 +68,7 @@ extension AccountHandler {
         guard maySign(invitation) else {
             return html.element("p", localized("Your colleagues find this on their home page."))
         }
-        guard invitation.addsWard else { return codeForm(invitation.path).write(&html) }
+        guard invitation.usesAccount else { return codeForm(invitation.path).write(&html) }
         for sentence in invitation.guardian?.sentences ?? [] { html.element("p", sentence) }
         html.element("p", localized("You confirm that you have checked who they are."))
         html.postButton(localized("Add to their account"), action: invitation.path, isPrimary: true)
@@ -76,7 +76,7 @@ extension AccountHandler {
 
     func maySign(_ invitation: Invitation) -> Bool {
         switch invitation.purpose {
-        case .guardian where invitation.addsWard: mayConfirmWard(invitation)
+        case _ where invitation.usesAccount: mayConfirmWard(invitation)
         case .patient, .guardian: holds(AccountsFeature.inviters)
         case .staff: holds([.administrator])
         case .restoration: invitation.person != call.caller?.person
@@ -228,8 +228,7 @@ extension AccountHandler {
         }
         let type = invitation.guardian == nil ? "Patient" : "RelatedPerson"
         guard try records.resources(type, ofPerson: person.id).isEmpty else { return }
-        try requireInvitable(chart, as: invitation.purpose)
-        try await save([chart.linking(invitation)], FormValues([:]))
+        try await open(chart, to: invitation)
     }
 
     /// POST /accounts/{id}/withdraw

@@ -1,7 +1,7 @@
 import CairnKit
 import Governance
 
-/// Adds a ward to a guardian's account. There is no new key, so a colleague confirms without a
+/// Adds a chart to an existing account. There is no new key, so a colleague confirms without a
 /// signature.
 extension AccountHandler {
     /// The account that the form names, if any. The name guards against pasting the wrong number.
@@ -23,6 +23,35 @@ extension AccountHandler {
         return id
     }
 
+    /// The patient's account that the form names, if any. One with a chart is somebody else's.
+    func existingPatient(_ values: FormValues) throws -> Identifier? {
+        guard let text = values["account"] else { return nil }
+        guard let person = try Identifier(hex: text).flatMap(node.people.person),
+            person.member == node.identity.member,
+            person.knownRoles.contains(.patient), try records.patients(ofPerson: person.id).isEmpty
+        else {
+            throw FormError(
+                "account", localized("This is not a patient's account without a chart."))
+        }
+        return person.id
+    }
+
+    func firstSigned(_ draft: Invitation) throws -> Invitation {
+        guard draft.usesAccount else { return draft }
+        var invitation = draft
+        (invitation.progress, invitation.signers) = (.answered, [try caller.person])
+        invitation.isByClinician = holds([.practitioner, .nurse])
+        return invitation
+    }
+
+    /// Writes the link, once the invitation has its signers.
+    func open(_ chart: PatientChart, to invitation: Invitation) async throws {
+        try requireInvitable(chart, as: invitation.purpose)
+        _ = try await AccountLink.$isWitnessed.withValue(true) {
+            try await save([chart.linking(invitation)], FormValues([:]))
+        }
+    }
+
     /// Whether the caller completes those who could enrol a new guardian.
     func mayConfirmWard(_ invitation: Invitation) -> Bool {
         if holds([.administrator]) { return holds([.practitioner, .nurse]) }
@@ -41,8 +70,7 @@ extension AccountHandler {
                     .conflict, translatable("this does not wait for your confirmation"),
                     hint: translatable("reload the page"))
             }
-            try requireInvitable(chart, as: .guardian)
-            try await save([chart.linking(invitation)], FormValues([:]))
+            try await open(chart, to: invitation)
             invitation.activate(by: try caller.person)
             return invitation
         }

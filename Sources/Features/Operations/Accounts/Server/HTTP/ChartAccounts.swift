@@ -102,12 +102,19 @@ extension AccountHandler {
         try requireInvitable(chart, as: .patient)
         return try await invite(
             localized("Invite the patient"), name: chart.title, chart: chart,
-            email: chart.json.email
-        ) { _ in
+            email: chart.json.email,
+            fields: [
+                Field(
+                    "account", localized("Account number"),
+                    hint: localized("Only if they already have an account here."))
+            ]
+        ) { values in
+            let account = try existingPatient(values)
             for earlier in try await invitations(to: chart) where earlier.purpose == .patient {
                 try await withdraw(earlier.person)
             }
-            return Invitation(person: .random(), purpose: .patient)
+            return try firstSigned(
+                Invitation(person: .random(), purpose: .patient, account: account))
         }
     }
 
@@ -128,7 +135,14 @@ extension AccountHandler {
             Field(
                 "sensitive", localized("May see sensitive records, such as mental health"),
                 .checkbox),
-            Field("decides", localized("May decide on consents and erasure"), .checkbox),
+            Field(
+                "decides",
+                localized(
+                    """
+                    May act for the patient: consents, erasure, research, travel, \
+                    insurance, forms, messages
+                    """
+                ), .checkbox),
             Field(
                 "account", localized("Account number"),
                 hint: localized(
@@ -153,12 +167,8 @@ extension AccountHandler {
             where earlier.guardian?.name.lowercased() == guardian.name.lowercased() {
                 try await withdraw(earlier.person)
             }
-            var invitation = Invitation(person: .random(), purpose: .guardian, guardian: guardian)
-            if invitation.addsWard {
-                (invitation.progress, invitation.signers) = (.answered, [try caller.person])
-                invitation.isByClinician = holds([.practitioner, .nurse])
-            }
-            return invitation
+            return try firstSigned(
+                Invitation(person: .random(), purpose: .guardian, guardian: guardian))
         }
     }
 

@@ -52,7 +52,7 @@ extension AccountHandler {
         if chart != nil { try requireStaffSignatures() }
         // Without a date of birth, nothing would stop a stranger from using the link up.
         let isMailable = chart == nil || chart?.birthDate != nil
-        let server = isMailable ? services[Invitations.self].mailServer.withLock { $0 } : nil
+        let server = isMailable ? try services[Invitations.self].permittedServer : nil
         let form = Form(
             title, action: call.path,
             fields: fields + (server == nil ? [] : InvitationMail.fields(email)),
@@ -81,7 +81,7 @@ extension AccountHandler {
             (invitation.patient, invitation.birthDate) = (chart?.row.record, chart?.birthDate)
             invitation.email = address?.description
             let link = try await issue(&invitation)
-            if invitation.addsWard { return .saved(next: invitation.path) }
+            if invitation.usesAccount { return .saved(next: invitation.path) }
             guard let server, let address else { return await show(invitation, link) }
             do {
                 try await InvitationMail(link: link, sender: try node.memberName, sentMs: clock())

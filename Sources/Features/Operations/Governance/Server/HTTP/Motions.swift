@@ -4,7 +4,8 @@ import CairnKit
 struct Motion {
     let name: String
     let title: String
-    /// The first version of the members contract that has the command.
+    var contract = "members"
+    /// The first version of that contract that has the command.
     let version: UInt32
     let fields: [Field]
     /// The command for validated values.
@@ -38,8 +39,8 @@ extension VoteHandler {
                 author: try caller.person,
                 notBeforeMs: nowMs - Self.proposalLeadMs,
                 notAfterMs: nowMs + Duration.days(Self.proposalDays).ms,
-                nonce: Identifier(using: &random), contract: "members",
-                contractVersion: try node.version(of: "members", least: motion.version),
+                nonce: Identifier(using: &random), contract: motion.contract,
+                contractVersion: try node.version(of: motion.contract, least: motion.version),
                 command: try motion.command(values))
             let isAlone = try node.peers.members().count { $0.until == nil } == 1
             let request = SignatureRequest(
@@ -69,7 +70,7 @@ extension VoteHandler {
         // Without approvals, a vote could not resume it.
         let running = contracts.filter { !$0.paused && $0.name != "approvals" }
         let choices: [Motion?] = [
-            newRole(beside: parameters.roles),
+            try others.isEmpty ? nil : careProviders(), newRole(beside: parameters.roles),
             choice("retire-role", "Retire a role", 4, "Role", own.map { ($0, $0) }) {
                 Act.role($0, like: nil)
             },
@@ -104,6 +105,26 @@ extension VoteHandler {
                 throw FormError("choice", "Choose a listed option.")
             }
             return bytes
+        }
+    }
+
+    private func careProviders() throws -> Motion {
+        let members = try node.peers.members().filter { $0.until == nil }
+        let named = try CareProviders.all(node.engine.state.overlay) ?? []
+        let fields = members.map {
+            Field("member-\($0.id)", $0.name, .checkbox, initial: named.contains($0.id) ? "on" : "")
+        }
+        return Motion(
+            name: "care-providers", title: "Name the care providers", contract: "people",
+            version: 4, fields: fields
+        ) { values in
+            let chosen = members.map(\.id).filter { values["member-\($0)"] != nil }.sorted()
+            guard 1...SignaturePolicy.Limit.parts ~= chosen.count else {
+                throw FormError(nil, "Choose 1 to \(SignaturePolicy.Limit.parts) members.")
+            }
+            return PeopleCommand.nameAuthorities(
+                attribute: CareProviders.attribute, members: chosen
+            ).bytes
         }
     }
 

@@ -74,7 +74,10 @@ extension PeopleHandler {
             return try await sign(
                 listed, "Revoke a key", "Revoke the key \(key.code) of \(name).",
                 [.revokeKey(person: id, key: key)],
-                detail: "Its sessions and tokens end at once. This cannot be undone.")
+                detail:
+                    "Its sessions and tokens end at once. This cannot be undone. If it was "
+                    + "stolen, then report it at /stolen-keys?person=\(id)."
+            )
         }
         let isOther = id != call.caller?.person
         switch values["do"] {

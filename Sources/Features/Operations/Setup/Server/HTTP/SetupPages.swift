@@ -81,6 +81,47 @@ struct SetupPages: RouteHandler {
         }
     }
 
+    func chooseReaders() async throws -> Response {
+        try requireNoQuery()
+        let options: [Field.Option] = [
+            (
+                "team",
+                "The treating team: a chart opens only to staff with a visit, appointment or order"
+            ),
+            (
+                "consent",
+                "Only staff to whom the patient consents; other records open to all clinicians"
+            ),
+            ("all", "Every doctor and nurse"),
+        ]
+        let field = Field(
+            "readers", "Who sees sensitive records?", .radio(options), isRequired: true,
+            hint: "In an emergency, any clinician can break the glass.", initial: "team")
+        let form = Form(
+            "Sensitive records", action: call.path, fields: [field], button: "Continue",
+            cancel: "/setup")
+        return try await answer(form: form) { values in
+            guard try caller.holds(.privacyOfficer) else {
+                throw FormError(
+                    nil,
+                    "A privacy officer decides this. Send them this page, or grant that "
+                        + "role under People."
+                )
+            }
+            var policy = try records.state.accessPolicy(of: node.identity.member)
+            policy.needsRelationship = values["readers"] == "team"
+            policy.restricted = values["readers"] == "consent" ? Choice<Sensitivity>.all.bits : 0
+            // The default, spelled out, so that the ledger has an entry for every answer.
+            if policy.readers.isEmpty { policy.readers = "name" }
+            let answer = options.first { $0.value == values["readers"] }?.label ?? ""
+            return try await signaturePage(
+                SignatureRequest(
+                    title: form.title, sentence: "Who sees sensitive records? \(answer).",
+                    commands: [.init("basis", ConsentContractCommand.policy(policy).bytes)],
+                    next: caller.holds(.administrator) ? "/setup" : "/home"))
+        }
+    }
+
     func nameMember() async throws -> Response {
         try requireNoQuery()
         guard try MemberName.canChange(records.state.overlay) else {

@@ -31,7 +31,8 @@ extension PrescriptionHandler {
             + Dosage.fields(from: order?.json)
         fields += [
             Field(
-                "quantity", localized("Quantity of one supply"), isRequired: true,
+                "quantity", localized("Quantity of one supply"),
+                hint: localized("Leave it empty to calculate it from dose, strength and duration."),
                 initial: DecimalText.editable(order?.quantity?.digits ?? "")),
             Field(
                 "unit", localized("Unit"),
@@ -79,7 +80,7 @@ extension PrescriptionHandler {
                 html.alert(Issuer.deceased.sentences)
             }
         }
-        let profile = try await SafetyHandler(context).medicationProfile(of: patient)
+        let profile = try await SafetyHandler(context).prescribingProfile(of: patient)
         let form = Form(
             former.map {
                 $0.isChange ? localized("Change a prescription") : localized("Renew a prescription")
@@ -99,6 +100,10 @@ extension PrescriptionHandler {
                 (localized("Allergies"), list(profile.allergies)),
                 (localized("Current medicines"), list(profile.medicines)),
                 (
+                    localized("Problems and results"),
+                    profile.relevant.isEmpty ? nil : profile.relevant.joined(separator: "; ")
+                ),
+                (
                     localized("Missing"),
                     profile.gaps.isEmpty ? nil : profile.gaps.map(translated).joined(separator: " ")
                 ),
@@ -115,7 +120,12 @@ extension PrescriptionHandler {
         _ values: FormValues, _ patient: StoredVersion, _ former: FormerPrescription?, _ form: Form
     ) async throws -> Response {
         let typed = values["quantity"] ?? ""
-        guard let quantity = Amount(typed: typed) else {
+        let dosage = try Dosage(values)
+        let usage = try SafetyHandler(context).formulary().usage(
+            of: ProposedMedicine(text: values["medication"] ?? "", dose: dosage.text))
+        let needed = dosage.days.flatMap { usage?.quantity(days: $0) }.flatMap { Amount(text: $0) }
+        let isCalculated = typed.isEmpty && values["repeats"] ?? "0" == "0"
+        guard let quantity = isCalculated ? needed : Amount(typed: typed) else {
             throw FormError(
                 "quantity",
                 DecimalText.ambiguity(typed)
@@ -127,7 +137,8 @@ extension PrescriptionHandler {
         let windowMs = records.committer.windowMaxMs
         var random = SystemRandomNumberGenerator()
         var draft = Draft(
-            values: values, quantity: quantity, dosage: try Dosage(values), patient: patient,
+            values: values, quantity: quantity, dosage: dosage, usage: usage, needed: needed,
+            patient: patient,
             former: former,
             seed: .sha256(Identifier(using: &random).bytes + Identifier(using: &random).bytes),
             atMs: ledger.nowMs)
@@ -152,7 +163,9 @@ extension PrescriptionHandler {
             ProposedMedicine(resource: order.json), for: patient,
             except: Set([saved?.record].compactMap(\.self)), replacing: former?.row.record)
         let open = OpenAlerts(report)
-        guard isReviewed, open.isEmpty || open.reason(in: values.override) != nil else {
+        guard isReviewed, report.recognised || values["checked"] != nil,
+            open.isEmpty || open.reason(in: values.override) != nil
+        else {
             return try await review(draft, order, report, form)
         }
         return try await save(draft, overriding: open)
@@ -162,6 +175,9 @@ extension PrescriptionHandler {
         let values: FormValues
         let quantity: Amount
         let dosage: Dosage
+        let usage: MedicineUsage?
+        /// For the whole course.
+        let needed: Amount?
         let patient: StoredVersion
         let former: FormerPrescription?
         var seed: Digest
@@ -170,6 +186,7 @@ extension PrescriptionHandler {
         var key: String { "\(Digest.sha256(seed.bytes))" }
 
         var unit: String? {
+            if values["quantity"] == nil { return usage?.unit }
             let usual = PrescriptionHandler.usualUnit
             let names = Language.offered.map {
                 Language.$current.withValue($0) { translatedTerm(usual) }
@@ -250,6 +267,14 @@ extension PrescriptionHandler {
             ("intent", "\(try await intent(draft))"),
         ]
         let stamping = try Stamping(try handlers.ledgerPerson(call), node)
+        let confirmation =
+            report.recognised
+            ? []
+            : [
+                Field(
+                    "checked", localized("I have checked this medicine myself"), .checkbox,
+                    isRequired: true)
+            ]
         let errors = open.errors(in: values)
         return await page(
             title: localized("Review and sign"), kind: "form",
@@ -261,7 +286,12 @@ extension PrescriptionHandler {
             html.prescriptionFacts([
                 (localized("Medicine"), order.medicine.map { $0 + mark }),
                 (localized("Directions"), DosageText.shown(order.json)),
+                (
+                    localized("Each dose"),
+                    draft.usage.flatMap { Amount(text: $0.dose)?.shown($0.unit) }
+                ),
                 (localized("Quantity"), draft.quantity.shown(draft.unit)),
+                (localized("The course needs"), draft.needed?.shown(draft.usage?.unit)),
                 (localized("Repeats"), values["repeats"]),
                 (localized("Valid until"), draft.until.map(Local.date) ?? localized("No end date")),
                 (localized("Diagnosis"), values["reason"]),
@@ -271,7 +301,8 @@ extension PrescriptionHandler {
             stamping.write(&html)
             html.script("prescribe.js")
             Form(
-                "", action: first.action, fields: hidden(typed + signing) + open.fields,
+                "", action: first.action,
+                fields: hidden(typed + signing) + confirmation + open.fields,
                 button: localized("Sign and save"), cancel: first.cancel
             ).write(&html, errors: errors)
             html.element("div", [("class", "rx-back")]) { html in

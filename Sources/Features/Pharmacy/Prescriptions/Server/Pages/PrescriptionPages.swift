@@ -109,6 +109,7 @@ extension PrescriptionHandler {
             } else if let terms = try issuer.dispensableTerms(of: source) {
                 entry.terms = terms
                 if issuer.mustWait(stored.row.record) { entry.terms.held = true }
+                if try await issuer.isHeld(source) { entry.terms.held = true }
             } else {
                 continue
             }
@@ -162,8 +163,10 @@ extension PrescriptionHandler {
         try requireNoQuery()
         let values = call.head.method == .post ? try await FormValues(call) : nil
         let isDoctor = caller.holds(.practitioner)
+        let stored = try await record(named: try call.resourceID(0))
+        if isDoctor, let page = try await holdPage(stored, values) { return page }
         let own = try await prescription(
-            try await record(named: try call.resourceID(0)), rechecks: isDoctor,
+            stored, rechecks: isDoctor,
             overriding: values?.override)
         let (view, row) = (own.view, own.source.found.row)
         let path = "/prescriptions/\(row.fhirID)"

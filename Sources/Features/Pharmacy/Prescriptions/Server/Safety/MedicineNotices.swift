@@ -8,6 +8,10 @@ extension Notice.Kind {
         headline: "A new allergy conflicts with a current medicine"
     ) { "a new allergy conflicts with a current medicine: cairn get \($0)" }
     /// The same.
+    static let medicineHeld = Notice.Kind(
+        "medicine-held", isAwaited: true, headline: "A prescription is on hold for a safety alert"
+    ) { "a prescription is on hold for a safety alert: cairn get \($0)" }
+    /// The same.
     static let medicineStopped = Notice.Kind(
         "medicine-reported-stopped", isAwaited: true,
         headline: "Another member reports a medicine as stopped"
@@ -31,6 +35,8 @@ final class MedicineNotices: RecordNoticeSource {
         var findings: [Finding] = []
         /// Allergies without a conflict, and the subjects whose medicines were compared.
         var harmless: [VersionRow: [Identifier]] = [:]
+        /// Prescriptions that were found not to be on hold.
+        var cleared: Set<VersionRow> = []
         var freshUntil = ContinuousClock.now
     }
 
@@ -38,6 +44,8 @@ final class MedicineNotices: RecordNoticeSource {
     static let shownMs = Duration.days(30).signedMs
     /// The newest that are compared: an import may bring any number.
     private static let allergiesMax = 2_000
+    /// New prescriptions that one look checks. The next goes on.
+    private static let ordersMax = 20
     /// A look is reused for so many times its duration, which bounds its share of a core.
     private static let reuseFactor = 10
 
@@ -64,7 +72,9 @@ final class MedicineNotices: RecordNoticeSource {
     }
 
     func address(of notice: Notice) -> String? {
-        guard [.allergyConflict, .medicineStopped].contains(notice.kind) else { return nil }
+        guard [.allergyConflict, .medicineStopped, .medicineHeld].contains(notice.kind) else {
+            return nil
+        }
         return FailureLog.attempt("finding a medicine's patient") {
             try records.index.subject(of: records.row(named: notice.about, type: nil).record)
                 .flatMap { try records.index.records(ofSubject: $0, type: "Patient").first }
@@ -99,9 +109,40 @@ final class MedicineNotices: RecordNoticeSource {
                 next.findings += found
             }
         }
+        try await findHolds(since: recent, before, &next)
         next.freshUntil = .now + (ContinuousClock.now - start) * Self.reuseFactor
         last.withLock { [next] in $0 = next }
         return next.findings
+    }
+
+    private func findHolds(since: DateMatch, _ before: Snapshot, _ next: inout Snapshot)
+        async throws
+    {
+        let clauses: [IndexClause] = [
+            .lastUpdated(anyOf: [since]), CopyMark.absent,
+            .token(parameter: "status", anyOf: [.anySystem(code: "active")]),
+        ]
+        let orders = try records.index.rows(
+            IndexQuery(
+                type: "MedicationRequest", clauses: clauses, sort: .lastUpdatedDescending,
+                limit: Self.allergiesMax), in: .whole)
+        next.cleared = before.cleared.intersection(orders.map(\.row))
+        let known = Set(before.findings.map(\.notice.about))
+        let open = orders.filter { !before.cleared.contains($0.row) }
+        for order in open.filter({ known.contains($0.row.reference) })
+            + open.filter({ !known.contains($0.row.reference) }).prefix(Self.ordersMax)
+        {
+            await FailureLog.attempt("checking a prescription") {
+                guard let entry = try await current(order),
+                    let source = try await issuer.source(order.row.record),
+                    try await issuer.isHeld(source)
+                else {
+                    next.cleared.insert(order.row)
+                    return
+                }
+                next.findings.append(try finding(.medicineHeld, entry, order))
+            }
+        }
     }
 
     private func conflicts(with allergy: FoundRecord, of subjects: [Identifier]) async throws

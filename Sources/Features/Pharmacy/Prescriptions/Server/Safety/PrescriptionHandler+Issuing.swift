@@ -17,6 +17,31 @@ extension PrescriptionHandler {
         return (report, OpenAlerts(report, overridden: try await overrides(of: source)))
     }
 
+    /// The alerts of a held order that gets no token, such as one without a quantity from HL7.
+    func holdPage(_ stored: StoredVersion, _ values: FormValues?) async throws -> Response? {
+        guard let source = try await issuer.source(stored.row.record),
+            try issuer.dispensableTerms(of: source) == nil,
+            try ledger.entry(source.id) == nil, try await issuer.isHeld(source)
+        else { return nil }
+        let (report, open) = try await review(source)
+        let list = "/care/patients/\(source.patient?.fhirID ?? "")/medicines"
+        if let reason = open.reason(in: values?.override) {
+            try await override(open, of: source, reason: reason)
+            return .saved(next: list)
+        }
+        return await about(try await issuer.patient(of: source).row).page(
+            title: source.order.medicine ?? localized("Medicine")
+        ) { html in
+            html.paragraph(DosageText.shown(source.order.json) ?? "", style: "lead")
+            html.safetyReport(report)
+            Form(
+                "", action: "/prescriptions/\(stored.row.fhirID)/override", fields: open.fields,
+                button: localized("Override"), cancel: list
+            )
+            .write(&html, errors: values.map(open.errors) ?? [])
+        }
+    }
+
     func overrides(of source: Issuer.Source) async throws -> [AlertOverride] {
         try await open(readable(await issuer.overrides(of: source))).map { AlertOverride($0.json) }
     }

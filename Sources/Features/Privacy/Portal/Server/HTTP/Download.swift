@@ -1,5 +1,11 @@
-import CairnKit
+package import CairnKit
 import FHIROperations
+
+/// A service whose private records belong in a patient's download.
+package protocol DownloadSource: Sendable {
+    /// Those that the caller may read, as FHIR resources. It audits the reads.
+    func resources(of patient: VersionRow, _ reader: RecordReader) async throws -> [JSONObject]
+}
 
 extension PortalHandler {
     /// The file is put together in memory: some 100,000 records, or fewer with scans.
@@ -9,7 +15,7 @@ extension PortalHandler {
     /// OperationOutcome in it names the members whose records are missing.
     func download() async throws -> Response {
         try requireNoQuery()
-        _ = try Account(context)
+        let account = try Account(context)
         var writer = JSONWriter()
         writer.beginObject()
         writer.member("resourceType", "Bundle")
@@ -43,6 +49,11 @@ extension PortalHandler {
             let next = bundle.items("link").first { $0["relation"]?.string == "next" }
             page.query = next?["url"]?.string?.split(separator: "?", maxSplits: 1).last
                 .map(String.init)
+        }
+        for source in services.all((any DownloadSource).self) {
+            for resource in try await source.resources(of: account.row, reader) {
+                JSONObject(["fullUrl": RandomUUID.urn(), "resource": resource]).write(to: &writer)
+            }
         }
         writer.endArray()
         writer.endObject()

@@ -1,27 +1,30 @@
 package import CairnKit
 
 extension SharingFeature: EndpointProvider {
-    package static let endpoints: [Endpoint] = [
-        .json(
-            ShareRoutes.list, name: "shares", permission: sharers,
-            summary: "This member's outgoing and incoming shares."
-        ) { try ShareHandler($0).list() },
-        .json(
-            ShareRoutes.prepare, name: "prepareShare", permission: sharers, traits: [.onRecords],
-            summary: "Stores the terms of a share. It takes effect with a transaction of the "
-                + "sharing contract that references them (docs/guides/sharing.md).",
-            query: [
-                .init(
-                    name: "subject", summary: "The patient's id.", schema: APISchema.string,
-                    isRequired: true),
-                .init(
-                    name: "record",
-                    summary: "Type/id or a record's id; repeat for each record. If omitted, all of "
-                        + "the patient's records, including future ones.",
-                    schema: APISchema.string),
-            ], status: .created, problems: [404, 410, 413, 422, 503, 507]
-        ) { try ShareHandler($0).prepare() },
-    ]
+    package static let endpoints: [Endpoint] =
+        [
+            .json(
+                ShareRoutes.list, name: "shares", permission: sharers,
+                summary: "This member's outgoing and incoming shares."
+            ) { try ShareHandler($0).list() },
+            .json(
+                ShareRoutes.prepare, name: "prepareShare", permission: sharers,
+                traits: [.onRecords],
+                summary: "Stores the terms of a share. It takes effect with a transaction of the "
+                    + "sharing contract that references them (docs/guides/sharing.md).",
+                query: [
+                    .init(
+                        name: "subject", summary: "The patient's id.", schema: APISchema.string,
+                        isRequired: true),
+                    .init(
+                        name: "record",
+                        summary:
+                            "Type/id or a record's id; repeat for each record. If omitted, all of "
+                            + "the patient's records, including future ones.",
+                        schema: APISchema.string),
+                ], status: .created, problems: [404, 410, 413, 422, 503, 507]
+            ) { try ShareHandler($0).prepare() },
+        ] + TheftHandler.endpoints
 
     package static let schemas = [
         APISchema.component(ShareList.self), APISchema.component(StoredShareTerms.self),

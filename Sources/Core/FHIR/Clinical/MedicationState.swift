@@ -1,5 +1,4 @@
 import CivilTime
-package import FHIR
 
 /// Whether a MedicationRequest or MedicationStatement is a current medicine. Every list and check
 /// uses this definition. In doubt a medicine is current, so that checks still see it.
@@ -16,7 +15,11 @@ package enum MedicationState: Equatable, Sendable {
     /// SNOMED CT, and the International Patient Summary.
     private static let absences: Set = ["787481004", "no-known-medications", "no-medication-info"]
 
-    package init(_ resource: JSONView, nowMs: Int64, dispenses: [Dispense] = []) {
+    /// By its status, or for a severe alert that nobody has overridden.
+    package static let onHold = current("on hold")
+
+    /// - Parameter dispenses: when it was handed over, the oldest first.
+    package init(_ resource: JSONView, nowMs: Int64, dispenses: [Int64] = []) {
         let status = resource["status"]?.string ?? "unknown"
         if ["draft", "entered-in-error"].contains(status)
             || ["proposal", "option"].contains(resource["intent"]?.string)
@@ -28,12 +31,13 @@ package enum MedicationState: Equatable, Sendable {
             self = status == "active" ? .past("not to be given") : .void
         } else if ["cancelled", "completed", "not-taken", "stopped"].contains(status) {
             self = .past(status.replacing("-", with: " "))
-        } else if let end = Course(resource).endMs(after: dispenses), end < nowMs {
+        } else if let end = MedicationCourse(resource).endMs(after: dispenses), end < nowMs {
             self = .past("ended \(FHIRTime.day(end))")
         } else if status != "active" {
             self = .current(
                 ["on-hold": "on hold", "intended": "planned"][status] ?? "status unknown")
-        } else if let start = Course(resource).startMs, start > nowMs + Duration.hours(14).signedMs
+        } else if let start = MedicationCourse(resource).startMs,
+            start > nowMs + Duration.hours(14).signedMs
         {
             // A day begins up to 14 hours before it does in UTC.
             self = .current("starts \(FHIRTime.day(start))")
@@ -48,7 +52,7 @@ package enum MedicationState: Equatable, Sendable {
 
 /// When a medicine is taken. A prescription's validity and supply do not say: patients go on taking
 /// what they have.
-struct Course {
+package struct MedicationCourse {
     private let resource: JSONView
     private let steps: [JSONView]
 
@@ -61,23 +65,27 @@ struct Course {
     /// A century, which also keeps the arithmetic in range.
     private static let daysMax = 36_600.0
 
-    init(_ resource: JSONView) {
-        (self.resource, steps) = (resource, DosageText.steps(of: resource))
+    /// Of a MedicationRequest or MedicationStatement.
+    package init(_ resource: JSONView) {
+        (self.resource, steps) = (
+            resource, resource.items("dosageInstruction") + resource.items("dosage")
+        )
     }
 
-    var startMs: Int64? {
+    /// When it began, or else was prescribed or recorded.
+    package var startMs: Int64? {
         steps.first?["timing"]?["repeat"]?.period("boundsPeriod")?.startMs
             ?? resource.clinicalDate?.start.flatMap(FHIRTime.range)?.lowMs
     }
 
     /// The course runs from its first dispense, and again from one that comes after its end. An end
     /// without a start is a date to stop, and does not move.
-    func endMs(after dispenses: [Dispense]) -> Int64? {
+    package func endMs(after dispenses: [Int64]) -> Int64? {
         guard var end = endMs else { return nil }
         let bounds = steps.compactMap { $0["timing"]?["repeat"]?.period("boundsPeriod") }
         guard let start = startMs, bounds.allSatisfy({ $0.start != nil }) else { return end }
         let lengthMs = end - start
-        for (place, atMs) in dispenses.compactMap(\.handedOverMs).enumerated()
+        for (place, atMs) in dispenses.enumerated()
         where place == 0 || atMs > end {
             end = max(end, atMs + lengthMs)
         }

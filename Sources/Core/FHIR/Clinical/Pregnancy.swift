@@ -1,0 +1,63 @@
+import CivilTime
+
+/// Whether a patient is pregnant, by her Conditions and Observations.
+package enum Pregnancy {
+    /// LOINC: pregnancy status, qualitative hCG tests, and the expected day of delivery.
+    package static let observationCodes = [
+        "82810-3", "11449-6", "2106-3", "2110-5", "2112-1", "2118-8", "80384-1", "11778-8",
+    ]
+
+    /// 43 weeks. Few pregnancies are closed in the record.
+    package static let lastsMs = Duration.days(301).signedMs
+    private static let affirming: Set = [
+        "77386006", "72892002", "47200007", "LA15173-0", "10828004", "LA6576-8", "260373001", "POS",
+    ]
+    private static let denying: Set<Substring> = [
+        "no", "not", "negative", "history", "past", "previous", "planning", "prevention",
+        "termination", "loss",
+    ]
+
+    /// See `evidence`.
+    package static func isCurrent(in records: [JSONView], nowMs: Int64) -> Bool {
+        evidence(in: records, nowMs: nowMs) != nil
+    }
+
+    /// The position of a current Condition that says so, or else of the newest Observation if that
+    /// does.
+    package static func evidence(in records: [JSONView], nowMs: Int64) -> Int? {
+        func time(_ place: Int) -> Int64 { records[place].clinicalDate?.timeMs ?? nowMs }
+        let recent = records.indices.filter {
+            ClinicalState(records[$0], nowMs: nowMs).isCurrent && time($0) > nowMs - lastsMs
+        }
+        let problem = recent.first { place in
+            records[place].resourceType == "Condition"
+                && (says(
+                    records[place]["code"],
+                    [
+                        "pregnant", "pregnancy", "gestational", "primigravida", "embarazo",
+                        "embarazada",
+                    ])
+                    || records[place].codes("code").contains {
+                        $0.prefixMatch(of: /Z3[34A]|Z32\.(01|1)|O09|O[1-4][0-9]/) != nil
+                    })
+        }
+        let newest = recent.filter {
+            records[$0]["code"]?.hasCode(Set(observationCodes)) == true
+                && records[$0].choiceValue != nil
+        }.max { time($0) < time($1) }
+        guard problem == nil, let newest, let value = records[newest].choiceValue?.value else {
+            return problem
+        }
+        let dueMs = records[newest]["valueDateTime"]?.string.flatMap(FHIRTime.range)?.highMs
+        let holds =
+            dueMs.map { $0 + Duration.days(21).signedMs > nowMs } ?? value.bool
+            ?? says(value, ["pregnant", "positive", "pos", "detected", "yes"])
+        return holds ? newest : nil
+    }
+
+    private static func says(_ value: JSONView?, _ wanted: Set<Substring>) -> Bool {
+        let words = (value?.string ?? value?.concept ?? "").lowercased().split { !$0.isLetter }
+        return value?.hasCode(affirming) == true
+            || !wanted.isDisjoint(with: words) && denying.isDisjoint(with: words)
+    }
+}

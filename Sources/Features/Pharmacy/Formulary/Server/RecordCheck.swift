@@ -1,0 +1,262 @@
+package import CairnKit
+import Terminology
+
+/// The safety check on one patient's records. It opens only the results and genomes that the rules
+/// about a medicine depend on.
+package struct RecordCheck {
+    var profile: MedicationProfile
+    private let patient: StoredVersion
+    private let reader: RecordReader
+    private let knowledge: DrugKnowledge
+    private var problems: [StoredVersion]?
+
+    /// Of each test, since the newest may be unusable, or later than a prescription.
+    private static let resultsMax = 8
+    /// LOINC's codes for a genotype, haplotype, variant and effect on metabolism, of any gene.
+    private static let geneticCodes = ["84413-4", "84414-2", "69548-6", "53040-2", "51961-1"]
+    private static let breastfeedingCode = "63895-7"
+
+    /// Reads the allergies, medicines, age and weight.
+    package init(of patient: StoredVersion, _ reader: RecordReader) async throws {
+        (self.patient, self.reader) = (patient, reader)
+        knowledge = try reader.access.services[FormularyStore.self].current()
+        profile = try await MedicationProfile(of: patient, reader)
+    }
+
+    /// A stored order's report today and, if that interrupts, by what was recorded when it was
+    /// written.
+    package mutating func reports(on medicine: ProposedMedicine, _ order: VersionRow) async throws
+        -> [SafetyReport]
+    {
+        try await read(for: [medicine])
+        func report(_ isLeftOut: (Identifier) throws -> Bool) throws -> SafetyReport {
+            var known = profile
+            try known.allergies.removeAll { try isLeftOut($0.record) }
+            try known.medicines.removeAll { try isLeftOut($0.order ?? $0.record) }
+            try known.finished.removeAll { try isLeftOut($0.entry.order ?? $0.entry.record) }
+            try known.stopped.removeAll { try isLeftOut($0.entry.record) }
+            try known.facts.removeAll { try $0.records.contains(where: isLeftOut) }
+            return try SafetyCheck(medicine, known, reader.access.services).report(
+                medicine: medicine)
+        }
+        let today = try report { $0 == order.record }
+        guard today.interrupts else { return [today] }
+        return try [
+            today,
+            report {
+                try $0 == order.record
+                    || reader.records.index.version(record: $0, 1)?.lastUpdatedMs ?? 0
+                        > order.lastUpdatedMs
+            },
+        ]
+    }
+
+    mutating func read(for medicines: [ProposedMedicine]) async throws {
+        let check = try SafetyCheck(medicines.first, profile, reader.access.services)
+        try await read(Set(medicines.flatMap { check.factors(of: check.resolve($0)) }))
+    }
+
+    /// All but genotypes, which a page should not show unasked.
+    mutating func readOverview() async throws {
+        try await read(
+            Set(
+                knowledge.factors.filter { if case .genotype = $0.value { false } else { true } }
+                    .keys))
+    }
+
+    private mutating func read(_ factors: Set<String>) async throws {
+        for name in factors.sorted() where profile.sought.insert(name).inserted {
+            var facts: [PatientFact] = []
+            switch knowledge.factors[name] {
+            case .condition(let wordings, let codes):
+                facts = try await conditions(name, wordings, codes)
+            case .result(let test): facts = try await results(name, test)
+            case .genotype(let genotype): facts = try await carriers(name, genotype)
+            case nil: break
+            }
+            if name == PatientFact.eGFR { facts += try await estimates() }
+            profile.facts += facts.sorted { $0.atMs > $1.atMs }
+        }
+    }
+
+    private func fact(_ factor: String, _ text: String, _ record: Identifier) throws -> PatientFact
+    {
+        let member =
+            try reader.records.index.found(record: record).flatMap(reader.access.custodian)
+            ?? reader.access.member
+        return PatientFact(
+            factor: factor, text: text,
+            memberName: try reader.records.state.member(member)?.description_p.name
+                ?? "another member", records: [record])
+    }
+
+    private mutating func observations(_ codes: [String], _ names: [String] = []) async throws
+        -> [StoredVersion]
+    {
+        let found = try await reader.observations(of: patient, codes: codes, names: names)
+        return try await profile.open(Array(found.prefix(Self.resultsMax)), reader)
+    }
+
+    private mutating func currentProblems() async throws -> [StoredVersion] {
+        if let problems { return problems }
+        let all = try await profile.open(
+            reader.list("Condition", of: reader.combined(patient.row.record)), reader)
+        let current = try all.filter {
+            ClinicalState(try $0.parsed(), nowMs: profile.nowMs).isCurrent
+        }
+        problems = current
+        return current
+    }
+
+    private mutating func conditions(_ name: String, _ wordings: [[String]], _ codes: [String])
+        async throws -> [PatientFact]
+    {
+        var all = try await currentProblems()
+        if name == PatientFact.pregnancy {
+            let more = try await all + observations(Pregnancy.observationCodes)
+            if let place = Pregnancy.evidence(
+                in: try more.map { try $0.parsed() }, nowMs: profile.nowMs)
+            {
+                return [try fact(name, "Pregnancy", more[place].row.record)]
+            }
+            try all.removeAll {
+                try $0.parsed().clinicalDate?.timeMs ?? .max < profile.nowMs - Pregnancy.lastsMs
+            }
+        } else if name == "breastfeeding" {
+            all += try await observations([Self.breastfeedingCode]).prefix(1)
+        }
+        let terms = reader.access.services[TermStore.self]
+        return try all.compactMap { stored in
+            let json = try stored.parsed()
+            let item = try ProposedMedicine(
+                resource: json["valueCodeableConcept"].map { try JSONObject(["code": $0]).parsed() }
+                    ?? json)
+            let ancestry = try item.codings.map {
+                try terms.ancestry(system: $0.system, code: $0.code)
+            }
+            let own = (item.codings.map(\.code) + ancestry.joined().map(\.code)).map {
+                $0.replacing(".", with: "")
+            }
+            let texts =
+                name == PatientFact.pregnancy
+                ? [] : [item.text] + item.otherNames + ancestry.compactMap(\.first).flatMap(\.names)
+            let isCoded = codes.contains { code in
+                own.contains { code.first?.isLetter == true ? $0.hasPrefix(code) : $0 == code }
+            }
+            return try isCoded || texts.contains { PatientFactor.text($0, names: wordings) }
+                ? fact(name, item.name, stored.row.record) : nil
+        }
+    }
+
+    private mutating func results(_ name: String, _ test: PatientFactor.Test) async throws
+        -> [PatientFact]
+    {
+        var (facts, seen) = ([PatientFact](), Set<Identifier>())
+        // Apart, so that other tests whose names begin alike cannot crowd it out.
+        let coded = try await observations(test.codes)
+        for stored in try await coded + observations([], test.names.filter { $0.count > 2 })
+        where seen.insert(stored.row.record).inserted {
+            let json = try stored.parsed()
+            let isNamed =
+                json.codes("code", in: TermSystem.loinc.rawValue).isEmpty
+                && test.names.contains { $0.lowercased() == json["code"]?.concept?.lowercased() }
+            guard isNamed || json["code"]?.hasCode(Set(test.codes)) == true else { continue }
+            let quantity = json.quantity("valueQuantity")
+            let units = [quantity?.code, quantity?.unit ?? "1"].compactMap {
+                $0.flatMap { test.factors[PatientFactor.Test.key($0)] }
+            }
+            guard let value = quantity?.value, let factor = units.first else {
+                if facts.isEmpty {
+                    profile.gaps.append(
+                        "The latest result of \(test.names[0].quoted) has no value in a known unit."
+                    )
+                }
+                continue
+            }
+            let atMs = json.clinicalDate?.timeMs ?? stored.row.lastUpdatedMs
+            var found = try fact(
+                name, "\(test.names[0]) \(quantity?.displayText ?? "") (\(FHIRTime.date(atMs)))",
+                stored.row.record)
+            let bound = value * factor
+            (found.value, found.atMs) = (
+                quantity?.comparator == "<"
+                    ? bound.nextDown : quantity?.comparator == ">" ? bound.nextUp : bound, atMs
+            )
+            facts.append(found)
+        }
+        return facts
+    }
+
+    private mutating func estimates() async throws -> [PatientFact] {
+        guard case .result(let test) = knowledge.factors["creatinine"],
+            let perUnit = test.factors["mg/dl"], let months = profile.ageMonths
+        else { return [] }
+        var facts: [PatientFact] = []
+        for found in try await results(PatientFact.eGFR, test) {
+            guard let creatinine = found.value.map({ $0 / perUnit }), creatinine > 0 else {
+                continue
+            }
+            // Without a sex, the lower estimate.
+            var (rate, records) = (
+                KidneyFunction.adult(
+                    creatinine: creatinine, years: (months / 12).rounded(.down),
+                    isFemale: profile.isFemale ?? true), found.records
+            )
+            if months < 18 * 12 {
+                guard let height = try await profile.height(around: found.atMs, patient, reader)
+                else { continue }
+                (rate, records) = (
+                    KidneyFunction.child(creatinine: creatinine, cm: height.cm),
+                    records + [height.record]
+                )
+            }
+            facts.append(
+                PatientFact(
+                    factor: found.factor, text: "eGFR \(rate.rounded().short) / \(found.text)",
+                    memberName: found.memberName, records: records, value: rate.rounded(),
+                    atMs: found.atMs))
+        }
+        return facts
+    }
+
+    private mutating func carriers(_ name: String, _ genotype: Genotype) async throws
+        -> [PatientFact]
+    {
+        func words(_ value: JSONView?) -> String { value?.scalarText ?? value?.concept ?? "" }
+        var facts: [PatientFact] = []
+        let reports = try await profile.open(
+            reader.observations(
+                of: patient, codes: Self.geneticCodes,
+                names: [String(genotype.gene.prefix { $0 != "-" })]), reader)
+        for stored in try await reports + currentProblems() {
+            let json = try stored.parsed()
+            let parts = json.items("component").map { words($0.choiceValue?.value) }
+            let values =
+                ([words(json.choiceValue?.value)] + json.items("interpretation").map(words) + parts)
+                .filter { !$0.isEmpty }.joined(separator: " ")
+            guard
+                genotype.isShown(
+                    by: words(json["code"]), value: stored.row.type == "Condition" ? nil : values)
+                    == true
+            else { continue }
+            facts.append(
+                try fact(
+                    name, words(json["code"]) + (values.isEmpty ? "" : " " + values),
+                    stored.row.record))
+        }
+        for source in genotype.variants.isEmpty
+            ? [] : reader.access.services.all((any VariantSource).self)
+        {
+            for (genome, copies) in try await source.copies(
+                of: genotype.variants, in: patient.row, reader) where copies >= genotype.copies
+            {
+                facts.append(
+                    try fact(
+                        name,
+                        "A genome with \(Counted.text(copies, genotype.gene + " risk allele"))",
+                        genome))
+            }
+        }
+        return facts
+    }
+}

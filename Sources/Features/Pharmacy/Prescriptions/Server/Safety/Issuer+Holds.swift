@@ -1,0 +1,129 @@
+import CairnKit
+import Formulary
+
+extension MedicationOrder {
+    /// What a prescriber has to check again when it changes.
+    fileprivate var checked: [String?] {
+        [
+            medicine, json.reference("medicationReference")?.literal, dosage, quantity?.digits,
+            unit,
+            json["dispenseRequest"]?["numberOfRepeatsAllowed"]?.numberText,
+            json.reference("subject")?.literal,
+        ]
+            + (concept?.items("coding") ?? []).map { $0["code"]?.string }
+    }
+}
+
+/// A hold is computed when the prescription is read, so a write costs nothing and stays as it was
+/// sent.
+extension Issuer: MedicationGate {
+    func held(_ orders: [VersionRow], _ reader: RecordReader) async throws -> Set<Identifier> {
+        var (held, checks) = (Set<Identifier>(), [Identifier: RecordCheck]())
+        for row in orders {
+            let isOpen =
+                if let source = try await source(row.record) {
+                    try await isHeld(source, &checks)
+                } else { try await isHeld(copy: row, reader) }
+            if isOpen { held.insert(row.record) }
+        }
+        return held
+    }
+
+    func isHeld(_ source: Source) async throws -> Bool {
+        var checks = [Identifier: RecordCheck]()
+        return try await isHeld(source, &checks)
+    }
+
+    /// Whether its author would have got a severe alert, and one is still open. What is recorded
+    /// later stops no running treatment without a clinician.
+    ///
+    /// - Parameter checks: by author, for one patient.
+    private func isHeld(_ source: Source, _ checks: inout [Identifier: RecordCheck]) async throws
+        -> Bool
+    {
+        guard source.order.status != "on-hold", !source.isEnded, let patient = source.patient else {
+            return false
+        }
+        let changed = try await lastChange(of: source)
+        // It was checked before it got its token.
+        if changed.row.version == 1, try ledger.entry(source.id) != nil { return false }
+        let overrides = try await overrides(of: source)
+        if overrides.contains(where: { $0.row.lastUpdatedMs >= changed.row.lastUpdatedMs }) {
+            return false
+        }
+        let author = changed.sidecar.author
+        if checks[author] == nil {
+            checks[author] = try await RecordCheck(
+                of: records.open(patient), access.reader(checkingFor: author))
+        }
+        let medicine = try source.order.proposed(await concept(of: source))
+        let reports = try await checks[author]?.reports(on: medicine, changed.row) ?? []
+        let known = try await records.open(overrides.map(\.row)).map {
+            AlertOverride(try $0.parsed())
+        }
+        return reports.allSatisfy { !OpenAlerts($0, overridden: known).isEmpty }
+    }
+
+    /// Only the dose itself counts for another member's prescription: an override that quotes other
+    /// records may not have been shared.
+    private func isHeld(copy row: VersionRow, _ reader: RecordReader) async throws -> Bool {
+        let issues = IndexQuery(
+            type: AlertOverride.type,
+            clauses: [
+                .reference(
+                    parameter: "implicated", anyOf: [ReferenceMatch(type: row.type, id: row.fhirID)]
+                )
+            ], limit: 1)
+        guard let subject = try records.index.subject(of: row.record),
+            let patient = try records.index.records(ofSubject: subject, type: "Patient").first(
+                where: { !$0.deleted }),
+            try records.index.rows(issues, in: .whole).isEmpty
+        else { return false }
+        return try await ProposedMedicine(resource: reader.forPeople().opened(row).parsed())
+            .exceedsDose(born: reader.opened(patient).parsed()["birthDate"]?.string, access)
+    }
+
+    private func lastChange(of source: Source) async throws -> StoredVersion {
+        var changed = source.stored
+        while changed.row.version > 1,
+            let row = try records.index.version(
+                record: changed.row.record, changed.row.version - 1), !row.deleted
+        {
+            let earlier = try await records.open(row)
+            let order = try MedicationOrder(earlier.served())
+            guard order.checked == source.order.checked, order.status == source.order.status else {
+                break
+            }
+            changed = earlier
+        }
+        return changed
+    }
+
+    func requireSafe(_ next: JSONView, after stored: StoredVersion, _ reader: RecordReader)
+        async throws
+    {
+        guard let source = try await source(stored.row.record),
+            case let order = try MedicationOrder(Array(next.rawBytes)),
+            order.checked != source.order.checked
+        else { return }
+        guard reader.request.caller.holds(.practitioner) else {
+            throw NodeError(
+                .forbidden,
+                "only a practitioner may change a prescription's medicine, dose or quantity",
+                hint: "ask the prescriber")
+        }
+        var check = try await RecordCheck(of: patient(of: source), reader)
+        let named = try await concept(of: source)
+        let open = OpenAlerts(
+            try await check.reports(on: order.proposed(order.concept ?? named), stored.row)[0])
+        guard open.isEmpty || order.isEnded else {
+            throw NodeError(
+                .unprocessable,
+                "nothing was amended: " + open.alerts.map(\.text).joined(separator: " "),
+                hint:
+                    "to go ahead, choose Change on the patient's list of medicines, and "
+                    + "give a reason"
+            )
+        }
+    }
+}

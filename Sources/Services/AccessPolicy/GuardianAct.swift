@@ -1,0 +1,35 @@
+import AccessAudit
+import Contracts
+package import LedgerCore
+import RecordStore
+
+/// What a guardian does in a patient's name, other than consents, which the ledger shows.
+package enum GuardianAct: String, CaseIterable, Sendable {
+    case correction, erasure, insurance, message, questionnaire, release, research, travel
+
+    /// Stands as the basis of its audit event.
+    fileprivate var mark: Digest { .sha256(Array("guardian-act/\(rawValue)".utf8)) }
+
+    private static let byMark = Dictionary(uniqueKeysWithValues: allCases.map { ($0.mark, $0) })
+
+    /// `nil` for any other audit event.
+    package init?(_ event: WireAccessReceipt) {
+        guard let act = Digest(event.basis).flatMap({ Self.byMark[$0] }) else { return nil }
+        self = act
+    }
+}
+
+extension AccessControl {
+    /// Tells the patient of an act, if the person is their guardian.
+    package func note(_ act: GuardianAct, by person: Identifier, for subject: Identifier?)
+        async throws
+    {
+        guard let subject,
+            try await records.authority.speaker(person, for: subject)?.capacity == .guardian,
+            let guardian = try listener(person, .patrqt)
+        else { return }
+        var note = AccessNote(.listing, of: subject, nil)
+        (note.step, note.source) = (.own, act.mark)
+        try await log.keep(guardian.request, [note])
+    }
+}
