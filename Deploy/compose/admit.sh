@@ -37,7 +37,7 @@ for member in clinic laboratory; do
     id=$(retry applicant "$member")
     outcome=$(retry as hospital network admit "$id" --yes)
     # With two members, a majority is both.
-    if [[ $outcome =~ ^proposal\ ([0-9a-f]+) ]]; then
+    if [[ $outcome =~ proposal\ ([0-9a-f]+) ]]; then
         retry as clinic network approve "${BASH_REMATCH[1]}"
     fi
     echo "admitted $member"

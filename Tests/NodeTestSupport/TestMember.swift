@@ -1,3 +1,4 @@
+import AccessPolicy
 import CairnClient
 @testable import CairnServer
 import Contracts
@@ -113,7 +114,13 @@ final class TestMember: Sendable {
     /// Erases a patient's records, and waits until every holder has confirmed.
     func erase(patient: String) async throws {
         let officer = try await enrol(.privacyOfficer)
-        let records = try await node.records.erasure.scope(.subject(patient)).map(\.record)
+        var rows = try await node.records.erasure.scope(.subject(patient))
+        for follower in node.services.all((any ImportFollower).self) {
+            for row in rows where row.type == "Patient" {
+                rows += try await follower.unmatched(naming: row.record)
+            }
+        }
+        let records = Set(rows.map(\.record)).sorted()
         let act = ErasureContractCommand.request(
             records: records, ground: "unlawful", reason: "checked")
         let erasure = try await officer.stamp("erasure", act.bytes)

@@ -77,7 +77,7 @@ struct Timeline {
         fileprivate let endMs: Int64
         /// Digits as sent.
         fileprivate let values: [String?]
-        fileprivate let text: String
+        fileprivate var text: String
         fileprivate let flag: Int
         /// The member that keeps the record, if it is a copy.
         fileprivate let custodian: Identifier?
@@ -320,8 +320,12 @@ extension ConsoleHandler {
         var timeline = Timeline(try MemberNames(node))
         let waiting = records.state.pending
         timeline.pending = rows.filter { waiting.contains(record: $0.record) }.map(\.reference)
-        for part in try await points(rows, reader, interpreting(for: stored)) {
-            for point in part { timeline.add(point) }
+        let held = try await reader.heldOrders(among: rows)
+        for var point in try await points(rows, reader, interpreting(for: stored)).joined() {
+            if held.contains(point.row.record), point.text == "active" {
+                point.text = translated("on hold")
+            }
+            timeline.add(point)
         }
         return Response.guarded(
             Response.json(timeline.json(birth: birth, hasOlder: hasOlder), isFHIR: false))

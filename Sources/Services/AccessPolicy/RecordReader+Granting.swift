@@ -30,7 +30,7 @@ extension RecordReader {
     package func requireLinks(of write: PlannedWrite, _ resource: JSONView) throws {
         switch write.sidecar.type {
         case "Patient", GuardianMark.type: try requireWitness(write, resource)
-        case "DiagnosticReport": try requireAnswer(write, resource)
+        case "DiagnosticReport", "Observation": try requireAnswer(write, resource)
         default: if write.previous > 0 { try requireAnswer(write, resource) }
         }
     }
@@ -51,25 +51,107 @@ extension RecordReader {
                 subject]
             return had?.contains(where: wanted.isWithin) != true
         }
-        guard !added.isEmpty else { return }
+        let linked = try requireFairMerges(subject, resource)
+        guard !added.isEmpty, try ([subject] + linked).contains(where: hasRecords) else { return }
+        try requireSoleSigner()
         let chart = try records.index.records(ofSubject: subject)
-        guard chart.contains(where: { !["Patient", GuardianMark.type].contains($0.type) }) else {
-            return
-        }
-        guard request.caller.holds(.administrator),
-            [.practitioner, .nurse].contains(where: request.caller.holds)
-        else {
-            throw NodeError(
-                .forbidden,
-                "giving an account access to a chart with records takes two members of staff",
-                hint: "in the console, open the chart and choose Online access")
-        }
         guard let patient = chart.first(where: { $0.type == "Patient" && !$0.deleted }) else {
             return
         }
         for observer in access.services.all((any AccountLinkObserver).self) {
             for person in added { observer.expect(AccountLink(person: person, patient: patient)) }
         }
+    }
+
+    private func requireSoleSigner() throws {
+        guard
+            !request.caller.holds(.administrator)
+                || ![.practitioner, .nurse].contains(where: request.caller.holds)
+        else { return }
+        throw NodeError(
+            .forbidden,
+            "giving an account access to a chart with records takes two members of staff",
+            hint:
+                "in the console, open the chart and choose Online access; before a merge, "
+                + "end the other chart's access there"
+        )
+    }
+
+    private func hasRecords(_ subject: Identifier) throws -> Bool {
+        try records.index.records(ofSubject: subject).contains {
+            !["Patient", GuardianMark.type].contains($0.type)
+        }
+    }
+
+    private func accounts(in rows: [VersionRow]) throws -> Set<Identifier> {
+        Set(
+            try rows.flatMap { row in try records.index.ask { try $0.entries(row.record) } }
+                .compactMap {
+                    if case .token(Records.personSystem, let id) = $0.value {
+                        Identifier(hex: id)
+                    } else {
+                        nil
+                    }
+                })
+    }
+
+    /// A survivor's accounts get the duplicate's future records. So they must not displace the
+    /// duplicate's own, or come with an empty chart.
+    ///
+    /// - Returns: the subjects of the linked Patients.
+    private func requireFairMerges(_ subject: Identifier, _ resource: JSONView) throws
+        -> [Identifier]
+    {
+        try resource.items("link").compactMap { link in
+            guard let kind = link["type"]?.string, ["replaces", "replaced-by"].contains(kind),
+                let id = link.reference("other")?.id(ofType: "Patient"),
+                let other = try records.index.found(type: "Patient", fhirID: id)?.data.subject
+            else { return nil }
+            let (duplicate, survivor) = kind == "replaces" ? (other, subject) : (subject, other)
+            let rows = try [duplicate, survivor].map {
+                try records.index.records(ofSubject: $0, type: "Patient")
+            }
+            let isMerged = try rows[0].contains { row in
+                ReplacedMark.isIn(try records.index.ask { try $0.entries(row.record) })
+            }
+            let (had, gets) = (try accounts(in: rows[0]), try accounts(in: rows[1]))
+            if !isMerged, !gets.isSubset(of: had), try hasRecords(duplicate),
+                try !had.isEmpty || !hasRecords(survivor)
+            {
+                try requireSoleSigner()
+            }
+            return other
+        }
+    }
+
+    /// Of several guardianships the narrowest applies, so changing one may lift a restriction.
+    func requireNoLifting(by write: PlannedWrite) throws {
+        guard write.previous > 0, write.sidecar.type == GuardianMark.type, !AccountLink.isWitnessed,
+            let found = try records.index.found(record: write.record),
+            let subject = found.data.subject
+        else { return }
+        for person in try accounts(in: [found.row]) {
+            let all =
+                try records.index.guardianships(
+                    of: person, for: subject, atMs: Int64(clamping: access.clock()))[subject] ?? []
+            if all.contains(where: { [$0].scope != all.scope }) { try requireSoleSigner() }
+        }
+    }
+
+    /// A laboratory may have registered the patient itself, but not with another birth date.
+    private func requireSamePatient(_ subject: Identifier?, as order: Identifier) throws {
+        let births = try [subject, records.index.subject(of: order)].compactMap(\.self).compactMap {
+            subject in
+            try records.index.records(ofSubject: subject, type: "Patient").first.flatMap { row in
+                try records.index.ask { try $0.entries(row.record) }.first {
+                    $0.parameter == "birthdate"
+                }
+            }
+        }
+        guard births.first != births.last else { return }
+        throw NodeError(
+            .unprocessable, "the order is for a patient with another birth date",
+            hint: "check subject and basedOn")
     }
 
     /// What answers another member's order goes there despite labels and objections. So an existing
@@ -83,6 +165,7 @@ extension RecordReader {
                 Identifier(entry.custodian) != access.member
             else { continue }
             let named = try referencedIDs(of: write.record)
+            if !named.contains(id) { try requireSamePatient(write.sidecar.patient, as: order) }
             var added = write.previous > 0 && !named.contains(id) ? [write.record] : []
             for result in resource.references("result").compactMap({ $0.id(ofType: "Observation") })
             where !named.isSuperset(of: [id, result]) {
@@ -94,7 +177,7 @@ extension RecordReader {
             }
             let orderedMs = try records.index.history(record: order).map(\.lastUpdatedMs).min() ?? 0
             for record in added
-            where try !isWritten(record, by: write.sidecar.author, sinceMs: orderedMs) {
+            where try !mayLink(record, in: write, sinceMs: orderedMs) {
                 throw NodeError(
                     .forbidden,
                     "linking this result to another member's order would send it there; "
@@ -115,11 +198,18 @@ extension RecordReader {
             })
     }
 
-    private func isWritten(_ record: Identifier, by author: Identifier, sinceMs: Int64) throws
+    /// A doctor or technician also reports colleagues' results that are not sensitive.
+    private func mayLink(_ record: Identifier, in write: PlannedWrite, sinceMs: Int64) throws
         -> Bool
     {
-        guard let first = try records.index.places(of: record).last else { return false }
-        return try first.row.lastUpdatedMs >= sinceMs
-            && records.reader.written(first.place.transaction)?.intent.author == author
+        guard let first = try records.index.places(of: record).last,
+            first.row.lastUpdatedMs >= sinceMs
+        else { return false }
+        let reports =
+            record != write.record
+            && [.practitioner, .laboratoryTechnician].contains(where: request.caller.holds)
+        return try reports && records.index.found(record: record)?.data.sensitivity.isEmpty == true
+            || records.reader.written(first.place.transaction)?.intent.author
+                == write.sidecar.author
     }
 }

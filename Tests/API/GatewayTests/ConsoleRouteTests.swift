@@ -328,7 +328,7 @@ import Testing
         for value in ["0.004", "0.0145", "0.0002", "71.23456"] {
             _ = try await store(
                 "Observation",
-                #"{"resourceType":"Observation","status":"final","code":{"text":"Troponin"},"#
+                #"{"resourceType":"Observation","status":"final","code":{"text":"Marker"},"#
                     + #""subject":{"reference":"Patient/\#(patient)"},"#
                     + #""valueQuantity":{"value":\#(value),"unit":"ng/mL"}}"#)
         }

@@ -59,11 +59,14 @@ struct CommandAuditTests {
         let found = try object(result)
         #expect(found["consistent"] as? Bool == true)
         #expect(
-            counts(found) == ["members Hospital": 1, "records Clinic": 1, "records Hospital": 4],
+            counts(found) == [
+                "members Hospital": 1, "people Hospital": 1, "records Clinic": 1,
+                "records Hospital": 4,
+            ],
             "\(result)")
         let events = try #require(found["events"] as? [[String: Any]])
-        #expect(events.count == 1 && events[0]["kind"] as? String == "member-admitted", "\(events)")
-        #expect(events[0]["name"] as? String == "Clinic")
+        #expect(events.count == 2 && events[1]["kind"] as? String == "member-admitted", "\(events)")
+        #expect(events[1]["name"] as? String == "Clinic")
         let text = try await network.hospital.run(["audit", "diff", "0", "head"])
         #expect(text.exit == 0 && text.stdout.hasSuffix("the log is consistent\n"), "\(text)")
         #expect(text.stdout.contains("signatures: not checked"), "\(text)")

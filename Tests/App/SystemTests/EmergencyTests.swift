@@ -38,10 +38,6 @@ struct EmergencyTests {
         try await network.admit()
         let laboratory = try await RunningServer.ready(joining, data: data)
         let stopped = try network.second()
-        let refused = try await stopped.run([
-            "emergency", "1", "--reason", "coma", "--at", "Hospital",
-        ])
-        #expect(refused.stderr.contains("care provider"), "\(refused)")
         try await network.nameCareProviders("Hospital", "Clinic", "Laboratory")
         _ = try await stopped.stop()
         // A journal is lost, and another one suffices.

@@ -132,8 +132,7 @@ struct NetworkEscrowTests {
         let recovering = try ChildProcess(
             try CairnBinary.path(), ["escrow", "recover", "--from", copy, "--data", data])
         let command = try await release(recovering)
-        let first = try await network.hospital.run(command)
-        #expect(first.exit == 0, "\(first)")
+        #expect(try await network.hospital.run(command).exit == 0)
         try await Network.eventually("the hospital's part is there") {
             let text = recovering.stderr
             return (text.contains("\(hospital) has released its share"), text)

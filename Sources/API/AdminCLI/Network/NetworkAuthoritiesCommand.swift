@@ -50,6 +50,13 @@ struct NetworkAuthoritiesCommand: AsyncParsableCommand {
             for member in members {
                 ids.insert(try await MemberLookup.find(member, client, channel).id)
             }
+            let before = status.authorities.first { $0.attribute == attribute }?.members ?? []
+            for member in status.roll
+            where !none && before.contains(member.id) && !ids.contains(member.id) {
+                Output.error(
+                    TerminalText.escaped("warning: this removes \(member.name) from \(attribute)")
+                        + "\n")
+            }
             let command = PeopleCommand.nameAuthorities(
                 attribute: attribute, members: ids.sorted())
             try await acting.act(

@@ -2,6 +2,7 @@ import ArgumentParser
 import CLIKit
 import CairnClient
 import FHIR
+import Glibc
 import Identity
 import LedgerCore
 
@@ -86,8 +87,11 @@ struct PersonRevokeKeyCommand: AsyncParsableCommand {
 
     func validate() throws {
         _ = try PeopleChange.person(person)
-        if let since, !stolen || since.count != 10 || FHIRTime.range(since) == nil {
-            throw ValidationError("--since requires --stolen and a day such as 2026-05-17")
+        if let since,
+            !stolen || since.count != 10
+                || FHIRTime.range(since)?.lowMs ?? .max > Int64(time(nil)) * 1_000
+        {
+            throw ValidationError("--since requires --stolen and a past day such as 2026-05-17")
         }
         guard Digest(hex: key) != nil else {
             throw ValidationError("a key id must be 64 lower-case hexadecimal digits")
@@ -109,7 +113,7 @@ struct PersonRevokeKeyCommand: AsyncParsableCommand {
                     in: command, client, wallet, version: status.runs("people", 3) ? 3 : nil)
             } catch let error as ClientError
                 where stolen && !isSigner
-                && ["key-revoked", "unknown-subject", "unknown-key"].contains(error.code)
+                && ["key-revoked", "unknown-subject", "policy-not-met"].contains(error.code)
             {
                 // It was revoked before the theft was known; the report checks that.
             }
@@ -124,7 +128,7 @@ struct PersonRevokeKeyCommand: AsyncParsableCommand {
         ).body
         guard !change.output.json else { return Output.json(body) }
         let report = try JSONDocument(parsing: body).root
-        for (name, words) in [("ended", "ended"), ("toReview", "still in effect, check")] {
+        for (name, words) in [("ended", "ended"), ("toReview", "check yourself")] {
             for line in report.items(name).compactMap(\.string) { Output.line("\(words): \(line)") }
         }
     }

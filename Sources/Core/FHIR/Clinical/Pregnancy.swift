@@ -5,6 +5,7 @@ package enum Pregnancy {
     /// LOINC: pregnancy status, qualitative hCG tests, and the expected day of delivery.
     package static let observationCodes = [
         "82810-3", "11449-6", "2106-3", "2110-5", "2112-1", "2118-8", "80384-1", "11778-8",
+        "21198-7", "19080-1", "20415-6",
     ]
 
     /// 43 weeks. Few pregnancies are closed in the record.
@@ -14,7 +15,7 @@ package enum Pregnancy {
     ]
     private static let denying: Set<Substring> = [
         "no", "not", "negative", "history", "past", "previous", "planning", "prevention",
-        "termination", "loss",
+        "termination", "loss", "ruled", "excluded", "test",
     ]
 
     /// See `evidence`.
@@ -34,20 +35,35 @@ package enum Pregnancy {
                 && (says(
                     records[place]["code"],
                     [
-                        "pregnant", "pregnancy", "gestational", "primigravida", "embarazo",
+                        "pregnant", "pregnancy", "gestational", "primigravida", "multigravida",
+                        "gestation", "eclampsia", "preeclampsia", "gravidarum", "pregancy",
+                        "embarazo",
                         "embarazada",
                     ])
                     || records[place].codes("code").contains {
                         $0.prefixMatch(of: /Z3[34A]|Z32\.(01|1)|O09|O[1-4][0-9]/) != nil
                     })
         }
-        let newest = recent.filter {
-            records[$0]["code"]?.hasCode(Set(observationCodes)) == true
-                && records[$0].choiceValue != nil
+        // A pregnancy that has ended outweighs the tests before its end.
+        let endedMs =
+            records.filter {
+                ClinicalState($0, nowMs: nowMs) == .past
+                    && says($0["code"], ["pregnant", "pregnancy"])
+            }
+            .compactMap { $0["abatementDateTime"]?.string.flatMap(FHIRTime.range)?.lowMs }.max()
+            ?? .min
+        let newest = recent.filter { place in
+            let code = records[place]["code"]
+            let isTest =
+                code?.hasCode(Set(observationCodes)) == true
+                || code?.concept?.lowercased().hasPrefix("pregnancy") == true
+            return isTest && records[place].choiceValue != nil && time(place) > endedMs
         }.max { time($0) < time($1) }
         guard problem == nil, let newest, let value = records[newest].choiceValue?.value else {
             return problem
         }
+        // hCG in IU/L.
+        if let level = value["value"]?.double { return level > 25 ? newest : nil }
         let dueMs = records[newest]["valueDateTime"]?.string.flatMap(FHIRTime.range)?.highMs
         let holds =
             dueMs.map { $0 + Duration.days(21).signedMs > nowMs } ?? value.bool
@@ -56,8 +72,15 @@ package enum Pregnancy {
     }
 
     private static func says(_ value: JSONView?, _ wanted: Set<Substring>) -> Bool {
-        let words = (value?.string ?? value?.concept ?? "").lowercased().split { !$0.isLetter }
+        let clauses = (value?.string ?? value?.concept ?? "").lowercased().split {
+            ",;(".contains($0)
+        }
         return value?.hasCode(affirming) == true
-            || !wanted.isDisjoint(with: words) && denying.isDisjoint(with: words)
+            || clauses.contains { clause in
+                let words = clause.split { !$0.isLetter }.prefix { $0 != "with" }
+                return !wanted.isDisjoint(with: words)
+                    && denying.subtracting(words.contains("positive") ? ["test"] : []).isDisjoint(
+                        with: words)
+            }
     }
 }

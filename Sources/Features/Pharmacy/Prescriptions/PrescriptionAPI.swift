@@ -39,7 +39,13 @@ enum PrescriptionAPI {
                     report.recognised ? "read as \(reading)" : "the medicine was not recognised",
                     "formulary: \(report.source)", report.scope,
                 ]
-            (recognised, alerts) = (report.recognised, report.alerts)
+            recognised = report.recognised
+            alerts =
+                withNotes
+                ? report.alerts
+                : report.alerts.map {
+                    SafetyAlert(kind: $0.kind, severity: $0.severity, text: $0.text)
+                }
             notChecked = report.notChecked
         }
     }

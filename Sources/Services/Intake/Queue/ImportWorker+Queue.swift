@@ -143,9 +143,18 @@ extension ImportWorker {
                 let input = try await input(item.original, of: item)
             else { continue }
             let text = try await describe(row)?.1.patient ?? input.bytes
-            if details.count(where: { Self.has($0, text) }) > 1 { named.append(row) }
+            let words = Self.words(String(decoding: text, as: UTF8.self))
+            if details.count(where: {
+                $0.map(Self.words).contains { !$0.isEmpty && words.contains($0) }
+            }) > 1 {
+                named.append(row)
+            }
         }
         return named
+    }
+
+    private static func words(_ text: String) -> [Substring] {
+        text.lowercased().split { !$0.isLetter && !$0.isNumber }
     }
 
     /// Numbers, family names, given names and the birth date.

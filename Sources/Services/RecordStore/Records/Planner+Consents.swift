@@ -11,7 +11,9 @@ extension Planner {
         let provision = consent["provision"]
         let isOther =
             consent.codes("scope").contains(where: Planner.otherScopes.contains)
-            && provision?["action"] == nil && provision?["securityLabel"] == nil
+            && provision?["action"]?.hasCode(["access", "collect", "correct", "disclose", "use"])
+                != true
+            && ["securityLabel", "class", "data", "dataPeriod"].allSatisfy { provision?[$0] == nil }
         guard consent["status"]?.string == "active", !isOther,
             consent["policyRule"].map({ ConsentPolicyRule.closes($0) || $0.hasCode(["OPTINR"]) })
                 == true || provision.map(Planner.restricts) == true
@@ -26,7 +28,7 @@ extension Planner {
     /// A nested provision is an exception, whatever its type.
     private static func restricts(_ provision: JSONView) -> Bool {
         provision["type"]?.string == "deny"
-            || ["provision", "securityLabel", "class", "code", "data", "dataPeriod"].contains {
+            || ["provision", "securityLabel", "class", "data", "dataPeriod"].contains {
                 provision[$0] != nil
             }
     }

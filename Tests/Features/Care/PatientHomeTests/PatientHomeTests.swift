@@ -218,18 +218,19 @@ private struct HomeStage {
             return all
         }
         let before = try await pages()
-        try await prescribe("Lithium", "active", sensitive)
+        try await prescribe("Sertraline", "active", sensitive)
         try await potassium("hidden", "6.9", daysAgo: 1, "final", sensitive)
         let secrets = [
-            try await ada.save(refill("Lithium")),
+            try await ada.save(refill("Sertraline")),
             try await ada.save(messages, ["text": "Private"]),
         ]
         #expect(try await pages() == before && before.count == 5)
-        for path in secrets + [refill("Lithium"), results + "/Observation/hidden"] {
+        for path in secrets + [refill("Sertraline"), results + "/Observation/hidden"] {
             #expect(try await mother.get(path).status == 404, "\(path)")
         }
         for path in [messages, "/patients/ada/summary"] {
-            #expect(try await !mother.page(path).contains(/Lithium|Private|6\.9 mmol/), "\(path)")
+            #expect(
+                try await !mother.page(path).contains(/Sertraline|Private|6\.9 mmol/), "\(path)")
         }
         let colleague = try await hospital.enrol(.nurse, .pharmacist)
         #expect(try await colleague.get(secrets[1]).shows("Private"))

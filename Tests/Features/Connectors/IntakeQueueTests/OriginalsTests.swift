@@ -333,7 +333,7 @@ import Testing
         }
         let hers = [
             try await queue("A-470011^^^&1.2.3&ISO^MR||Weiss^Tom||19500101"),
-            try await queue("||Okafor^Ada||"),
+            try await queue("A-470011^^^&1.2.3&ISO^MR||Berg^Tim||19520303"),
         ]
         let other = try await queue("B-220033^^^&1.2.3&ISO^MR||Weiss^Tim||19510202")
         let (erasure, _) = try await stage.erase(query: "subject=ada")

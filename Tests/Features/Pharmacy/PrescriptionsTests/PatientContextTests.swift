@@ -39,7 +39,15 @@ struct PatientContextTests {
         ),
         (30, [problem("Pregnant")], "methotrexate", "unborn"),
         (30, [problem("Normal pregnancy")], "valproate", "unborn"),
-        (30, [problem("Pregnancy")], "ramipril", "unborn"),
+        (30, [problem("Pregnant, previous caesarean")], "ramipril", "unborn"),
+        (30, [result("21198-7", "25000", "IU/L")], "isotretinoin", "unborn"),
+        (50, [problem("Diabetes without complications and CKD 5")], "metformin", "CKD"),
+        (50, [problem("Wolff-Parkinson-White syndrome")], "haloperidol", nil),
+        (
+            50, [("Condition", #""code":{"text":"Angioedema"},"abatementDateTime":"2001""#)],
+            "ramipril", "recur"
+        ),
+        (50, [gene("HLA-B5701", "Positive - do not give")], "abacavir", "5701"),
         (30, [problem("Pregnancy test negative")], "ramipril", nil),
         (30, [problem("Family history of asthma")], "propranolol", nil),
         (
@@ -211,6 +219,12 @@ struct PatientContextTests {
             try await override("n")
             #expect(try await holds() == [false, false, false])
 
+        }
+    }
+
+    @Test func aLiquidIsCalculatedAndAnUnknownMedicineConfirmed() async throws {
+        try await PrescriptionStage.with([]) { stage in
+            let doctor = stage.doctor
             let form = [
                 "medication": "Zorblax 250 mg/5 mL syrup", "dose": "400", "doseUnit": "mg",
                 "route": "26643006", "frequency": "TID", "days": "7",
@@ -261,7 +275,7 @@ struct PatientContextTests {
             #expect(current.count == 12)
             let doctor = stage.doctor
             let chart = try await doctor.page("/patients/41").components(separatedBy: "<section")
-                .first { $0.contains(">Problems<") }
+                .first { $0.contains("h-problems") }
             let views = try await [
                 chart ?? "",
                 doctor.get("/fhir/Patient/41/$summary").json.at("entry.resource.section.text.div")

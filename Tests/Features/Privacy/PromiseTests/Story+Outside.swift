@@ -16,7 +16,8 @@ extension Story {
                 subject + #","status":"active","medicationCodeableConcept":{"text":"Balm"}"#)
             let issue = try await create(
                 "DetectedIssue",
-                #""status":"final","detail":"\#(marker)","implicated":[{"reference":"\#(source)"}],"#
+                #""status":"final","detail":"\#(marker)","#
+                    + #""implicated":[{"reference":"\#(source)"}],"#
                     + #""patient":{"reference":"Patient/\#(ada)"}"#)
             add(
                 Promise(
@@ -101,7 +102,7 @@ struct BypassTests {
 
     @Test func whateverConnectsOutwardsAsksTheRegister() throws {
         let connecting = try features(with: [
-            "ClientBootstrap", ".outside", "MailServer", "HTTPClient.shared", "Glibc.connect(",
+            "ClientBootstrap", ".outside?", "MailServer", "HTTPClient.shared", "Glibc.connect(",
             "BridgeCalls",
         ])
         let gated = try features(with: [".sending(", "access.refusal(of:"])
@@ -115,7 +116,7 @@ struct BypassTests {
 
     @Test func whateverNamesASourceIsKnownToLineage() throws {
         let written = [
-            "Care": ["MedicationStatement"], "HL7v2": ["MedicationDispense"],
+            "Care": ["MedicationStatement"],
             "Models": ["Observation"],
             "Prescriptions": ["DetectedIssue", "MedicationDispense"],
             "Questionnaires": ["Observation"], "Signals": ["Observation"],

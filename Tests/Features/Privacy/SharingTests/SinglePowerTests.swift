@@ -67,6 +67,9 @@ struct SinglePowerTests {
             #expect(
                 try await put("Patient/41", patient.identifier + #","active":true"#, as: clerk)
                     == 200)
+            _ = try await net[0].enrolPatient("7")
+            let merged = #","link":[{"type":"replaced-by","other":{"reference":"Patient/7"}}]"#
+            #expect(try await put("Patient/41", patient.identifier + merged, as: clerk) == 403)
             func guardian(until year: Int) -> String {
                 mother.identifier
                     + #","patient":{"reference":"Patient/41"},"period":{"end":"\#(year)"},"#
@@ -97,6 +100,7 @@ struct SinglePowerTests {
             try await officer.sign(officer.post("/setup/sensitive", form: ["readers": "consent"]))
             #expect(try await net[0].administrator.get("/setup").shows("need consent"))
             #expect(try await [nurse.get(plain).status, nurse.get(hidden).status] == [200, 404])
+            #expect(try await net[0].administrator.get(hidden).status == 200)
             try await officer.label("Communication", String(plain.suffix(32)), as: "psy")
             #expect(try await nurse.get(plain).status == 404)
             let download = try await patient.get("/patients/41/download")
@@ -130,6 +134,11 @@ struct SinglePowerTests {
             #expect(try await put("Observation/new", result, as: technician) == 201)
             #expect(try await put("Observation/new", linked, as: net[1].enrol(.nurse)) == 403)
             #expect(try await put("Observation/new", linked, as: technician) == 200)
+            try await net[0].administrator.wait("/fhir/Observation", for: "Swab")
+            #expect(try await put("Observation/new", result, as: technician) == 200)
+            try await net.eventually("the unlinked result is closed") {
+                try await !net[0].administrator.get("/fhir/Observation").shows("Swab")
+            }
             try await patient.consent(about: "41", #""type":"deny","# + member(net[1]))
             try await net.eventually("the attachment is closed") {
                 try await !technician.get("/fhir/Condition").shows("Gout")

@@ -47,11 +47,19 @@ final class Conversations: Sendable {
         var data = AccessedData(
             record: subject, type: "Communication", subject: subject, dataMs: conversation.lastMs)
         (data.contexts, data.entries) = ([], [])
-        // A guardian reads what they wrote, whatever its words.
-        if !isFamily || conversation.messages.contains(where: { $0.person != caller.person }) {
-            data.sensitivity = conversation.filing.sensitivity
+        func judge() throws -> AccessDecision {
+            try reader.judge(FoundRecord(row: patient.row, data: data), .read).decision
         }
-        let decision = try reader.judge(FoundRecord(row: patient.row, data: data), .read).decision
+        let unlabelled = try judge()
+        if !isFamily { data.sensitivity = conversation.filing.sensitivity }
+        var decision = try judge()
+        // A site's restriction must not keep a call for help from the doctors.
+        if decision.step == .restriction,
+            conversation.isWaiting && caller.holds(.practitioner)
+                || conversation.messages.contains(where: { $0.person == caller.person })
+        {
+            decision = unlabelled
+        }
         return decision.isPermitted ? decision : nil
     }
 

@@ -39,7 +39,7 @@ struct Invitation: PatientRecordValue {
             ]
                 + (isReadOnly
                     ? []
-                    : [localized("They act for the patient, as in consents, erasure and research.")])
+                    : [localized("They act for the patient, as in consents and erasure.")])
         }
     }
 

@@ -9,7 +9,9 @@ package struct MedicineUsage: Sendable {
             + "s"
     }
     /// The number for one dose.
-    package var dose: String { each.value.short }
+    package var dose: String {
+        each.value < 1 ? "\((each.value * 1_000).rounded() / 1_000)" : each.value.short
+    }
 
     var perDay: Double { each.value * timesPerDay * daysPerWeek / 7 }
 
@@ -46,6 +48,10 @@ extension DrugKnowledge {
             each = Measure(each.value / strength.amount.value, unit)
         }
         if amount.isPerDay { each.value /= times }
+        // What can be measured or split.
+        let pieces = each.value * (each.unit == "tablet" && !product.isModifiedRelease ? 4 : 1)
+        guard each.unit == "ml" ? each.value >= 0.005 : !pieces.differs(from: pieces.rounded())
+        else { return nil }
         let isWeekly =
             part.daysPerWeek == 1
             && ["/", "a", "every"].contains { tokens.canonical.items.contains([$0, "week"]) }

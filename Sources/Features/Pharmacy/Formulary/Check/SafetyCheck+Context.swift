@@ -5,9 +5,10 @@ extension SafetyCheck {
     /// Beginnings of words in the reason for a stop.
     private static let adverse = Vocabulary.set(
         """
-        advers agranulo allerg anaphyla angio arrhyth bleed bradyc bronchosp cough dress dyston haemorrh hemorrh hepat hives
-        hyperk hypersens hypogly hyponat intoler itch jaundice myalg myopath myosit neutropen pancreat rash react rhabdo
-        seizure side sjs steven swell swollen tendon thrombocyto tolerat toxic urticar wheez
+        acidos advers agranulo allerg anaphyla angioe angioo arrhyth bleed bradyc bronchosp cough
+        dress dyston haemorrh hemorrh hepat hives hyperk hypersens hypogly hyponat intoler itch
+        jaundice kidney liver myalg myopath myosit neutropen oedema pancreat rash react renal rhabdo
+        seizure side sjs steven swell swollen tendon thrombocyto toxic urticar wheez
         """)
     private static let ordinary = Vocabulary.set(
         "changed complete duplicate error finish longer renew replace resolved")
@@ -74,14 +75,24 @@ extension SafetyCheck {
     /// interrupt.
     func noteEarlierStops(_ product: Product, _ report: inout SafetyReport) {
         for (entry, reason) in patient.stopped {
-            let words = Tokens(reason).items
+            var tokens = Tokens(reason)
+            tokens.replace("not|poorly|cannot tolerated|tolerate") { _, _ in ["intolerance"] }
+            tokens.take("no|without adverse|side|reaction|rash")
+            let words = tokens.items
             func has(_ stems: Set<String>) -> Bool {
                 words.contains { stems.contains(where: $0.hasPrefix) }
             }
             guard has(Self.adverse) || !has(Self.ordinary),
                 let (severity, how) = reaction(to: product, resolve(entry.item), isSameCode: false)
             else { continue }
-            let isAdverse = has(Self.adverse) && !reason.hasPrefix("Changed: ")
+            // A lower dose of the same medicine has been tolerated since.
+            let goesOn =
+                reason.hasPrefix("Changed: ")
+                && (patient.medicines + patient.finished.map(\.entry)).contains {
+                    $0.record != entry.record
+                        && resolve($0.item).ingredients == resolve(entry.item).ingredients
+                }
+            let isAdverse = has(Self.adverse) && !goesOn
             report.alert(
                 .contraindication, severity == .severe && !isAdverse ? .moderate : severity,
                 "Stopped earlier because of \(reason.quoted): \(entry.sentence) \(how)",

@@ -17,7 +17,7 @@ extension DrugKnowledge {
         "formulary": 1...1, "class": 1...2, "group": 1...2, "medicine": 1...2, "product": 2...2,
         "allergen": 1...1, "unlisted": 1...1, "cross": 4...4, "interaction": 4...4, "dose": 4...4,
         "high-risk": 1...1, "local": 1...1, "long-acting": 1...1, "source": 1...1,
-        "condition": 1...2, "result": 4...4, "genotype": 4...4, "caution": 4...4, "supply": 2...2,
+        "condition": 1...3, "result": 4...4, "genotype": 4...4, "caution": 4...4, "supply": 2...2,
     ]
 
     init(file: [UInt8]) throws {
@@ -43,7 +43,8 @@ extension DrugKnowledge {
 
     /// Adds a site's entries, which have one cell for each field.
     mutating func extend(csv file: [UInt8]) throws {
-        let text = try Self.text(file)
+        let whole = try Self.text(file)
+        let text = whole.hasPrefix("sep=") ? whole.drop { !$0.isNewline } : whole
         let separator = text.split(whereSeparator: \.isNewline).first {
             !$0.prefix(2).contains("#")
         }?.utf8.first(where: ",;\t".utf8.contains)

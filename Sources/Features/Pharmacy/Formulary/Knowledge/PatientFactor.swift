@@ -4,7 +4,7 @@ import Foundation
 /// Something about a patient that a rule can depend on.
 enum PatientFactor: Sendable {
     /// Each wording as its words; ICD-10 prefixes and SNOMED CT ids.
-    case condition(wordings: [[String]], codes: [String])
+    case condition(wordings: [[String]], codes: [String], isLifelong: Bool)
     case result(Test)
     case genotype(Genotype)
 
@@ -27,9 +27,14 @@ enum PatientFactor: Sendable {
         let lists = fields.map { DrugKnowledge.list($0) }
         switch kind {
         case "condition":
+            guard fields.dropFirst(2).allSatisfy({ $0.lowercased() == "ever" }) else {
+                throw FormularyFault("the third field can only be ever")
+            }
             self = .condition(
                 wordings: lists[0].map(Self.words),
-                codes: lists.dropFirst().joined().map { $0.uppercased().replacing(".", with: "") })
+                codes: lists.dropFirst().prefix(1).joined().map {
+                    $0.uppercased().replacing(".", with: "")
+                }, isLifelong: fields.count > 2)
         case "genotype":
             self = .genotype(try Genotype(gene: fields[1], copies: fields[2], markers: lists[3]))
         default:
@@ -51,17 +56,27 @@ enum PatientFactor: Sendable {
         Tokens(text).items.filter { !["-", ",", "s"].contains($0) }
     }
 
-    private static let negations = Vocabulary.set(
-        "no not without family denies risk screening excluded mother father")
+    /// These deny what follows them, and the others their whole clause.
+    private static let negations = Vocabulary.set("no not without denies")
+    private static let disclaimers = DrugKnowledge.list(
+        "family history, fh, in mother, in father, risk of, screening, prophylaxis, "
+            + "excluded, ruled out, heat stroke, wolff"
+    ).map(words)
 
-    /// Whether a problem's text has a wording, without a negation before it in its clause.
+    /// Whether a problem's text has a wording that nothing denies. A word of five letters may be
+    /// misspelled as it sounds.
     static func text(_ text: String, names wordings: [[String]]) -> Bool {
-        let whole = words(text)
-        let affirmed = text.split { ",;".contains($0) }.flatMap {
-            words(String($0)).prefix { !negations.contains($0) }
+        let clauses = Tokens(text).items.filter { !["-", "s"].contains($0) }.split {
+            [",", ";", "and", "on"].contains($0)
         }
-        return wordings.contains { $0 == whole || affirmed.contains($0) }
-            && !whole.contains(["ruled", "out"])
+        let affirmed: [String] = clauses.filter { clause in
+            !disclaimers.contains { clause.contains($0) }
+        }.flatMap { $0.prefix { !negations.contains($0) } }
+        let sounds = affirmed.filter { $0.count > 4 }.map(NameDistance.sound)
+        return wordings.contains {
+            affirmed.contains($0)
+                || $0.count == 1 && $0[0].count > 4 && sounds.contains(NameDistance.sound($0[0]))
+        }
     }
 }
 
@@ -95,12 +110,18 @@ struct Genotype: Sendable {
     ///
     /// - Parameter value: `nil` for a diagnosis, whose name is the finding.
     func isShown(by test: String, value: String?) -> Bool? {
-        let text = Self.plain(test + " " + (value ?? ""))
+        let text = Self.plain(test + " " + (value ?? "")).replacing(/hla ?([ab]) ?\*?/) {
+            "hla\($0.1)*"
+        }
         guard text.filter({ $0 != " " }).contains(Self.plain(gene)) else { return nil }
         let answer = value.map(Self.plain) ?? text
         let words = Set(answer.split { !$0.isLetter }.map(String.init))
         guard
-            words.isDisjoint(with: [
+            Set(
+                answer.prefix { !",;".contains($0) }.split { !$0.isLetter }.prefix {
+                    $0 != "positive" && !phenotypes.contains(String($0))
+                }.map(String.init)
+            ).isDisjoint(with: [
                 "negative", "neg", "not", "no", "absent", "false", "noncarrier",
             ])
         else { return false }

@@ -43,7 +43,12 @@ extension MedicationProfile {
         }
         for past in list.past {
             if let reason = past.json["statusReason"]?.concept {
-                stopped.append((try entry(past.stored, past.json), reason))
+                var stop = try entry(past.stored, past.json)
+                stop.order =
+                    past.json.identifiers.compactMap {
+                        $0.value(in: StopReport.system).flatMap { Identifier(hex: $0) }
+                    }.first
+                stopped.append((stop, reason))
             }
             guard let endMs = past.lastTakenMs else { continue }
             finished.append((try entry(past.stored, past.json), endMs))

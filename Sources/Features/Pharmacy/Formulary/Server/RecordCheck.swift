@@ -8,10 +8,10 @@ package struct RecordCheck {
     private let patient: StoredVersion
     private let reader: RecordReader
     private let knowledge: DrugKnowledge
-    private var problems: [StoredVersion]?
+    private var conditions: [StoredVersion]?
 
-    /// Of each test, since the newest may be unusable, or later than a prescription.
-    private static let resultsMax = 8
+    /// Of each test, since the newest may be unusable. A hold goes back to its prescription.
+    private var resultsMax = 4
     /// LOINC's codes for a genotype, haplotype, variant and effect on metabolism, of any gene.
     private static let geneticCodes = ["84413-4", "84414-2", "69548-6", "53040-2", "51961-1"]
     private static let breastfeedingCode = "63895-7"
@@ -28,6 +28,7 @@ package struct RecordCheck {
     package mutating func reports(on medicine: ProposedMedicine, _ order: VersionRow) async throws
         -> [SafetyReport]
     {
+        resultsMax = 100
         try await read(for: [medicine])
         func report(_ isLeftOut: (Identifier) throws -> Bool) throws -> SafetyReport {
             var known = profile
@@ -35,20 +36,29 @@ package struct RecordCheck {
             try known.medicines.removeAll { try isLeftOut($0.order ?? $0.record) }
             try known.finished.removeAll { try isLeftOut($0.entry.order ?? $0.entry.record) }
             try known.stopped.removeAll { try isLeftOut($0.entry.record) }
+            // A renewal often arrives before the end of its predecessor.
+            known.medicines.removeAll {
+                $0.item.text == medicine.text && $0.item.dose == medicine.dose
+            }
+            if known.isWeightImplausible, try known.weight.map({ try isLeftOut($0.record) }) == true
+            {
+                (known.weight, known.isWeightImplausible) = (nil, false)
+            }
             try known.facts.removeAll { try $0.records.contains(where: isLeftOut) }
             return try SafetyCheck(medicine, known, reader.access.services).report(
                 medicine: medicine)
         }
         let today = try report { $0 == order.record }
         guard today.interrupts else { return [today] }
-        return try [
-            today,
-            report {
-                try $0 == order.record
-                    || reader.records.index.version(record: $0, 1)?.lastUpdatedMs ?? 0
-                        > order.lastUpdatedMs
-            },
-        ]
+        func writtenMs(_ record: Identifier) throws -> Int64 {
+            try reader.records.index.version(record: record, 1)?.lastUpdatedMs ?? 0
+        }
+        let results = try profile.facts.filter { $0.value != nil }.map {
+            try writtenMs($0.records[0])
+        }
+        let moments = Set(results.filter { $0 > order.lastUpdatedMs } + [order.lastUpdatedMs])
+        return try [today]
+            + moments.map { ms in try report { try $0 == order.record || writtenMs($0) > ms } }
     }
 
     mutating func read(for medicines: [ProposedMedicine]) async throws {
@@ -68,8 +78,8 @@ package struct RecordCheck {
         for name in factors.sorted() where profile.sought.insert(name).inserted {
             var facts: [PatientFact] = []
             switch knowledge.factors[name] {
-            case .condition(let wordings, let codes):
-                facts = try await conditions(name, wordings, codes)
+            case .condition(let wordings, let codes, let isLifelong):
+                facts = try await conditions(name, wordings, codes, isLifelong)
             case .result(let test): facts = try await results(name, test)
             case .genotype(let genotype): facts = try await carriers(name, genotype)
             case nil: break
@@ -94,26 +104,30 @@ package struct RecordCheck {
         -> [StoredVersion]
     {
         let found = try await reader.observations(of: patient, codes: codes, names: names)
-        return try await profile.open(Array(found.prefix(Self.resultsMax)), reader)
+        return try await profile.open(Array(found.prefix(resultsMax)), reader)
     }
 
-    private mutating func currentProblems() async throws -> [StoredVersion] {
-        if let problems { return problems }
-        let all = try await profile.open(
-            reader.list("Condition", of: reader.combined(patient.row.record)), reader)
-        let current = try all.filter {
-            ClinicalState(try $0.parsed(), nowMs: profile.nowMs).isCurrent
+    private mutating func problems(withPast: Bool) async throws -> [StoredVersion] {
+        if conditions == nil {
+            conditions = try await profile.open(
+                reader.list("Condition", of: reader.combined(patient.row.record)), reader)
         }
-        problems = current
-        return current
+        return try conditions?.filter {
+            (withPast ? [.current, .past] : [.current]).contains(
+                ClinicalState(try $0.parsed(), nowMs: profile.nowMs))
+        } ?? []
     }
 
-    private mutating func conditions(_ name: String, _ wordings: [[String]], _ codes: [String])
+    private mutating func conditions(
+        _ name: String, _ wordings: [[String]], _ codes: [String], _ isLifelong: Bool
+    )
         async throws -> [PatientFact]
     {
-        var all = try await currentProblems()
+        var all = try await problems(withPast: isLifelong)
         if name == PatientFact.pregnancy {
-            let more = try await all + observations(Pregnancy.observationCodes)
+            let more =
+                try await problems(withPast: true)
+                + observations(Pregnancy.observationCodes, ["pregnancy"])
             if let place = Pregnancy.evidence(
                 in: try more.map { try $0.parsed() }, nowMs: profile.nowMs)
             {
@@ -148,18 +162,26 @@ package struct RecordCheck {
         }
     }
 
+    private static func testWords(_ name: String) -> [String] {
+        PatientFactor.words(name).filter {
+            !["+", "blood", "level", "plasma", "serum"].contains($0)
+        }
+    }
+
     private mutating func results(_ name: String, _ test: PatientFactor.Test) async throws
         -> [PatientFact]
     {
         var (facts, seen) = ([PatientFact](), Set<Identifier>())
         // Apart, so that other tests whose names begin alike cannot crowd it out.
         let coded = try await observations(test.codes)
-        for stored in try await coded + observations([], test.names.filter { $0.count > 2 })
+        for stored in try await coded + observations([], test.names)
         where seen.insert(stored.row.record).inserted {
             let json = try stored.parsed()
             let isNamed =
                 json.codes("code", in: TermSystem.loinc.rawValue).isEmpty
-                && test.names.contains { $0.lowercased() == json["code"]?.concept?.lowercased() }
+                && test.names.contains {
+                    Self.testWords($0) == Self.testWords(json["code"]?.concept ?? "")
+                }
             guard isNamed || json["code"]?.hasCode(Set(test.codes)) == true else { continue }
             let quantity = json.quantity("valueQuantity")
             let units = [quantity?.code, quantity?.unit ?? "1"].compactMap {
@@ -173,9 +195,12 @@ package struct RecordCheck {
                 }
                 continue
             }
+            let title =
+                json["code"]?["text"]?.filled ?? json["code"]?["coding"]?.first?["display"]?.filled
+                ?? test.names[0]
             let atMs = json.clinicalDate?.timeMs ?? stored.row.lastUpdatedMs
             var found = try fact(
-                name, "\(test.names[0]) \(quantity?.displayText ?? "") (\(FHIRTime.date(atMs)))",
+                name, "\(title) \(quantity?.displayText ?? "") (\(FHIRTime.date(atMs)))",
                 stored.row.record)
             let bound = value * factor
             (found.value, found.atMs) = (
@@ -203,12 +228,14 @@ package struct RecordCheck {
                     isFemale: profile.isFemale ?? true), found.records
             )
             if months < 18 * 12 {
-                guard let height = try await profile.height(around: found.atMs, patient, reader)
-                else { continue }
-                (rate, records) = (
-                    KidneyFunction.child(creatinine: creatinine, cm: height.cm),
-                    records + [height.record]
-                )
+                // Without a height, that of a tall child: the rate is then at most this.
+                let height = try await profile.height(around: found.atMs, patient, reader)
+                if height == nil {
+                    profile.gaps.append("No recent result of \"height\" was found.")
+                }
+                rate = KidneyFunction.child(
+                    creatinine: creatinine, cm: height?.cm ?? min(190, 85 + months * 0.6))
+                records += height.map { [$0.record] } ?? []
             }
             facts.append(
                 PatientFact(
@@ -228,21 +255,19 @@ package struct RecordCheck {
             reader.observations(
                 of: patient, codes: Self.geneticCodes,
                 names: [String(genotype.gene.prefix { $0 != "-" })]), reader)
-        for stored in try await reports + currentProblems() {
+        for stored in try await reports + problems(withPast: true) {
             let json = try stored.parsed()
             let parts = json.items("component").map { words($0.choiceValue?.value) }
             let values =
                 ([words(json.choiceValue?.value)] + json.items("interpretation").map(words) + parts)
                 .filter { !$0.isEmpty }.joined(separator: " ")
-            guard
-                genotype.isShown(
-                    by: words(json["code"]), value: stored.row.type == "Condition" ? nil : values)
-                    == true
-            else { continue }
-            facts.append(
-                try fact(
-                    name, words(json["code"]) + (values.isEmpty ? "" : " " + values),
-                    stored.row.record))
+            let text = words(json["code"]) + (values.isEmpty ? "" : " " + values)
+            let isShown = genotype.isShown(
+                by: words(json["code"]), value: stored.row.type == "Condition" ? nil : values)
+            if isShown == true { facts.append(try fact(name, text, stored.row.record)) }
+            if isShown == false {
+                profile.gaps.append("Read this genetic result yourself: \(text.quoted).")
+            }
         }
         for source in genotype.variants.isEmpty
             ? [] : reader.access.services.all((any VariantSource).self)

@@ -46,6 +46,9 @@ package struct SafetyHandler: RouteHandler {
         profile.finished += replaced.map { [nowMs = profile.nowMs] in ($0, nowMs) }
         let own = except.union([former].compactMap(\.self))
         profile.medicines.removeAll { own.contains($0.order ?? $0.record) }
+        profile.stopped.removeAll { except.contains($0.entry.order ?? $0.entry.record) }
+        // The order itself may be the lower dose that replaced it.
+        if !except.isEmpty { profile.stopped.removeAll { $0.reason.hasPrefix("Changed: ") } }
         profile.finished.removeAll { except.contains($0.entry.order ?? $0.entry.record) }
         var report = try SafetyCheck(medicine, profile, services).report(medicine: medicine)
         if profile.allergies.isEmpty {
@@ -70,6 +73,8 @@ package struct SafetyHandler: RouteHandler {
     package func safetyReview(of patient: StoredVersion) async throws -> SafetyReport {
         var check = try await check(patient)
         try await check.read(for: check.profile.medicines.map(\.item))
+        // Missing results matter when a medicine is prescribed.
+        check.profile.sought = []
         return try SafetyCheck(nil, check.profile, services).review()
     }
 

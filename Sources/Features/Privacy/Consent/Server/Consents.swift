@@ -20,6 +20,8 @@ package final class Consents: Sendable {
         package let draft: ConsentDraft
         package let reference: String
         package let basis: WireBasisState
+        /// Whether a stolen key signed it.
+        var isVoid = false
     }
 
     let records: Records
@@ -149,7 +151,9 @@ package final class Consents: Sendable {
             let draft = try ConsentDraft(basis, terms) { record in
                 try records.index.current(record: record)?.reference
             }
-            return Known(id: id, draft: draft, reference: patient.reference, basis: basis)
+            return Known(
+                id: id, draft: draft, reference: patient.reference, basis: basis,
+                isVoid: rules.isVoid(id))
         }
     }
 

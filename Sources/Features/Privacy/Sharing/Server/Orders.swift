@@ -339,3 +339,24 @@ extension WireShareTerms {
             && provision.sensitivity == other?.provision.sensitivity
     }
 }
+
+extension ShareSender {
+    /// Whether it went back to a requester, and has since been taken off their order.
+    func isUnlinkedResult(_ given: Given) throws -> Bool {
+        guard given.rule.kind == .order, given.terms.disclosureGround == nil,
+            given.records.count == 1,
+            let row = try records.index.current(record: given.records[0]), !row.deleted,
+            ["DiagnosticReport", "Observation"].contains(row.type)
+        else { return false }
+        let naming = IndexClause.reference(
+            parameter: "result", anyOf: [ReferenceMatch(type: row.type, id: row.fhirID)])
+        let reports = try records.index.rows(
+            IndexQuery(type: "DiagnosticReport", clauses: [naming], limit: .max), in: .whole
+        ).map(\.row)
+        return try !([row] + reports).contains { one in
+            try records.index.ask { try $0.entries(one.record) }.contains {
+                $0.parameter == "based-on"
+            }
+        }
+    }
+}

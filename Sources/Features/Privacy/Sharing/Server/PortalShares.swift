@@ -9,7 +9,7 @@ extension ShareSender {
     /// Whether it is a `PortalConsent` of somebody who no longer speaks for its patient, or was
     /// signed with a stolen key.
     func isDisowned(_ given: Given) throws -> Bool {
-        if rules.isVoid(given.id) { return true }
+        if try rules.isVoid(given.id) || isUnlinkedResult(given) { return true }
         guard given.terms.portalToken != nil else { return false }
         guard let person = Identifier(given.terms.speaker), let subject = try subject(of: given)
         else { return true }

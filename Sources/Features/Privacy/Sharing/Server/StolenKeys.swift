@@ -47,7 +47,7 @@ final class StolenKeys: BlockObserver {
 
     func report(_ key: Digest, of person: Identifier, sinceMs: UInt64) async throws -> TheftReport {
         var (report, grants) = try await BlockingPool.run {
-            try self.signed(by: key, sinceMs: sinceMs)
+            try self.signed(by: key, of: person, sinceMs: sinceMs)
         }
         try store.update(sender.access.member) { $0 = Set(($0 ?? []) + grants).sorted() }
         try load()
@@ -64,8 +64,11 @@ final class StolenKeys: BlockObserver {
         return report
     }
 
-    /// Reads the chain backwards.
-    private func signed(by key: Digest, sinceMs: UInt64) throws -> (TheftReport, grants: [Digest]) {
+    /// Reads the chain backwards. A write under the key's token has only the node's signature, so
+    /// all of its owner's count.
+    private func signed(by key: Digest, of person: Identifier, sinceMs: UInt64) throws -> (
+        TheftReport, grants: [Digest]
+    ) {
         var (report, grants, writes) = (TheftReport(), [Digest](), 0)
         for height in stride(from: sender.engine.head.tip.height, to: 0, by: -1) {
             guard let block = try sender.records.reader.block(height) else {
@@ -76,12 +79,20 @@ final class StolenKeys: BlockObserver {
             let atMs = try Header(bytes: block.headerBytes).timeMs
             guard atMs >= sinceMs else { break }
             for transaction in try block.executedSubmissions().flatMap(\.transactions)
-            where try transaction.stamps.contains(where: { $0.key == key })
+            where try
+                (transaction.stamps.contains(where: { $0.key == key })
+                || transaction.intent.author == person
+                    && transaction.intent.contract == Contracts.Name.records.rawValue)
                 && sender.state.store.transaction(transaction.id)?.height == height
             {
                 let when = ", \(FHIRTime.minute(Int64(clamping: atMs))), \(transaction.id)"
                 if transaction.intent.contract == Contracts.Name.records.rawValue {
                     writes += 1
+                    report.toReview += try RecordsCommand.writes(transaction.intent.command)
+                        .compactMap { try sender.records.index.current(record: $0.record) }
+                        .filter { OrderMark.isOrder($0.type) || $0.type == GuardianMark.type }.map {
+                            "\($0.type), record \($0.record)" + when
+                        }
                 } else if let grant = try grant(transaction.id) {
                     grants.append(transaction.id)
                     report.ended.append(grant + when)
@@ -112,7 +123,7 @@ final class StolenKeys: BlockObserver {
         guard intent.contract == Contracts.Name.basis.rawValue else { return ActWords.text(intent) }
         return switch WireBasisCommand(command: intent.command)?.command {
         case .open: "an objection"
-        case .end: "the withdrawal of a consent or objection"
+        case .end(let end): "the withdrawal of the consent or objection \(Hex.encode(end.basis))"
         case .policy, nil: "a change of the access policy"
         }
     }

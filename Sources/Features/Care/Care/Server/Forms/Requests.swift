@@ -167,7 +167,11 @@ extension Chart {
         references += try list.current.filter { try isShareable($0.stored) }.map(
             \.stored.row.reference)
         let caveat = "Sensitive records and other members' records are not included by default."
-        return (references, caveat)
+        let isHeld = try list.current.contains { try $0.awaitsOverride && isShareable($0.stored) }
+        return (
+            references,
+            caveat + (isHeld ? " An attached prescription is on hold for a safety alert." : "")
+        )
     }
 
     /// One ServiceRequest for each recipient, so that none learns of another's answer.

@@ -89,7 +89,7 @@ extension AccountHandler {
                 privacy officer.
                 """)
         if let page = await confirmation(of: [warning], form, values) { return page }
-        try await save(entries, values)
+        _ = try await AccountLink.$isWitnessed.withValue(true) { try await save(entries, values) }
         try await withdraw(person)
         try await notify(recipient, .ended, account: person)
         return .saved(next: chart.path)

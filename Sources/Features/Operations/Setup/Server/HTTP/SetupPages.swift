@@ -90,7 +90,7 @@ struct SetupPages: RouteHandler {
             ),
             (
                 "consent",
-                "Only staff to whom the patient consents; other records open to all clinicians"
+                "Only staff to whom the patient consents"
             ),
             ("all", "Every doctor and nurse"),
         ]
@@ -109,8 +109,11 @@ struct SetupPages: RouteHandler {
                 )
             }
             var policy = try records.state.accessPolicy(of: node.identity.member)
-            policy.needsRelationship = values["readers"] == "team"
-            policy.restricted = values["readers"] == "consent" ? Choice<Sensitivity>.all.bits : 0
+            switch values["readers"] {
+            case "team": policy.needsRelationship = true
+            case "consent": policy.restricted = Choice<Sensitivity>.all.bits
+            default: (policy.needsRelationship, policy.restricted) = (false, 0)
+            }
             // The default, spelled out, so that the ledger has an entry for every answer.
             if policy.readers.isEmpty { policy.readers = "name" }
             let answer = options.first { $0.value == values["readers"] }?.label ?? ""

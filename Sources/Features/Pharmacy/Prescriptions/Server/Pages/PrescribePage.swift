@@ -81,6 +81,8 @@ extension PrescriptionHandler {
             }
         }
         let profile = try await SafetyHandler(context).prescribingProfile(of: patient)
+        let held = try await reader.heldOrders(
+            among: profile.medicines.compactMap { try records.index.current(record: $0.record) })
         let form = Form(
             former.map {
                 $0.isChange ? localized("Change a prescription") : localized("Renew a prescription")
@@ -94,7 +96,12 @@ extension PrescriptionHandler {
             func list(_ entries: [MedicationProfile.Entry]) -> String {
                 entries.isEmpty
                     ? localized("None in the records that you can read")
-                    : Set(entries.map(\.name)).sorted().joined(separator: "; ")
+                    : Set(
+                        entries.map {
+                            $0.name
+                                + (held.contains($0.record) ? " (\(translated("on hold")))" : "")
+                        }
+                    ).sorted().joined(separator: "; ")
             }
             html.prescriptionFacts([
                 (localized("Allergies"), list(profile.allergies)),
@@ -119,18 +126,8 @@ extension PrescriptionHandler {
     private func submit(
         _ values: FormValues, _ patient: StoredVersion, _ former: FormerPrescription?, _ form: Form
     ) async throws -> Response {
-        let typed = values["quantity"] ?? ""
         let dosage = try Dosage(values)
-        let usage = try SafetyHandler(context).formulary().usage(
-            of: ProposedMedicine(text: values["medication"] ?? "", dose: dosage.text))
-        let needed = dosage.days.flatMap { usage?.quantity(days: $0) }.flatMap { Amount(text: $0) }
-        let isCalculated = typed.isEmpty && values["repeats"] ?? "0" == "0"
-        guard let quantity = isCalculated ? needed : Amount(typed: typed) else {
-            throw FormError(
-                "quantity",
-                DecimalText.ambiguity(typed)
-                    ?? localized("Enter a number above 0, such as 30 or 2.5."))
-        }
+        let (quantity, usage, needed) = try quantities(values, dosage)
         if let until = values["until"], until < FHIRTime.date(Int64(clamping: ledger.nowMs)) {
             throw FormError("until", localized("Enter today or a later day."))
         }
@@ -169,6 +166,28 @@ extension PrescriptionHandler {
             return try await review(draft, order, report, form)
         }
         return try await save(draft, overriding: open)
+    }
+
+    private func quantities(_ values: FormValues, _ dosage: Dosage) throws -> (
+        Amount, MedicineUsage?, needed: Amount?
+    ) {
+        let typed = values["quantity"] ?? ""
+        let usage = try SafetyHandler(context).formulary().usage(
+            of: ProposedMedicine(text: values["medication"] ?? "", dose: dosage.text))
+        let needed = dosage.days.flatMap { usage?.quantity(days: $0) }.flatMap { Amount(text: $0) }
+        guard
+            let quantity = typed.isEmpty && values["repeats"] ?? "0" == "0"
+                ? needed : Amount(typed: typed)
+        else {
+            throw FormError(
+                "quantity",
+                DecimalText.ambiguity(typed)
+                    ?? localized("Enter a number above 0, such as 30 or 2.5."))
+        }
+        if !typed.isEmpty, usage?.unit == "mL", values["unit"] == translatedTerm(Self.usualUnit) {
+            throw FormError("unit", localized("This is a liquid: give the quantity in mL."))
+        }
+        return (quantity, usage, needed)
     }
 
     private struct Draft {

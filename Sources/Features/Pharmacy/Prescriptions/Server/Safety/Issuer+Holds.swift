@@ -19,12 +19,28 @@ extension MedicationOrder {
 extension Issuer: MedicationGate {
     func held(_ orders: [VersionRow], _ reader: RecordReader) async throws -> Set<Identifier> {
         var (held, checks) = (Set<Identifier>(), [Identifier: RecordCheck]())
+        let (active, start) = (["active", "unknown"], ContinuousClock.now)
         for row in orders {
-            let isOpen =
-                if let source = try await source(row.record) {
-                    try await isHeld(source, &checks)
-                } else { try await isHeld(copy: row, reader) }
-            if isOpen { held.insert(row.record) }
+            // By the index, since most of a chart's prescriptions are over.
+            guard
+                try records.index.ask({ try $0.entries(row.record) }).contains(where: {
+                    if case .token(_, let code) = $0.value {
+                        $0.parameter == "status" && active.contains(code)
+                    } else {
+                        false
+                    }
+                })
+            else { continue }
+            do {
+                let isOpen =
+                    if let source = try await source(row.record) {
+                        try await isHeld(source, &checks)
+                    } else { try await isHeld(copy: row, reader) }
+                if isOpen { held.insert(row.record) }
+            } catch let error as NodeError where error.isOfOne(since: start) {
+                // Lists say themselves that a record cannot be read.
+                FailureLog.note("checking a prescription", error)
+            }
         }
         return held
     }
@@ -41,7 +57,9 @@ extension Issuer: MedicationGate {
     private func isHeld(_ source: Source, _ checks: inout [Identifier: RecordCheck]) async throws
         -> Bool
     {
-        guard source.order.status != "on-hold", !source.isEnded, let patient = source.patient else {
+        guard ["active", "unknown"].contains(source.order.status), !source.isEnded,
+            let patient = source.patient
+        else {
             return false
         }
         let changed = try await lastChange(of: source)
@@ -102,18 +120,25 @@ extension Issuer: MedicationGate {
     func requireSafe(_ next: JSONView, after stored: StoredVersion, _ reader: RecordReader)
         async throws
     {
-        guard let source = try await source(stored.row.record),
+        guard MedicationList.types.contains(stored.row.type),
             case let order = try MedicationOrder(Array(next.rawBytes)),
-            order.checked != source.order.checked
+            try order.checked != MedicationOrder(stored.served()).checked,
+            let patient = try stored.sidecar.patient.flatMap({
+                try records.index.records(ofSubject: $0, type: "Patient").first { !$0.deleted }
+            })
         else { return }
-        guard reader.request.caller.holds(.practitioner) else {
+        // Nurses record what a patient takes at home.
+        guard reader.request.caller.holds(.practitioner) || stored.row.type == "MedicationStatement"
+        else {
             throw NodeError(
                 .forbidden,
                 "only a practitioner may change a prescription's medicine, dose or quantity",
                 hint: "ask the prescriber")
         }
-        var check = try await RecordCheck(of: patient(of: source), reader)
-        let named = try await concept(of: source)
+        var check = try await RecordCheck(of: records.open(patient), reader)
+        let named = try await records.medicine(of: stored).map {
+            try JSONObject(["text": $0.name]).parsed()
+        }
         let open = OpenAlerts(
             try await check.reports(on: order.proposed(order.concept ?? named), stored.row)[0])
         guard open.isEmpty || order.isEnded else {
@@ -121,7 +146,7 @@ extension Issuer: MedicationGate {
                 .unprocessable,
                 "nothing was amended: " + open.alerts.map(\.text).joined(separator: " "),
                 hint:
-                    "to go ahead, choose Change on the patient's list of medicines, and "
+                    "to go ahead, change it on the patient's list of medicines, and "
                     + "give a reason"
             )
         }

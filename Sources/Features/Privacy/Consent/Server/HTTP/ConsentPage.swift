@@ -141,6 +141,7 @@ package enum ConsentWords {
     /// Who said it, where it was not the patient.
     package static func speaker(_ consent: Consents.Known) -> String {
         switch (Capacity(rawValue: consent.basis.opened.capacity), consent.draft.legal) {
+        case _ where consent.isVoid: " " + localized("No longer in effect: its key was stolen.")
         case (.guardian, "prn"), (.guardian, "mth"), (.guardian, "fth"):
             " " + localized("Signed by a parent.")
         case (.guardian, "guard"), (.guardian, ""): " " + localized("Signed by a guardian.")

@@ -18,7 +18,8 @@ struct ShareHandler: RouteHandler {
             id: "\(id)", custodian: Hex.encode(share.custodian), grantee: Hex.encode(share.grantee),
             purpose: share.purpose, opener: Hex.encode(share.opener),
             standing: !share.receipt.isEmpty
-                ? .purged : share.isOver(atMs: clock()) ? .over : .open,
+                ? .purged
+                : share.isOver(atMs: clock()) || node.access.rules.isVoid(id) ? .over : .open,
             sinceMs: share.sinceMs, untilMs: share.untilMs > 0 ? share.untilMs : nil)
         let basis = try node.engine.state.basis(id)?.opened.kind
         let duty =

@@ -23,7 +23,7 @@ struct TheftHandler: RouteHandler {
         + Endpoint.form(
             "/stolen-keys", name: "stolenKeyPage", permission: .ownPeople, traits: [],
             summary: "Reports a revoked key as stolen."
-        ) { try await TheftHandler($0).form() }
+        ) { try await TheftHandler($0).form() }.translated
 
     /// An owner may report a key before revoking it, since it may be their last.
     private func report(_ text: String, since: String?) async throws -> TheftReport {
@@ -52,26 +52,27 @@ struct TheftHandler: RouteHandler {
         }
         let fields = [
             Field(
-                "key", "Removed key", .select(keys), isRequired: true,
-                hint: "Remove the key first; it then appears here."),
+                "key", localized("Removed key"), .select(keys), isRequired: true,
+                hint: localized("Remove the key first; it then appears here.")),
             Field(
-                "since", "Earliest day of the theft", .date,
-                hint: "Leave it empty to end every consent that the key signed."),
+                "since", localized("Earliest day of the theft"), .date,
+                hint: localized("Leave it empty to end all of its consents.")),
         ]
         let form = Form(
-            "Report a stolen key", action: "\(call.path)?person=\(person)", fields: fields,
-            button: "End what it authorised", cancel: "/keys")
+            localized("Report a stolen key"), action: "\(call.path)?person=\(person)",
+            fields: fields,
+            button: localized("End what it authorised"), cancel: "/keys")
         return try await answer(form: form) { values in
             let report = try await report(values["key"] ?? "", since: values["since"])
-            return await page(title: "What the key signed") { html in
+            return await page(title: localized("What the key signed")) { html in
                 html.section(
-                    "Ended", id: "ended", listing: report.ended.map { WorkItem($0, path: nil) })
+                    localized("Ended"), id: "ended",
+                    listing: report.ended.map { WorkItem($0, path: nil) })
                 html.paragraph(
-                    "Withdraw these consents and shares too, so that other members destroy "
-                        + "their copies.",
+                    localized("Withdraw these too, so that their copies are destroyed."),
                     style: "quiet")
                 html.section(
-                    "Still in effect: check these", id: "review",
+                    localized("Check these yourself"), id: "review",
                     listing: report.toReview.map { WorkItem($0, path: nil) })
             }
         }
