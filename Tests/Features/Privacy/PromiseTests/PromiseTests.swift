@@ -62,7 +62,7 @@ struct PromiseTests {
                 try await sweep.client.shutdown()
             }
             for words in story.promises.compactMap(\.remainsAs) + [
-                "earlier versions of", "sent to 127.0.0.1",
+                "earlier versions of", "another node of this member sent",
             ] {
                 #expect(story.remainders.contains(words), "\(story.remainders)")
             }

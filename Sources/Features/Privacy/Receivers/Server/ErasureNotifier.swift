@@ -23,9 +23,17 @@ struct ErasureNotifier: ErasureParticipant, RemainderSource {
         guard let name = records.first else { return }
         let remainders =
             await FailureLog.attempt("finding an erasure's receivers") {
-                try await Array(sent(of: records)).sorted {
+                let nodes = try PeerDirectory(state: access.records.state).nodes()
+                let known = try await Array(sent(of: records)).sorted {
                     $0.key?.title ?? "" < $1.key?.title ?? ""
                 }.concurrentMap { await tell($0.key, of: Array($0.value)) }
+                guard nodes.count(where: { $0.member == access.member }) > 1 else { return known }
+                return known + [
+                    Remainder(
+                        "any records that another node of this member sent or exported",
+                        because: "their receivers were not told; find them in the audit logs of "
+                            + "all replicas and retired nodes")
+                ]
             } ?? [
                 Remainder(
                     "any copies at outside systems",
