@@ -155,9 +155,7 @@ struct NetworkEscrowTests {
         #expect(ErasureBench.certificate(of: gone) != nil, "\(gone)")
         #expect(try await client.count("Patient?name=okafor") == 1)
         #expect(try await client.count("Patient?name=erased") == 0)
-        let written = try await client.send(
-            "POST", "/fhir/Patient", Data(#"{"resourceType":"Patient"}"#.utf8))
-        #expect(written.status == 201, "\(written)")
+        try await writeOnceCaughtUp(client)
         #expect(try await restored.stop().exit == 0)
         let verified = try await CairnBinary.run(["verify", "--data", data])
         #expect(verified.exit == 0, "\(verified)")
@@ -166,6 +164,15 @@ struct NetworkEscrowTests {
             let refused = try await open("4712", at: laboratory.server)
             let why = refused["problem"] as? String
             return (why?.contains("1 of the 2 key shares") == true, "\(refused)")
+        }
+    }
+
+    /// A restored node answers reads before it has finished the erasures that writes wait for.
+    private func writeOnceCaughtUp(_ client: HTTPClient) async throws {
+        try await Network.eventually("the restored node accepts writes") {
+            let written = try await client.send(
+                "POST", "/fhir/Patient", Data(#"{"resourceType":"Patient"}"#.utf8))
+            return (written.status == 201, "\(written)")
         }
     }
 

@@ -17,7 +17,7 @@ struct RealDataLoadTests {
 
     static let folders = [
         Folder(
-            name: "fhir-r4-examples", created: 188,
+            name: "fhir-r4-examples", created: 186,
             refused: [
                 // A narrative of blanks only.
                 ("EventDefinition.text.div: Narrative has no content (txt-2)", 1),
@@ -25,6 +25,8 @@ struct RealDataLoadTests {
                 ("MedicationRequest.dispenseRequest.performer: The reference points to a", 1),
                 // It asks for something to be done, and is no record.
                 ("Subscription", 1),
+                // They restrict access, which a stored resource cannot enforce.
+                ("Consent stored as a plain resource", 2),
             ]),
         Folder(name: "us-core-examples", created: 119, refused: []),
         // Patient summaries are imported, each with its original and a Provenance.
