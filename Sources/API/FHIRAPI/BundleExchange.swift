@@ -56,14 +56,16 @@ struct BundleAnswer {
         case .read(let stored, let subset):
             return BundleWriter.Entry(
                 fullUrl: "\(base)/\(stored.row.reference)",
-                resource: try ResourceResponse.json(stored, subset: subset),
+                resource: try await ResourceResponse.json(
+                    reader.showingHolds([stored])[0], subset: subset),
                 response: .init(
                     status: "200 OK", etag: stored.row.etag,
                     lastModifiedMs: stored.row.lastUpdatedMs))
         case .searched(let page, let path, let query):
             let links = SearchLinks(base: "\(base)/\(path)", query: query)
             return BundleWriter.Entry(
-                resource: try SearchBundle.json(page, base: base, links: links),
+                resource: try await SearchBundle.json(
+                    reader.showingHolds(page), base: base, links: links),
                 response: .init(status: "200 OK"))
         case .history(let page, let path, let query):
             let links = SearchLinks(base: "\(base)/\(path)", query: query)

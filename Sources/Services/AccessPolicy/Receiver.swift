@@ -14,6 +14,7 @@ package struct Receiver: Hashable, Sendable {
         case decisionSupport = "CDS Hooks"
         case bulkExport = "bulk export"
         case travelPass = "travel pass"
+        case prescription = "prescription token"
     }
 
     /// Its protocol.
@@ -85,8 +86,12 @@ extension RecordReader {
     /// The gate for what leaves the network. Each record passes the export decision, and its audit
     /// event names the receiver.
     ///
+    /// - Parameter carriesOutOrder: it gets only an order that it is to perform, which is
+    ///   treatment.
     /// - Throws: `NodeError.forbidden` if the receiver is stopped, or awaits approval.
-    package func sending(to receiver: Receiver) throws -> RecordReader {
+    package func sending(to receiver: Receiver, carriesOutOrder: Bool = false) throws
+        -> RecordReader
+    {
         if let refusal = try access.refusal(of: receiver) { throw refusal }
         var reader = self
         // A subscription decides on each export itself, and sends a mere reference in its place.
@@ -99,7 +104,7 @@ extension RecordReader {
         let isTreatment = try access.services.all((any ReceiverPolicy).self).contains {
             try $0.isTreatment(receiver)
         }
-        reader.egress = isTreatment ? .treatment : .export
+        reader.egress = isTreatment || carriesOutOrder ? .treatment : .export
         return reader
     }
 

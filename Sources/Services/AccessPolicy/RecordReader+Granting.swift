@@ -96,7 +96,8 @@ extension RecordReader {
     }
 
     /// A survivor's accounts get the duplicate's future records. So they must not displace the
-    /// duplicate's own, or come with an empty chart.
+    /// duplicate's own, or come with an empty chart. Otherwise it takes a clinician, who could
+    /// write into the survivor's chart anyway.
     ///
     /// - Returns: the subjects of the linked Patients.
     private func requireFairMerges(_ subject: Identifier, _ resource: JSONView) throws
@@ -117,6 +118,7 @@ extension RecordReader {
             let (had, gets) = (try accounts(in: rows[0]), try accounts(in: rows[1]))
             if !isMerged, !gets.isSubset(of: had), try hasRecords(duplicate),
                 try !had.isEmpty || !hasRecords(survivor)
+                    || ![.practitioner, .nurse].contains(where: request.caller.holds)
             {
                 try requireSoleSigner()
             }

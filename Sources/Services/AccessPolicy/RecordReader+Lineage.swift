@@ -35,8 +35,9 @@ extension RecordReader {
         for (id, source) in try records.index.lineage.sources(of: found.row) {
             guard let source else {
                 // Erased, or a copy that was withdrawn. For a copy's sources, its custodian
-                // decides.
-                if !isCopy, Lineage.relation(ofType: found.row.type) == .quotes,
+                // decides; but a stop report's source is a third member's.
+                if !isCopy || found.row.type == "MedicationStatement",
+                    Lineage.relation(ofType: found.row.type) == .quotes,
                     try records.state.isGone(id, nil)
                 {
                     return .shareOver

@@ -15,7 +15,7 @@ package enum CrossBorderFeature: NodeFeature, NoticeKindProvider {
     package static func open(_ context: NodeContext) {
         context.services.add(
             IssuerService(context), as: (any BackgroundWorker).self, (any BlockObserver).self,
-            (any BridgeCallHandler).self)
+            (any BridgeCallHandler).self, (any ReceiverSource).self)
         context.services.add(
             RecallService(context), as: (any BackgroundWorker).self, (any BlockObserver).self,
             (any RecordNoticeSource).self)

@@ -283,7 +283,7 @@ package struct StoredVersion: Sendable {
 
 /// A page of search results.
 package struct SearchPage: Sendable {
-    package let versions: [StoredVersion]
+    package var versions: [StoredVersion]
     package let total: Int?
     package let nextCursor: String?
     /// Why copies of other members' records are withheld; `nil` if none are.

@@ -14,6 +14,8 @@ struct ExportFile: Sendable, Codable {
     /// Without the node's base URL, which occurs `urls` times.
     var sizeBytes = 0
     var urls = 0
+    /// See `ExportLines.held`.
+    var held: Set<Identifier>?
     /// The content of an error file.
     var text: String?
     /// The name of the list of its versions.

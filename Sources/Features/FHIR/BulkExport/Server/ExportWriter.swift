@@ -12,7 +12,10 @@ struct ExportWriter {
     }
 
     /// Adds a version, with the measures of its line.
-    mutating func append(_ row: VersionRow, sizeBytes: Int, urls: Int = 0) throws {
+    mutating func append(_ row: VersionRow, sizeBytes: Int, urls: Int = 0, isHeld: Bool = false)
+        throws
+    {
+        if isHeld { file.held = (file.held ?? []).union([row.record]) }
         file.lines += 1
         file.sizeBytes += sizeBytes
         file.urls += urls

@@ -101,7 +101,11 @@ struct RecordSet {
         try await reserve(reader)
         var writer = BundleWriter(
             .searchset, total: total, selfLink: own, nextLink: next, capacityBytes: sizeBytes)
-        for record in records {
+        let held = try await reader.heldOrders(among: records.map(\.row))
+        for var record in records {
+            if held.contains(record.row.record) {
+                record = try await Record(reader.opened(record.row).onHold())
+            }
             writer.append(
                 BundleWriter.Entry(
                     fullUrl: "\(base)/\(record.row.reference)", resource: record.json,

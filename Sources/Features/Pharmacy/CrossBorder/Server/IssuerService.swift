@@ -61,7 +61,10 @@ final class IssuerService: BridgeCallHandler {
             person: local(question.pharmacist), member: local(call.member), roles: [.pharmacist],
             tier: .bearer, key: nil, evidence: .zero)
         func open(_ record: Identifier, _ proof: Identifier) async throws -> ForeignIssuer {
-            try await ForeignIssuer(record, for: pharmacist, at: place, access.services) {
+            if let refusal = try access.refusal(of: Receiver(.prescription, pharmacy)) {
+                throw refusal
+            }
+            return try await ForeignIssuer(record, for: pharmacist, at: place, access.services) {
                 $0.proof(of: call.member, in: call.network) == proof
             }
         }
@@ -251,5 +254,17 @@ extension IssuerService: PrimaryWorker, BlockObserver {
 extension WireForeignFill {
     fileprivate func isFor(_ call: BridgeCall) -> Bool {
         otherNetwork == call.network && Identifier(partner) == call.member
+    }
+}
+
+extension IssuerService: ReceiverSource {
+    func receivers() throws -> [Receiver] {
+        try records.state.overlay.bridges().filter(\.isOpen).flatMap { bridge in
+            bridge.members.map {
+                Receiver(
+                    .prescription, "\($0.name)@\(bridge.name)",
+                    detail: "The prescriptions whose tokens patients show there")
+            }
+        }
     }
 }

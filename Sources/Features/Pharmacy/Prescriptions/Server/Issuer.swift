@@ -65,6 +65,7 @@ final class Issuer: Sendable {
     let ledger: PrescriptionLedger
     let disclosures: Disclosures
     let linkSources: [any PatientLinkSource]
+    let custodianHolds = CustodianHolds()
     private let turns = KeyedMutex()
 
     init(_ ledger: PrescriptionLedger, _ services: FeatureServices) {
@@ -362,6 +363,9 @@ final class Issuer: Sendable {
 
 extension Issuer: MemberCallHandler {
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {
+        if call.name == HoldQuestion.name {
+            return try await holds(call.question(), for: call.member)
+        }
         if call.name == LabelQuestion.name {
             return try await label(call.question(), for: call.member)
         }

@@ -37,7 +37,8 @@ package enum ConsentDocument {
     }
 
     static func resource(
-        _ draft: ConsentDraft, subject: String, stamped: (id: Digest, basis: WireBasisState)?
+        _ draft: ConsentDraft, subject: String, stamped: (id: Digest, basis: WireBasisState)?,
+        isVoid: Bool = false
     ) -> JSONObject {
         var consent = JSONObject(["resourceType": "Consent"])
         if let (id, basis) = stamped {
@@ -51,7 +52,7 @@ package enum ConsentDocument {
         }
         consent = consent.adding([
             "modifierExtension": extensions("urn:cairn:untouched", draft.untouched),
-            "status": stamped == nil ? "proposed" : "active",
+            "status": stamped == nil ? "proposed" : isVoid ? "inactive" : "active",
             "scope": JSONObject.concept(codes + "consentscope", "patient-privacy"),
             "category": [JSONObject.concept("http://loinc.org", "59284-0")],
             "patient": JSONObject.reference(subject),

@@ -62,7 +62,8 @@ struct ErasureNotifier: ErasureParticipant, RemainderSource {
                 of: subject, newest: .max,
                 where: {
                     ($0.kind == AccessNote.Kind.export.rawValue || $0.readingSystem != nil)
-                        && Identifier($0.member) == access.member
+                        && (Identifier($0.member) == access.member
+                            || $0.readingSystem?.kind == .prescription)
                         && $0.rule != AccessStep.own.rawValue
                 })
             for event in exports.receipts {
@@ -97,9 +98,15 @@ struct ErasureNotifier: ErasureParticipant, RemainderSource {
 }
 
 extension WireAccessReceipt {
-    /// The system behind a plain read, as worklists are logged, and all HL7 and DICOM before 0.7.0.
+    /// The system behind a plain read, as pharmacies abroad are logged, and all HL7 and DICOM
+    /// before 0.7.0.
     fileprivate var readingSystem: Receiver? {
         guard kind == AccessNote.Kind.opening.rawValue else { return nil }
+        if rule == AccessStep.order.rawValue, Digest(evidence) == .zero,
+            let pharmacy = workstation.wholeMatch(of: /([^|]+@[^|]+?)(?: \| .*)?/)
+        {
+            return Receiver(.prescription, String(pharmacy.1))
+        }
         if let dicom = workstation.wholeMatch(of: /DICOM (.+?) \S*[.:]\S*(?: to (.+))?/) {
             return Receiver(.dicom, String(dicom.2 ?? dicom.1))
         }

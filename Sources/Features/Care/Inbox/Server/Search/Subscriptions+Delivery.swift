@@ -110,7 +110,8 @@ extension Subscriptions {
         let name = found.row.reference
         if isExport, let stored = try await version(to: .export, by: reader) {
             return .init(
-                event: event, reference: name, version: stored.row, resource: try stored.served())
+                event: event, reference: name, version: stored.row,
+                resource: try await reader.showingHolds([stored])[0].served())
         }
         return try await version(to: .read, by: reader).map {
             .init(event: event, reference: name, version: $0.row)

@@ -22,7 +22,7 @@ extension Exchange {
 
     func findSteps(_ identifier: TextDataSet) async throws {
         let query = try WorklistQuery(identifier.keys, station: requester.title)
-        let (matches, withheld) = try await audited {
+        let (matches, withheld) = try await audited(sendingTo: requester.title) {
             (try await query.matches($0), $0.withheldCopies)
         }
         guard let withheld else { return try await send(matches, identifier) }

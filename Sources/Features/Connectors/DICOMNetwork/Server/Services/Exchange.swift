@@ -72,7 +72,11 @@ struct Exchange: Sendable {
         {
             throw refusal
         }
-        if let title { reader = try reader.sending(to: Receiver(.dicom, title)) }
+        if let title {
+            reader = try reader.sending(
+                to: Receiver(.dicom, title),
+                carriesOutOrder: ServiceClass(request.context.sopClass) == .worklist)
+        }
         let result: Result<Value, any Error>
         do { result = .success(try await body(reader)) } catch { result = .failure(error) }
         try await reader.trail.settle(reader.request)

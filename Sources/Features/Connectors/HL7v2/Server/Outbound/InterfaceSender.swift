@@ -209,6 +209,13 @@ package struct InterfaceSender: Service {
     /// Each message has its own connection, because some receivers close it after one.
     private mutating func transmit(_ item: ParkedMessage) async throws -> Refusal? {
         let reader = try user.reader(at: node).sending(to: Receiver(.hl7, interface.settings.name))
+        if let row = try node.records.index.version(record: item.record, item.version),
+            try await !reader.heldOrders(among: [row]).isEmpty
+        {
+            return Refusal(
+                reason:
+                    "on hold for a safety alert; resend it once a prescriber has overridden that")
+        }
         let (composer, settings) = (composer(reader), interface.settings)
         var open = [OutboundMessage]()
         repeat {

@@ -41,7 +41,7 @@ struct ExportHandler: RouteHandler {
         let rows = try await exports.offThread {
             try await DownloadCheck(reader).auditDownload(of: file, in: job)
         }
-        let lines = ExportLines(base: call.fhirBase)
+        let lines = ExportLines(base: call.fhirBase, held: file.held ?? [])
         let body = ResponseBody(contentLength: lines.sizeBytes(of: file)) { writer in
             if let text = file.text { try await writer.write(ByteBuffer(string: text)) }
             var rest = rows[...]

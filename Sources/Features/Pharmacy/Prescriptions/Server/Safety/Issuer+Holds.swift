@@ -19,6 +19,7 @@ extension MedicationOrder {
 extension Issuer: MedicationGate {
     func held(_ orders: [VersionRow], _ reader: RecordReader) async throws -> Set<Identifier> {
         var (held, checks) = (Set<Identifier>(), [Identifier: RecordCheck]())
+        var copies = [VersionRow]()
         let (active, start) = (["active", "unknown"], ContinuousClock.now)
         for row in orders {
             // By the index, since most of a chart's prescriptions are over.
@@ -32,15 +33,25 @@ extension Issuer: MedicationGate {
                 })
             else { continue }
             do {
-                let isOpen =
-                    if let source = try await source(row.record) {
-                        try await isHeld(source, &checks)
-                    } else { try await isHeld(copy: row, reader) }
-                if isOpen { held.insert(row.record) }
+                guard let source = try await source(row.record) else {
+                    copies.append(row)
+                    continue
+                }
+                if try await isHeld(source, &checks) { held.insert(row.record) }
             } catch let error as NodeError where error.isOfOne(since: start) {
                 // Lists say themselves that a record cannot be read.
                 FailureLog.note("checking a prescription", error)
             }
+        }
+        let answers = try await custodianHolds.answers(for: copies, access)
+        for row in copies {
+            let isOpen =
+                if let answer = answers[row.record] { answer } else {
+                    await FailureLog.attempt("checking a prescription") {
+                        try await isHeld(copy: row, reader)
+                    } == true
+                }
+            if isOpen { held.insert(row.record) }
         }
         return held
     }
@@ -82,8 +93,8 @@ extension Issuer: MedicationGate {
         return reports.allSatisfy { !OpenAlerts($0, overridden: known).isEmpty }
     }
 
-    /// Only the dose itself counts for another member's prescription: an override that quotes other
-    /// records may not have been shared.
+    /// For a custodian that does not answer. Only the dose itself counts: an override that quotes
+    /// other records may not have been shared.
     private func isHeld(copy row: VersionRow, _ reader: RecordReader) async throws -> Bool {
         let issues = IndexQuery(
             type: AlertOverride.type,

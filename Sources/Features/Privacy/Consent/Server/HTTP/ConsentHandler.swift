@@ -83,7 +83,8 @@ struct ConsentHandler: RouteHandler {
         let patient = try reader.lookup.named(subject, type: "Patient")
         let all = try await node.access.consents.all(of: subject, for: caller.person, as: reader)
         var consents = all.map {
-            ConsentDocument.resource($0.draft, subject: $0.reference, stamped: ($0.id, $0.basis))
+            ConsentDocument.resource(
+                $0.draft, subject: $0.reference, stamped: ($0.id, $0.basis), isVoid: $0.isVoid)
         }
         consents += try await node.access.foreignConsents(of: patient, for: reader)
             .map { try $0.resource(subject: patient.reference) }
