@@ -177,7 +177,10 @@ let features = [
         .privacy, "Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
     Feature(
         .care, "Care",
-        uses: ["Directory", "Formulary", "Orders", "PatientIdentity", "Terminology"],
+        uses: [
+            "Directory", "Formulary", "Insurance", "Orders", "PatientIdentity", "Portal",
+            "Prescriptions", "Terminology",
+        ],
         [.assets, .tests],
         settings: unoptimised),
     Feature(

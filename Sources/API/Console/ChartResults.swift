@@ -91,6 +91,10 @@ struct ChartResults {
             .codes("code", Self.signs.flatMap(\.self), negated: true), valid
         ).values
         let nowMs = Int64(clamping: reader.records.clock())
+        // The banner has the BMI of a newer weight.
+        let weighedMs = values.filter { PatientBanner.weightCodes.contains($0.test) }.map(\.timeMs)
+            .max()
+        values.removeAll { $0.test == "39156-5" && $0.timeMs < weighedMs ?? .min }
         var seen = Set<String>()
         for test in values.map(\.test) where seen.insert(test).inserted {
             let series = values.filter { $0.test == test }.sorted { $0.timeMs > $1.timeMs }

@@ -14,7 +14,7 @@ import LedgerRuntime
 import RecordStore
 import SignIn
 
-/// GET /patients/{id}: the banner, dangers, summary and results, then the frame of the timeline.
+/// GET /patients/{id}: the banner and dangers, then the tabs.
 extension ConsoleHandler {
     func patientPage() async throws -> Response {
         try requireNoQuery()
@@ -37,6 +37,7 @@ extension ConsoleHandler {
         let notes = try notes(on: stored, person, own: own, members)
         let menu = try await ActionMenu(for: main, context)
         let sections = try await handlers.content(.patient(main), call)
+        let layout = try await layout(for: main)
         let missing = try await located
         let banner = try await PatientBanner(stored, missing: missing, reader)
         let view = SummaryView(try await summary, missing: missing, members)
@@ -56,16 +57,43 @@ extension ConsoleHandler {
                     view.writeConflicts(to: &html)
                     PatientPage.missing(
                         &html, missing, patient: (own ?? main.row).fhirID, isOwn: own != nil)
-                    view.write(to: &html)
-                    results.table.write(to: &html)
+                    let summary = Tab("summary", localized("Summary")) { html in
+                        view.write(to: &html)
+                        for section in sections { section(&html) }
+                    }
+                    let timeline = Tab(
+                        "timeline", localized("Timeline"), content: PatientPage.timeline)
+                    html.tabs([summary] + tabs(of: results) + layout.tabs + [timeline])
                     if results.usesCatalogue, let label = resultSource?.interpreter.label {
                         html.paragraph(translated(label), style: "source")
                     }
-                    for section in sections { section(&html) }
-                    PatientPage.timeline(&html)
                 }
+                for panel in layout.sidePanels { panel(&html) }
                 PatientPage.panel(&html)
             })
+    }
+
+    private func tabs(of results: ChartResults) -> [Tab] {
+        results.table.values.isEmpty
+            ? [] : [Tab("results", localized("Results")) { results.table.write(to: &$0) }]
+    }
+
+    private func layout(for patient: StoredVersion) async throws -> ChartLayout {
+        var all = ChartLayout()
+        for feature in node.features.all((any ChartContributor.Type).self) {
+            do {
+                let layout = try await feature.layout(for: patient, context)
+                all.tabs += layout.tabs
+                all.sidePanels += layout.sidePanels
+            } catch let error as NodeError where [.damaged, .unavailable].contains(error.code) {
+                all.sidePanels.append {
+                    $0.paragraph(
+                        localized("Part of this page is missing: \(error.message)."), style: "alert"
+                    )
+                }
+            }
+        }
+        return all
     }
 
     private var resultSource: (any ResultSource)? { services.all((any ResultSource).self).first }

@@ -38,6 +38,23 @@ package protocol ChartContributor: Feature {
     /// What the caller can do for a Patient, which may be a copy.
     static func actions(for patient: StoredVersion, _ context: RouteContext) async throws
         -> [PatientAction]
+    /// Its tabs, and what stands beside the chart.
+    static func layout(for patient: StoredVersion, _ context: RouteContext) async throws
+        -> ChartLayout
+}
+
+extension ChartContributor {
+    package static func layout(for patient: StoredVersion, _ context: RouteContext) async throws
+        -> ChartLayout
+    { ChartLayout() }
+}
+
+/// What a feature adds to the frame of a chart.
+package struct ChartLayout {
+    package var tabs: [Tab] = []
+    package var sidePanels: [PageSection] = []
+
+    package init() {}
 }
 
 extension RouteHandler {

@@ -1,4 +1,5 @@
 import Contracts
+import Crypto
 import FeatureKit
 package import HTTPKit
 package import HTTPTypes
@@ -34,6 +35,8 @@ package struct ConsolePage {
     package var nowMs: UInt64?
     /// The newest block's time; the ledger refuses intents dated long before it.
     var ledgerMs: UInt64 = 0
+    /// Encrypts what the caller has typed and not saved, in the browser's tab.
+    var draftKey: String?
     var links: [PageLink] = []
     /// Of this page, to mark it in the navigation bar.
     var path = ""
@@ -119,6 +122,7 @@ package struct ConsolePage {
         if let guardToken {
             html.void("meta", [("name", "guard"), ("content", guardToken)])
         }
+        if let draftKey { html.void("meta", [("name", "draft-key"), ("content", draftKey)]) }
         if let nowMs { html.void("meta", [("name", "now"), ("content", "\(nowMs)")]) }
         // Only where the ordering node's clock was ahead.
         if let nowMs, ledgerMs > nowMs {
@@ -295,6 +299,13 @@ extension RouteHandler {
             hasDoubtedKey: keys.contains { node.passkeys.isDoubted($0.id) }, nowMs: nowMs,
             ledgerMs: node.engine.head.tip.timeMs)
         (page.links, page.path) = (handlers.navigation(for: call.caller), call.path)
+        page.draftKey = call.session.map { session in
+            let label = Array("console-drafts/\(session.person)".utf8)
+            return Hex.encode(
+                Array(
+                    HMAC<SHA256>.authenticationCode(
+                        for: label, using: node.identity.keys.storageRoot)))
+        }
         switch kind {
         case "patient": break  // The chart writes the banner as its heading.
         case "access", "consents": page.banner = await nameBanner()

@@ -82,9 +82,7 @@ extension HTML {
                     html.element("a", link) { html in
                         html.element("strong", item.title)
                         html.element("span", [("class", "quiet")], item.detail)
-                        guard let badge = item.badge else { return }
-                        let style = item.isUrgent ? "badge urgent" : "badge"
-                        html.element("span", [("class", style)], badge)
+                        if let badge = item.badge { html.status(badge, isUrgent: item.isUrgent) }
                     }
                 }
             }

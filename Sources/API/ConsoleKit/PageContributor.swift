@@ -23,7 +23,7 @@ package enum ContentSlot: Sendable {
     case home
     /// The administrative buttons in a patient's menu. A `ChartContributor` adds clinical ones.
     case patientActions(patient: StoredVersion)
-    /// On a patient's page, between the summary and the timeline.
+    /// On a patient's page, below the summary.
     case patient(StoredVersion)
     /// In the panel of a record, on the page of the Patient with this FHIR id.
     case record(StoredVersion, patient: String)

@@ -20,6 +20,8 @@ package struct PatientBanner {
     private let today: String
     private var death: String?
     private var weight = (value: String?.none, note: localized("Not recorded"))
+    /// Computed, so that it follows each new or corrected weight.
+    private var bodyMassIndex: Double?
     private var allergies: [String] = []
     /// Recorded statements such as "No known drug allergy".
     private var denials: [String] = []
@@ -124,6 +126,15 @@ package struct PatientBanner {
         for stored in versions {
             let reading = Reading(resource: try stored.parsed())
             guard let value = reading.finding else { continue }
+            let heights = try reader.compartment(record).latest(
+                types: ["Observation"], where: [.codes("code", BodySize.heightCodes), filters[1]],
+                atMost: 1)
+            if let height = try await reader.readable(heights.rows).versions.first.flatMap({
+                try BodySize($0.parsed())
+            }) {
+                bodyMassIndex = BodySize(reading.resource)?.bodyMassIndex(
+                    height: height, born: patient["birthDate"]?.string)
+            }
             let date = reading.time.start.map { Local.date(String($0.prefix(10))) }
             let meaning = reader.access.services.all((any ResultSource).self).first?.interpreter
                 .interpret(reading.resource, patient: patient)
@@ -155,6 +166,9 @@ package struct PatientBanner {
                 html.element("dt", localized("Weight"))
                 if let value = weight.value { html.element("dd", [("class", "figure")], value) }
                 html.element("dd", weight.note)
+                if let bodyMassIndex {
+                    html.element("dd", translatedTerm("BMI") + " \(bodyMassIndex)")
+                }
             }
             html.element("dl") { html in
                 html.element("dt", localized("Allergies"))

@@ -22,7 +22,7 @@ struct DemoPeople {
     /// What to try as each person, by label.
     private static let suggestions = [
         "patient": "Read a result, request a refill, then withdraw your consent to the hospital.",
-        "doctor": "Open Maren Castellanos, compare her allergy statements and order an HbA1c.",
+        "doctor": "Call in the next patient, then compare Maren Castellanos's allergy statements.",
         "clinic-doctor": "Acknowledge Tobias Wrenfield's result once the laboratory has sent it.",
         "nurse": "Answer Maren's message, and invite Rafael Soto under Online access.",
         "clerk": "Decide which look-alike registrations are the same person. One is a twin.",

@@ -37,6 +37,7 @@ struct DemoStory {
         try await layout.step("break-glass", breakGlass)
         try await layout.step("questionnaire", askQuestionnaire)
         try await layout.step("message", writeToCareTeam)
+        try await layout.step("clinic-day", DemoDay(layout: layout, start: .now).setUp)
         try await layout.step("proposal", propose)
         guard layout.isFinished("clinic-account") else { return }
         try await layout.step("consent") { try await giveConsent(to: "\(hospital)") }

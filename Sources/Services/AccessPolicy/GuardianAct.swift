@@ -6,6 +6,7 @@ import RecordStore
 /// What a guardian does in a patient's name, other than consents, which the ledger shows.
 package enum GuardianAct: String, CaseIterable, Sendable {
     case correction, erasure, insurance, message, questionnaire, release, research, travel
+    case appointment
 
     /// Stands as the basis of its audit event.
     fileprivate var mark: Digest { .sha256(Array("guardian-act/\(rawValue)".utf8)) }

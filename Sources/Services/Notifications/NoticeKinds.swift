@@ -67,6 +67,7 @@ extension Notice.Kind {
             case .erasure: "A guardian requested an erasure for you"
             case .insurance: "A guardian dealt with your insurance"
             case .message: "A guardian wrote to your care team"
+            case .appointment: "A guardian booked or cancelled an appointment for you"
             case .questionnaire: "A guardian answered or declined a questionnaire for you"
             case .release: "A guardian decided on the release of a record for you"
             case .research: "A guardian made a research choice for you"

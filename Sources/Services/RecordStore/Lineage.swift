@@ -22,6 +22,7 @@ package struct Lineage: Sendable {
     private static let table: [String: (parameter: String, relation: Relation)] = [
         "DetectedIssue": ("implicated", .quotes), "MedicationStatement": ("identifier", .quotes),
         "Observation": ("derived-from", .derives), "MedicationDispense": ("prescription", .fulfils),
+        "MedicationAdministration": ("request", .fulfils),
     ]
 
     let index: RecordIndex

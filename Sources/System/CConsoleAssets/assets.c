@@ -14,6 +14,9 @@ static const unsigned char cairn_svg[] = {
 static const unsigned char console_css[] = {
 #embed "../../API/ConsoleAssets/Assets/console.css"
 };
+static const unsigned char drafts_js[] = {
+#embed "../../API/ConsoleAssets/Assets/drafts.js"
+};
 static const unsigned char ecg_js[] = {
 #embed "../../API/ConsoleAssets/Assets/ecg.js"
 };
@@ -50,6 +53,9 @@ static const unsigned char sign_js[] = {
 static const unsigned char stamp_js[] = {
 #embed "../../API/ConsoleAssets/Assets/stamp.js"
 };
+static const unsigned char tabs_js[] = {
+#embed "../../API/ConsoleAssets/Assets/tabs.js"
+};
 static const unsigned char timeline_js[] = {
 #embed "../../API/ConsoleAssets/Assets/timeline.js"
 };
@@ -68,6 +74,7 @@ static const cairn_asset assets[] = {
     {"browserkey.js", SCRIPT, BYTES(browserkey_js)},
     {"cairn.svg", "image/svg+xml", BYTES(cairn_svg)},
     {"console.css", "text/css; charset=utf-8", BYTES(console_css)},
+    {"drafts.js", SCRIPT, BYTES(drafts_js)},
     {"ecg.js", SCRIPT, BYTES(ecg_js)},
     {"elements.js", SCRIPT, BYTES(elements_js)},
     {"forms.js", SCRIPT, BYTES(forms_js)},
@@ -80,6 +87,7 @@ static const cairn_asset assets[] = {
     {"shell.js", SCRIPT, BYTES(shell_js)},
     {"sign.js", SCRIPT, BYTES(sign_js)},
     {"stamp.js", SCRIPT, BYTES(stamp_js)},
+    {"tabs.js", SCRIPT, BYTES(tabs_js)},
     {"timeline.js", SCRIPT, BYTES(timeline_js)},
     {"verify.js", SCRIPT, BYTES(verify_js)},
     {"wire.js", SCRIPT, BYTES(wire_js)},

@@ -3,11 +3,27 @@ extension PermissionTests {
     static let careRoutes: [(route: String, who: String)] =
         careForms.flatMap { path, who in [("GET \(path)", who), ("POST \(path)", who)] } + [
             ("POST /care/requests/{id}/close", "D"), ("GET /care/requests", "D"),
-            ("GET /care/schedule", "DNc"),
+            ("GET /care/schedule", "DNc"), ("GET /care/book", "DNc"), ("GET /care/queue", "DNc"),
+            ("GET /care/invoices", "DNc"),
+            ("POST /care/sessions/{id}", "DNc"), ("POST /care/appointments/{id}/check-in", "DNc"),
+            ("POST /care/visits/{id}/start", "D"),
+            ("POST /care/visits/{id}/draft", "D"), ("POST /care/visits/{id}/consultation", "D"),
+            ("GET /care/visits/{id}/summary", "DN"),
+            ("GET /care/documents/{id}", "DN"), ("GET /care/patients/{id}/prevention", "DN"),
+            ("GET /care/ward", "DN"),
+            ("POST /patients/{id}/appointments/{appointment}", "G"),
         ]
 
     private static let careForms: [(String, String)] = [
-        ("/care/register", "DNc"),
+        ("/care/register", "DNc"), ("/care/sessions", "DNc"), ("/care/prices", "DNc"),
+        ("/care/invoices/{id}", "DNc"),
+        ("/care/patients/{id}/move", "DNc"), ("/care/patients/{id}/details", "DNc"),
+        ("/care/patients/{id}/invoice", "DNc"), ("/care/no-shows/{id}", "DNc"),
+        ("/care/beds", "DN"), ("/care/patients/{id}/bed", "DN"),
+        ("/care/patients/{id}/round", "DN"), ("/care/stays/{id}", "DN"),
+        ("/care/recalls", "DN"), ("/care/recalls/{id}", "DN"), ("/care/vaccine-schedule", "D"),
+        ("/care/patients/{id}/certificate", "D"),
+        ("/patients/{id}/appointments", "G"), ("/patients/{id}/new-message", "DN"),
         ("/care/patients/{id}/appointment", "DNc"), ("/care/appointments/{id}", "DNc"),
         ("/care/patients/{id}/visit", "DNc"), ("/care/visits/{id}", "DNc"),
         ("/care/patients/{id}/document", "DNc"), ("/care/patients/{id}/note", "DN"),

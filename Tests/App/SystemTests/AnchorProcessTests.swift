@@ -10,7 +10,7 @@ struct AnchorProcessTests {
         return try await ChildProcess(script, []).result(timeoutSeconds: 900).exit == 0
     }
 
-    @Test(.enabled("needs eth-tester", isPossible))
+    @Test(.soak, .enabled("needs eth-tester", isPossible))
     func aNodeAnchorsThroughKillsASilentEndpointAndARestore() async throws {
         let script = CairnBinary.repository.appending(path: "Tests/Interop/anchor_walk.py").path
         let arguments = ["python3", script, try CairnBinary.path()] + (Soak.isOn ? ["--long"] : [])

@@ -55,7 +55,7 @@ import Testing
         ["vault-share"], ["vault-erase"], ["receipts"], ["decision"], ["timing"],
     ]
 
-    @Test(arguments: usual + (Soak.isOn ? soaked : []))
+    @Test(.soak, arguments: usual + (Soak.isOn ? soaked : []))
     func everyNameGivesAFigureAndItsBound(_ arguments: [String]) async throws {
         // Preparing one second's load can take 15 s of CPU, and eight tests share the cores.
         let result = try await CairnBinary.run(

@@ -141,7 +141,7 @@ struct CommandBackupTests {
         #expect(left == [])
     }
 
-    @Test func whatWasAlteredOrDoesNotBelongTogetherIsRefused() async throws {
+    @Test(.soak) func whatWasAlteredOrDoesNotBelongTogetherIsRefused() async throws {
         let node = try await StoppedNode.make(seed: 66, kinds: [.create])
         let folder = node.folder
         #expect(try await backup(node.data, folder).result(timeoutSeconds: 60).exit == 0)

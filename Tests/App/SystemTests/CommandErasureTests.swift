@@ -138,7 +138,7 @@ struct CommandErasureTests {
     }
 
     /// Killed at each place of an erasure in turn; the next start goes on.
-    @Test func anErasureThatIsCutOffIsGoneOnWith() async throws {
+    @Test(.soak) func anErasureThatIsCutOffIsGoneOnWith() async throws {
         let bench = try await ErasureBench.start("erase-crash")
         let ids = try await bench.patients(["Okafor", "Lindqvist"])
         let data = bench.data

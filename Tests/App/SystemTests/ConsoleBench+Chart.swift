@@ -43,6 +43,7 @@ extension ConsoleBench {
         _ = try await bench.client.send(
             "POST", "/fhir", JSONSerialization.data(withJSONObject: bundle))
         try await browser.open(page)
+        try await browser.showTimeline()
         try await desk.see("219 records")
         #expect(try await browser.number("document.querySelectorAll('#actions > a').length") == 3)
         try await browser.run("document.querySelector('.menu summary').click()")

@@ -45,3 +45,12 @@ struct ConsoleDesk {
         #expect(try await browser.number("document.querySelectorAll('#main u').length") == 0)
     }
 }
+
+extension Browser {
+    /// Opens that tab of a chart, and waits until it is drawn.
+    func showTimeline() async throws {
+        try await wait("document.querySelector('#list li')")
+        try await run("document.getElementById('tab-timeline').click()")
+        try await run("for (const _ of [1, 2, 3]) await new Promise(requestAnimationFrame)")
+    }
+}

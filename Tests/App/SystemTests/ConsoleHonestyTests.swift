@@ -62,7 +62,7 @@ struct ConsoleHonestyTests {
         }
         let browser = try await console.browser(width: 1_280)
         try await browser.open(console.page)
-        try await browser.wait("document.querySelector('#list li')")
+        try await browser.showTimeline()
         let lines = try await browser.text(
             """
             [...document.querySelectorAll('#list a')]

@@ -43,7 +43,8 @@ struct ConsoleProofTests {
         ("header", "{ const h = proof.message(6).bytes(1); h[h.length - 1] ^= 1; }", "Block"),
         (
             "cosignature",
-            "{ const i = at(lines[4]) + wire.utf8(lines[4]).length - 12; note[i] = note[i] === 65 ? 66 : 65; }",
+            "{ const i = at(lines[4]) + wire.utf8(lines[4]).length - 12; note[i] = note[i] "
+                + "=== 65 ? 66 : 65; }",
             "Cosignatures"
         ),
         ("genesis", "proof.bytes(2)[60] ^= 1;", "Network"),
@@ -64,7 +65,8 @@ struct ConsoleProofTests {
             let verdict = try await console.verdict(browser)
             #expect(verdict.hasPrefix("Verification failed: "), "\(what): \(verdict)")
             let red = try await browser.text(
-                "[...document.querySelectorAll('.steps .bad .name')].map((n) => n.textContent).join()"
+                "[...document.querySelectorAll('.steps .bad .name')].map((n) => "
+                    + "n.textContent).join()"
             )
             #expect(red.split(separator: ",").contains(Substring(name)), "\(what): \(red)")
             if what == "cosignature" || what == "content" || what == "submission" {
@@ -263,7 +265,7 @@ struct ConsoleProofTests {
         let console = try await ConsoleBench.start("shown")
         let browser = try await console.browser(width: 1_280)
         try await browser.open(console.page)
-        try await browser.wait("document.querySelector('#list li')")
+        try await browser.showTimeline()
         try await browser.run(
             """
             const real = window.fetch;
@@ -298,7 +300,7 @@ struct ConsoleProofTests {
         #expect(stored.status == 201, "\(stored)")
         let browser = try await console.browser(width: 1_280)
         try await browser.open(console.page)
-        try await browser.wait("document.querySelector('#list li')")
+        try await browser.showTimeline()
         let list = try await browser.text("document.querySelector('#list').innerText")
         #expect(list.contains("<20 copies/mL"), "\(list)")
         let figures = try await browser.text(
@@ -368,11 +370,12 @@ struct ConsoleProofTests {
                 try await browser.text("document.querySelector('#panel').innerText").contains(
                     "<img"))
             let struck = try await browser.text(
-                "String(window.struck) + document.querySelectorAll('img[src=x], main script, aside script').length"
+                "String(window.struck) + document.querySelectorAll('img[src=x], main "
+                    + "script, aside script').length"
             )
             #expect(struck == "undefined0", "\(reference)")
         }
-        let page = try await browser.text("document.querySelector('main').innerText")
+        let page = try await browser.text("document.querySelector('main').textContent")
         #expect(page.components(separatedBy: "<img src=x").count > 5)
         let complaints = try await browser.complaints()
         #expect(complaints == [])

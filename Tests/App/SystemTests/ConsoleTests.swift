@@ -27,6 +27,7 @@ struct ConsoleTests {
             #expect(summary.contains(word), "\(summary)")
         }
         // The timeline draws the weights.
+        try await browser.showTimeline()
         #expect(
             try await browser.text("document.querySelector('.lane.chart canvas').ariaLabel")
                 .hasPrefix("Body weight: 10 values"))
@@ -52,7 +53,8 @@ struct ConsoleTests {
     private static func signal(_ console: ConsoleBench, _ browser: Browser) async throws {
         try await console.show("DocumentReference/\(console.signal)", browser)
         try await browser.run(
-            "[...document.querySelectorAll('#panel button')].find((b) => /signal/.test(b.textContent)).click()"
+            "[...document.querySelectorAll('#panel button')].find((b) => "
+                + "/signal/.test(b.textContent)).click()"
         )
         try await browser.wait("document.querySelector('.ecg canvas')")
         let label = try await browser.text("document.querySelector('.ecg canvas').ariaLabel")
@@ -70,7 +72,8 @@ struct ConsoleTests {
         let address =
             "/patients/\(console.patient)/records/DocumentReference/\(console.report)/files/0"
         let head = try await browser.text(
-            "await fetch('\(address)?show=1').then((a) => a.headers.get('content-type') + ' ' + a.headers.get('content-disposition'))"
+            "await fetch('\(address)?show=1').then((a) => a.headers.get('content-type') + "
+                + "' ' + a.headers.get('content-disposition'))"
         )
         #expect(head == "application/pdf inline")
         let kept = try await browser.text(

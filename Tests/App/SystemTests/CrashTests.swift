@@ -7,7 +7,7 @@ import Testing
 struct CrashTests {
     /// Loads and writes while the server is killed and started again; nothing acknowledged is
     /// missing then, nothing is there twice, and the data verify.
-    @Test(.timeLimit(.minutes(30)))
+    @Test(.soak, .timeLimit(.minutes(30)))
     func nothingAcknowledgedIsLostAndNothingIsDoubled() async throws {
         for await item in Soak.cases(usual: 1, long: 100, seconds: 200) {
             var random = item.random

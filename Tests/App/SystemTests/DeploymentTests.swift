@@ -25,7 +25,7 @@ struct DeploymentTests {
         #expect(result.exit == 0, "\(result)")
     }
 
-    @Test(.enabled("needs etcd, and micromamba for Helm and Compose", isPossible))
+    @Test(.soak, .enabled("needs etcd, and micromamba for Helm and Compose", isPossible))
     func aNodeNamesEtcdsFaultsAndRecovers() async throws {
         let result = try await Self.check(try CairnBinary.path(), "etcd")
         #expect(result.exit == 0, "\(result)")

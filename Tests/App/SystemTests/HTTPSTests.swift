@@ -54,7 +54,7 @@ struct HTTPSTests {
         try await browser.wait("document.querySelector('#passkey')")
         try await browser.run("document.querySelector('#passkey').click()")
         try await browser.wait("document.querySelector('#make')")
-        #expect(try await browser.cookies().map { $0["secure"] as? Bool } == [true])
+        #expect(try await browser.cookies().map { $0["secure"] as? Bool } == [true, true])
         #expect(try await server.stop().exit == 0)
     }
 }

@@ -78,7 +78,7 @@ struct NetworkEscrowTests {
 
     /// The founder's node orders for all, and has the patient's records. It dies: there is neither
     /// custodian nor ledger, and the glass opens by what two others keep.
-    @Test func theGlassOpensWithoutWhoOrdersAndKeepsTheRecords() async throws {
+    @Test(.soak) func theGlassOpensWithoutWhoOrdersAndKeepsTheRecords() async throws {
         let network = try await Network.pair()
         let laboratory = try await network.partner("Laboratory")
         try await network.nameCareProviders("Laboratory")

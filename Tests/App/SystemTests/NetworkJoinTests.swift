@@ -121,7 +121,7 @@ struct NetworkJoinTests {
     }
 
     /// The hospital's machine moves: the clinic is told where, and keeps it.
-    @Test func aFollowerIsToldTheNewAddressOfTheNodeThatItFollows() async throws {
+    @Test(.soak) func aFollowerIsToldTheNewAddressOfTheNodeThatItFollows() async throws {
         let network = try await Network.pair()
         try await network.agree()
         _ = try await network.hospital.stop()

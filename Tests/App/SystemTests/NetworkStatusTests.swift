@@ -8,7 +8,7 @@ struct NetworkStatusTests {
     /// A name that a page or a spreadsheet would take for more than text.
     private static let oddName = #"=1+1,"<b>"#
 
-    @Test(.enabled(if: EtcdNetwork.isPossible, "etcd is not installed"))
+    @Test(.soak, .enabled(if: EtcdNetwork.isPossible, "etcd is not installed"))
     func membersOnEtcdReportAndShareWithoutTheFounder() async throws {
         let network = try await EtcdNetwork(etcdCount: 1)
         let servers = try network.members.map { try $0.server() }

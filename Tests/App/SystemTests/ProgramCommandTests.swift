@@ -18,7 +18,7 @@ struct ProgramCommandTests {
         }
         """
 
-    @Test func fromTheVoteToAnUpgrade() async throws {
+    @Test(.soak) func fromTheVoteToAnUpgrade() async throws {
         let project = try await ProgramProject("c")
         try await project.build()
         let network = try await Network.pair()

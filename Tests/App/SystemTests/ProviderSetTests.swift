@@ -21,7 +21,7 @@ struct ProviderSetTests {
 
     /// Three folders and three buckets: one of each is lost or lies, and records open; who lies is
     /// named in log and metrics.
-    @Test(.enabled(if: S3Service.isThere, Comment(rawValue: S3Service.absence)))
+    @Test(.soak, .enabled(if: S3Service.isThere, Comment(rawValue: S3Service.absence)))
     func aNodeLivesOnFoldersAndBuckets() async throws {
         let service = try S3Service.shared.get()
         let start = "node-\(UUID().uuidString)"

@@ -6,7 +6,7 @@ import Testing
 struct ReleaseTests {
     private static let report = Data("the test was positive\n".utf8)
 
-    @Test func allFourMustAgreeAndOneRefusalEndsIt() async throws {
+    @Test(.soak) func allFourMustAgreeAndOneRefusalEndsIt() async throws {
         let network = try await Network.pair()
         let (hospital, clinic) = (network.hospital, try network.second())
         func path(_ name: String) -> String { "\(network.folder.path)/\(name)" }

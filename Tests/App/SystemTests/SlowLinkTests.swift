@@ -41,7 +41,7 @@ struct SlowLinkTests {
         try await network.agree()
     }
 
-    @Test(.enabled(if: EtcdNetwork.isPossible, "etcd is not installed"))
+    @Test(.soak, .enabled(if: EtcdNetwork.isPossible, "etcd is not installed"))
     func aNodeReachesEtcdThroughAnyPeerAndTakesPartInARecovery() async throws {
         var relay: Relay?
         let network = try await EtcdNetwork(etcdCount: 1) { index, settings, _ in

@@ -45,7 +45,7 @@ import Testing
     }
 
     /// A seal that was begun survives the end of its node, however it ends.
-    @Test(arguments: Soak.isOn ? [true, false] : [true])
+    @Test(.soak, arguments: Soak.isOn ? [true, false] : [true])
     func aBegunSealSurvivesItsNode(isKilled: Bool) async throws {
         let folder = try TempFolder("seal")
         let data = folder.path + "/data"

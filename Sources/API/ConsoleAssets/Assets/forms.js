@@ -1,6 +1,7 @@
 // Submits forms with the session's CSRF token. What was typed stays on the page until it is saved.
 
 import { failure } from "./ask.js";
+import { forget, restore } from "./drafts.js";
 import { localized } from "./localized.js";
 
 const guard = document.querySelector("meta[name=guard]")?.content ?? "";
@@ -48,9 +49,11 @@ async function body(form) {
 }
 
 /** Shows the page that came back. Chosen files stay chosen. */
-function replacePage(text) {
+function replacePage(text, form) {
   const page = new DOMParser().parseFromString(text, "text/html");
-  const [main, next] = [document, page].map((one) => one.getElementById("main"));
+  const side = form.closest(".side")?.id;
+  const [main, next] = [document, page].map((one) => one.getElementById(side ?? "main"));
+  if (!next) throw new Error(page.getElementById("main").textContent);
   for (const name of ["lang", "dir"]) main[name] = page.documentElement[name];
   const files = [...main.querySelectorAll("input[type=file]")];
   main.replaceChildren(...next.childNodes);
@@ -61,7 +64,8 @@ function replacePage(text) {
   // A browser does not run scripts that DOMParser has read.
   for (const { src } of main.querySelectorAll("script[src]")) import(src);
   enhanceFields();
-  (main.querySelector(".alert") ?? main).focus();
+  main.dispatchEvent(new Event("replaced"));
+  (main.querySelector(".alert[tabindex]") ?? main).focus();
 }
 
 function go(place) {
@@ -71,14 +75,20 @@ function go(place) {
   if (isSamePage && next.hash) location.reload();
 }
 
-async function submit(form) {
-  const options = { method: "POST", headers: { "x-cairn-guard": guard }, body: await body(form) };
-  const answer = await fetch(form.getAttribute("action"), options).catch(() => {
+/** Posts a form's values. */
+export const send = async (form, action = form.getAttribute("action")) =>
+  fetch(action, { method: "POST", headers: { "x-cairn-guard": guard }, body: await body(form) }).catch(() => {
     throw new Error(localized("The node is not responding. Check the connection, then try again."));
   });
+
+async function submit(form) {
+  await form.beforeSending?.();
+  const answer = await send(form);
+  // A page about a patient may be the first of two steps.
+  if (answer.status === 204 || (answer.ok && !document.querySelector(".banner"))) forget(form);
   if (answer.status === 204) return go(answer.headers.get("location"));
-  if (answer.headers.get("content-type")?.startsWith("text/html")) return replacePage(await answer.text());
-  if (answer.status === 401) throw new Error(localized("Your session has ended. Copy what you typed, then reload this page to log in."));
+  if (answer.headers.get("content-type")?.startsWith("text/html")) return replacePage(await answer.text(), form);
+  if (answer.status === 401) throw new Error(localized("Your session has ended. Reload this page and log in: this tab keeps what you typed."));
   throw await failure(answer);
 }
 
@@ -92,7 +102,7 @@ document.addEventListener("submit", async (event) => {
     await submit(form);
   } catch (error) {
     const alert = Object.assign(document.createElement("p"), { className: "alert", role: "alert", tabIndex: -1, textContent: error.message });
-    form.querySelector(".alert")?.remove();
+    form.querySelector(":scope > .alert")?.remove();
     form.prepend(alert);
     alert.focus();
   } finally {
@@ -101,3 +111,4 @@ document.addEventListener("submit", async (event) => {
 });
 
 enhanceFields();
+document.querySelectorAll(".form[data-form]").forEach(restore);

@@ -32,3 +32,6 @@ document.getElementById("languages")?.addEventListener("click", ({ target }) => 
   document.cookie = `cairn-language=${target.value}; path=/; max-age=31536000; samesite=lax`;
   location.reload();
 });
+
+// The node has no time zone, and a calendar needs one.
+document.cookie = `cairn-zone=${Intl.DateTimeFormat().resolvedOptions().timeZone}; path=/; samesite=lax${location.protocol === "https:" ? "; secure" : ""}`;

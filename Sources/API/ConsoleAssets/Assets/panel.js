@@ -21,6 +21,8 @@ const time = (ms) => new Date(ms).toLocaleString(locale, { dateStyle: "medium", 
 const step = (name) => titles[name] ?? name;
 const silent = new Set(["resourceType", "id", "meta", "text", "contained", "implicitRules", "language"]);
 
+const technical = new Set(["identifier", "masterIdentifier", "content", "presentedForm", "context", "class", "intent", "requisition"]);
+
 export class Panel {
   constructor(root, patient, marked) {
     Object.assign(this, { root, patient, marked });
@@ -74,14 +76,14 @@ export class Panel {
   render() {
     const { title, resource, transaction, versions, files, source, sections, dosage } = this.record;
     const newest = versions[0];
-    const fields = make("dl");
+    const [fields, details] = [make("dl"), make("dl")];
     for (const [key, value] of Object.entries(resource)) {
       if (silent.has(key) || key.startsWith("_")) continue;
       const isSubject = ["subject", "patient"].includes(key) && value?.reference?.startsWith("Patient/");
       if (isSubject || value?.reference === `Patient/${this.patient}`) continue;
       const lines = dosage && key.startsWith("dosage") ? [dosage] : say(value).map(translatedTerm);
       if (!lines.length) continue;
-      fields.append(make("dt", {}, label(key)),
+      (technical.has(key) ? details : fields).append(make("dt", {}, label(key)),
         make("dd", {}, ...lines.map((line) => make("p", {}, this.named(line)))));
     }
     const stored = make("p", { class: "when" }, localized("{0}, version {1}, stored {2} at {3}", words(resource.resourceType), newest.version, time(newest.timeMs), source));
@@ -90,9 +92,9 @@ export class Panel {
     // What features add is markup from the node, which has escaped the text in it.
     const added = document.createRange().createContextualFragment(sections);
     this.check = make("div");
-    this.root.replaceChildren(
-      this.top(title), stored, fields, this.files, added,
+    this.details = make("details", {}, make("summary", {}, localized("Details and proof")), details,
       make("h3", {}, localized("Proof")), ...this.proof(transaction, newest), this.history(versions), this.raw(resource));
+    this.root.replaceChildren(this.top(title), ...added.querySelectorAll(".note"), fields, this.files, added, stored, this.details);
   }
 
   proof(transaction, newest) {
@@ -195,7 +197,7 @@ export class Panel {
 
   async verify() {
     if (this.root.hidden || !this.record?.transaction || this.running) return;
-    this.running = true;
+    this.running = this.details.open = true;
     const { reference, record } = this;
     const { version } = record.versions[0];
     const list = make("ol", { class: "steps", "aria-label": localized("Checks") });

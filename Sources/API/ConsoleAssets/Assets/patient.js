@@ -5,6 +5,7 @@ import { ask } from "./ask.js";
 import { isolated, localized, localizedPlural, translatedTerm } from "./localized.js";
 import { typing } from "./shell.js";
 import { Timeline, date, unit } from "./timeline.js";
+import { showTab } from "./tabs.js";
 import { Panel } from "./panel.js";
 
 const patient = document.querySelector("[data-patient]").dataset.patient;
@@ -149,6 +150,7 @@ document.addEventListener("keydown", (event) => {
   }
   if (event.key === "v") panel.verify();
   if (event.key === "j" || event.key === "k") {
+    showTab("tab-timeline");
     const links = [...list.querySelectorAll("a")];
     const here = links.findIndex((link) => link.classList.contains("here"));
     const at = Math.max(0, here + (event.key === "j" ? 1 : -1));

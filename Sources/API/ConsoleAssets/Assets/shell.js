@@ -98,6 +98,7 @@ async function leave() {
     .catch(() => null);
   // With 401 it had ended before.
   if (answer?.ok || answer?.status === 401) {
+    sessionStorage.clear();
     others.postMessage(null);
     location.replace("/");
     return;
@@ -119,6 +120,7 @@ document.addEventListener("click", (event) => {
   const isMeant = !event.isTrusted || event.timeStamp - inFront > 1_000;
   if (act === "deny" || (act === "allow" && isMeant)) answerApplication(act);
   if (act === "leave") leave();
+  if (act === "print") print();
 });
 
 /** Takes what somebody said to an application that asked to be let in back to it. */
@@ -207,7 +209,8 @@ function showLocalTimes(main) {
 for (const main of document.querySelectorAll("main")) {
   showLocalTimes(main);
   // A form that comes back replaces the page's content.
-  new MutationObserver(() => showLocalTimes(main)).observe(main, { childList: true });
+  const observer = new MutationObserver(() => showLocalTimes(main));
+  for (const part of [main, ...main.querySelectorAll(".side, #queue")]) observer.observe(part, { childList: true });
 }
 const known = document.querySelector("#blocks tbody")?.dataset.blocks;
 if (known) for (const one of JSON.parse(known)) block(one);

@@ -57,6 +57,11 @@ package struct Field: Sendable {
         (self.isRequired, self.hint, self.initial) = (isRequired, hint, initial)
     }
 
+    /// The same field in one of several rows.
+    package func prefixed(_ prefix: String) -> Field {
+        Field(prefix + name, label, kind, isRequired: isRequired, hint: hint, initial: initial)
+    }
+
     /// What is wrong with the values that were sent for it, as a sentence.
     package func problem(with values: [String]) -> String? {
         guard let value = values.first else {

@@ -22,9 +22,10 @@ package struct FormValues: Sendable {
     /// The hidden field that identifies one instance of a form.
     static let keyName = "form-key"
 
-    private var values: [String: [String]] = [:]
+    package private(set) var values: [String: [String]] = [:]
 
-    init(initial fields: [Field]) {
+    /// What a new form shows.
+    package init(initial fields: [Field]) {
         for field in fields where !field.initial.isEmpty { values[field.name] = [field.initial] }
     }
 
@@ -72,6 +73,14 @@ package struct FormValues: Sendable {
             }
         }
         return FormValues(values)
+    }
+
+    /// The values of `Field.prefixed` fields, under their own names.
+    package func within(_ prefix: String) -> FormValues {
+        let own = values.filter { $0.key.hasPrefix(prefix) }.map {
+            (String($0.dropFirst(prefix.count)), $1)
+        }
+        return FormValues(Dictionary(own) { $1 })
     }
 
     /// The value of a field.
@@ -126,6 +135,11 @@ package struct FormError: Error {
 }
 
 extension FormError {
+    /// The same for a `Field.prefixed` field.
+    package func prefixed(_ prefix: String) -> FormError {
+        FormError(field.map { prefix + $0 }, message)
+    }
+
     /// Its message, for a response that is no form.
     package var sentence: String { message }
 

@@ -219,3 +219,50 @@ package struct Dosage: Sendable {
         ])
     }
 }
+
+extension Dosage {
+    /// Abbreviations for what `text` spells out.
+    private static let abbreviations: [Substring: Substring] = [
+        "po": "by mouth", "orally": "by mouth", "sl": "under the tongue", "sc": "subcutaneously",
+        "im": "intramuscularly", "iv": "intravenously", "pr": "rectally", "prn": "as needed",
+        "bid": "twice a day", "bd": "twice a day", "tid": "3 times a day", "tds": "3 times a day",
+        "qid": "4 times a day", "qds": "4 times a day", "q4h": "every 4 hours",
+        "q6h": "every 6 hours",
+        "q8h": "every 8 hours", "q12h": "every 12 hours", "daily": "a day", "weekly": "a week",
+        "three": "3", "four": "4", "mcg": "microgram", "tab": "tablet", "tabs": "tablet",
+        "x": "for",
+    ]
+
+    /// Reads "500 mg po tid for 7 days; with food". Unless each word before the semicolon is
+    /// understood, the whole line stays as it was typed.
+    package init(line: String) {
+        directions = line
+        let halves = line.split(separator: ";", maxSplits: 1)
+        let words = (halves.first ?? "").lowercased().replacing(", ", with: " ").split(
+            separator: " "
+        )
+        .map { Self.abbreviations[$0] ?? $0 }.joined(separator: " ")
+        let pattern =
+            /([0-9.]+) ?([a-z]+?)s? (.+?)( as needed)?(?: (?:for )?([0-9]{1,3}) ?(?:d|days?))?/
+        guard let parts = words.wholeMatch(of: pattern),
+            DecimalText.ambiguity(String(parts.1)) == nil
+        else { return }
+        let way = Self.routes.first { parts.3.hasPrefix($0.label + " ") }
+        let often = String(parts.3.dropFirst(way.map { $0.label.count + 1 } ?? 0))
+        // "3 g daily" may be a total of several doses, so "once" is never supplied.
+        guard let rule = Self.frequencies.first(where: { inEnglish($0.words) == often }),
+            let measure = Self.units.first(where: { $0.name.lowercased() == parts.2 })
+        else { return }
+        let typed: [String: String?] = [
+            "dose": String(parts.1), "doseUnit": measure.name, "route": way?.value,
+            "frequency": rule.code,
+            "asNeeded": parts.4.map(String.init), "days": parts.5.map(String.init),
+            "dosage": halves.dropFirst().first.map { String($0.drop(while: \.isWhitespace)) },
+        ]
+        let values = FormValues(typed.compactMapValues { $0.map { [$0] } })
+        guard values.errors(in: Self.fields()).isEmpty,
+            let read = try? Dosage(values, isRequired: false)
+        else { return }
+        self = read
+    }
+}

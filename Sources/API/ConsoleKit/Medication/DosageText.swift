@@ -39,7 +39,13 @@ package enum DosageText {
     }
 
     private static func words(step: JSONView) -> String? {
-        let text = step["text"]?.filled
+        var text = step["text"]?.filled
+        // The text may say more than the coded parts, so it stays beside their translation.
+        if Language.current != .english, isWrittenOut(step), step["doseAndRate"] != nil,
+            frequency(step["timing"]?["repeat"]) != nil
+        {
+            text = joined([coded(step), text.map { "(\($0))" }], " ")
+        }
         let notes =
             step.items("additionalInstruction").map(\.concept)
             + [step["patientInstruction"]?.filled]

@@ -2,20 +2,25 @@ package import CairnKit
 import Formulary
 import Terminology
 
-/// Clinical work in the console: registration, appointments, visits, chart entries, referrals and
-/// requests for an opinion. All its state is in ordinary FHIR records.
-package enum CareFeature: EndpointProvider {
+/// A clinic's day in the console: front desk, consultation, chart entries, referrals, cash desk,
+/// recalls and ward. All but unsigned drafts are ordinary FHIR records.
+package enum CareFeature: EndpointProvider, NodeFeature, NoticeKindProvider {
     package static let extensionPoints: [Any.Type] = [
         (any ChartContributor.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self, (any NoticeKindProvider.Type).self,
         (any PageContributor.Type).self,
     ]
-
+    package static let noticeKinds: [Notice.Kind] = [.appointmentReminder]
     package static let requiredServices: [any Sendable.Type] = [
         FormularyStore.self, TermStore.self,
     ]
 
+    package static func open(_ context: NodeContext) {
+        context.services.add(CareService(context), as: (any RecordNoticeSource).self)
+    }
+
     package static let endpoints: [Endpoint] = [
-        EntryForm.all.flatMap(\.endpoints).translated,
+        EntryForm.all.flatMap(\.endpoints), clinicEndpoints,
         StatusChange.all.flatMap(\.endpoints).translated,
         Endpoint.form(
             "/care/register", name: "registerPatient", permission: .roles(CareRoles.reception),
@@ -39,7 +44,7 @@ package enum CareFeature: EndpointProvider {
         ) { try await CareHandler($0).requestsPage() },
         Endpoint.page(
             "/care/schedule", name: "careSchedule", permission: .roles(CareRoles.reception),
-            summary: "A day's appointments, and the open visits.", problems: [404]
+            summary: "The queue and the calendar.", problems: [404]
         ) { try await CareHandler($0).schedulePage() },
         Endpoint.page(
             CareHandler.medicinesPath("{id}"), name: "medicationList",
@@ -52,6 +57,8 @@ package enum CareFeature: EndpointProvider {
 extension CareFeature: PageContributor {
     package static let assets = [
         "care.css": Asset.File(PackageResources.care_css, "text/css; charset=utf-8"),
+        "consultation.js": Asset.File(PackageResources.consultation_js, Asset.script),
+        "queue.js": Asset.File(PackageResources.queue_js, Asset.script),
         "medicines.css": Asset.File(PackageResources.medicines_css, "text/css; charset=utf-8"),
     ]
 
@@ -66,7 +73,10 @@ extension CareFeature: PageContributor {
 
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
         [
-            (CareRoles.reception, PageLink(localized("Schedule"), "/care/schedule")),
+            (CareRoles.reception, PageLink(localized("Front desk"), "/care/schedule")),
+            (CareRoles.clinicians, PageLink(localized("Ward"), "/care/ward")),
+            (CareRoles.clinicians, PageLink(localized("Recall lists"), "/care/recalls")),
+            (CareRoles.reception, PageLink(localized("Cash desk"), "/care/invoices")),
             (CareRoles.doctors, PageLink(localized("Referrals"), "/care/requests")),
             (Set([Role.registrationClerk]), PageLink(localized("Register"), "/care/register")),
         ].filter { !$0.0.isDisjoint(with: caller.roles) }.map(\.1)
@@ -94,7 +104,15 @@ extension CareFeature: PageContributor {
 extension CareFeature: ChartContributor {
     package static func actions(for patient: StoredVersion, _ context: RouteContext) async throws
         -> [PatientAction]
-    { try await CareHandler(context).actions(.init(patient)) }
+    {
+        try await CareHandler(context).actions(.init(patient))
+    }
+
+    package static func layout(for patient: StoredVersion, _ context: RouteContext) async throws
+        -> ChartLayout
+    {
+        try await CareHandler(context).layout(for: .init(patient))
+    }
 }
 
 /// Who may use which form.

@@ -9,7 +9,9 @@ package enum PatientHomeFeature: NodeFeature, NoticeKindProvider {
         (any NoticeKindProvider.Type).self, (any PageContributor.Type).self,
     ]
 
-    package static let noticeKinds: [Notice.Kind] = [.patientMessage, .messageAnswered]
+    package static let noticeKinds: [Notice.Kind] = [
+        .patientMessage, .messageAnswered, .messageReceived,
+    ]
 
     package static func open(_ context: NodeContext) {
         context.services.add(
@@ -48,6 +50,11 @@ extension PatientHomeFeature: EndpointProvider {
     ]
 
     private static let forms: [[Endpoint]] = [
+        Endpoint.form(
+            "/patients/{id}/new-message", name: "messagePatient",
+            permission: .roles(Conversations.clinicians),
+            summary: "Starts a conversation with a patient."
+        ) { try await HomeHandler($0).staffMessagePage() },
         Endpoint.form(
             "/patients/{id}/messages", name: "ownMessages", permission: patients,
             summary: "One's conversations with the care team, and a new message."
@@ -91,6 +98,12 @@ extension PatientHomeFeature: PageContributor, HomeLayout {
         case .home:
             if isClinician, let queue = try await handler.queueAtHome() { return queue }
             return caller.holds(.administrator) ? try await handler.overdueAtHome() : nil
+        case .patientActions(let patient) where isClinician:
+            guard try handler.account(of: patient) != nil else { return nil }
+            return {
+                $0.linkButton(
+                    localized("Message the patient"), "/patients/\(patient.row.fhirID)/new-message")
+            }
         case .patient(let patient) where isClinician:
             return try await handler.conversations(inChartOf: patient)
         default: return nil

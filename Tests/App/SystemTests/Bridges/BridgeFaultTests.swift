@@ -11,7 +11,7 @@ import Testing
     "Two networks whose relays are killed, repeat, reorder and lie", .serialized,
     .enabled(if: EtcdNetwork.isPossible, "etcd is not installed"))
 struct BridgeFaultTests {
-    @Test(arguments: Soak.isOn ? [false, true] : [false])
+    @Test(.soak, arguments: Soak.isOn ? [false, true] : [false])
     func aPrescriptionIsDispensedOnce(onEtcd: Bool) async throws {
         let home = try await Country("home", members: 2, onEtcd: onEtcd)
         let abroad = try await Country("abroad", members: onEtcd ? 2 : 1, onEtcd: onEtcd)

@@ -52,7 +52,7 @@ struct ConsortiumFailoverTests {
         try await network.stopAndVerify()
     }
 
-    @Test func withoutAnEtcdMajorityOnlyWritesStop() async throws {
+    @Test(.soak) func withoutAnEtcdMajorityOnlyWritesStop() async throws {
         let network = try await EtcdNetwork()
         let (clinic, laboratory) = (network.members[1], network.members[2])
         try await network.decide(

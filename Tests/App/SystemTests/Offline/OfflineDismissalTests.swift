@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 @Suite("A dismissal during an outage") struct OfflineDismissalTests {
-    @Test func theCommandEndsAccessAndAPasskeyReleasesTheWrite() async throws {
+    @Test(.soak) func theCommandEndsAccessAndAPasskeyReleasesTheWrite() async throws {
         let network = try await Network.pair()
         _ = try await network.second().stop()
         try await network.startClinic(arguments: ["--offline-writes"])

@@ -11,7 +11,7 @@ struct OutboxRollbackTests {
 
     init() async throws { site = try await RemoteClinic(onEtcd: false) }
 
-    @Test func anAlteredOutboxIsDetectedAndForksNothing() async throws {
+    @Test(.soak) func anAlteredOutboxIsDetectedAndForksNothing() async throws {
         site.cut()
         try await write(version: 1)
         try await copy(outbox, to: aside("older"))

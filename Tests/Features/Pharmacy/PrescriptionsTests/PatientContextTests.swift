@@ -170,11 +170,13 @@ struct PatientContextTests {
                         "/fhir/MedicationRequest/\(id)", json: order(id, dose, quantity)
                     ).status < 300)
             }
-            func holds() async throws -> [Bool] {
+            func holds() async throws -> Set<Bool> {
                 try await [
                     stage.patient.get("/patients/41/medicines").shows("on hold"),
                     doctor.get("/patients/41").shows("on hold"),
                     doctor.get("/fhir/Patient/41/$summary").shows("on-hold"),
+                    doctor.get("/fhir/MedicationRequest?patient=41").shows("on-hold"),
+                    stage.patient.get("/patients/41/download").shows("on-hold"),
                 ]
             }
             func override(_ id: String) async throws {
@@ -192,7 +194,7 @@ struct PatientContextTests {
             let token = try #require(
                 await doctor.ask("token", ["prescription": "m"]).json.at("token"))
             #expect(try await stage.pharmacists[0].dispense(token, "4").status < 300)
-            #expect(try await holds() == [false, false, false])
+            #expect(try await holds() == [false])
             let path = "/corrections/MedicationRequest/m/amend"
             for (person, words) in [
                 (doctor, "once a week"), (try await stage.net[0].enrol(.nurse), "practitioner may"),
@@ -208,16 +210,16 @@ struct PatientContextTests {
                 #expect(reply.shows(words), "\(reply.text)")
             }
             try await write("m", "10 mg daily", 16)
-            #expect(try await holds() == [true, true, true])
+            #expect(try await holds() == [true])
             #expect(try await stage.pharmacists[0].dispense(token, "1").status == 409)
             try await doctor.wait("/inbox", for: "on hold for a safety alert")
             try await override("m")
-            #expect(try await holds() == [false, false, false])
+            #expect(try await holds() == [false])
             #expect(try await stage.pharmacists[0].dispense(token, "1").status < 300)
             try await write("n", "5 mg daily", nil)
-            #expect(try await holds() == [true, true, true])
+            #expect(try await holds() == [true])
             try await override("n")
-            #expect(try await holds() == [false, false, false])
+            #expect(try await holds() == [false])
 
         }
     }

@@ -107,7 +107,10 @@ struct Participant: Sendable {
         .init(SharingFeature.self, stores: ["stolen-keys"]) { try await $0.share() },
         .init(PatientIdentityFeature.self) { try await $0.registerAtClinic() },
         .init(PortalFeature.self) { try await $0.requestAccess() },
-        .init(CareFeature.self) { try await $0.chart() },
+        .init(CareFeature.self) {
+            try await $0.chart()
+            try await $0.spendDay()
+        },
         .init(OrdersFeature.self) { try await $0.order() },
         .init(CorrectionsFeature.self) { try await $0.requestCorrection() },
         .init(

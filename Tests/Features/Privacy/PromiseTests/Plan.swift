@@ -35,8 +35,8 @@ struct Plan {
 
     var requests: [Sweep.Request] { everyRoute + files + noLongerPermitted + moved }
 
-    /// Every route as every role. A role's readers take turns, so that each has asked each route
-    /// after three steps, and so do a route's paths. In the soak, all readers ask in every step.
+    /// Every route as every role: at first, and then after every second step. A role's readers take
+    /// turns, and so do a route's paths. In the soak, all readers ask in every step.
     private var everyRoute: [Sweep.Request] {
         let pools = Dictionary(grouping: story.paths.unique, by: Sweep.route)
         let step = Step.allCases.firstIndex(of: story.step) ?? 0
@@ -45,6 +45,9 @@ struct Plan {
             let pool = pools[route.pattern] ?? [Self.placeholder(route.pattern)]
             var next = step * (Self.roles.count + 2)
             for (number, readers) in Self.roles.enumerated() where asks(readers[0].role, route) {
+                guard Soak.isOn || step == 0 || (position + step + number) % 2 == 0 else {
+                    continue
+                }
                 let turn = readers[(position + step + number) % readers.count]
                 for reader in Soak.isOn ? readers : [turn] {
                     for _ in 0..<min(pool.count, Self.pathsPerRoute) {

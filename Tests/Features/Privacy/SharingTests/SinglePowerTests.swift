@@ -48,6 +48,9 @@ struct SinglePowerTests {
             try await net.eventually("the copies are closed") {
                 try await !other.get("/fhir/Condition").shows("Gout")
             }
+            #expect(
+                try await net[0].enrol(.privacyOfficer).get("/api/v1/consents?subject=41").shows(
+                    #""inactive""#))
             try await net.restart(net[0])
             #expect(net[0].node.access.rules.isVoid(consent))
         }
@@ -88,6 +91,8 @@ struct SinglePowerTests {
 
             try await net[0].put("Patient", "42")
             try await net[0].put("Condition", "d", subject.replacing("41", with: "42"))
+            #expect(
+                try await put("Patient/42", merged.replacing("/7", with: "/41"), as: clerk) == 403)
             let page = try await nurse.save(
                 "/patients/42/accounts/patient", ["account": "\(stranger.id)"])
             #expect(try await nurse.post(page).status == 409)

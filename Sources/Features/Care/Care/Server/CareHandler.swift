@@ -8,7 +8,8 @@ struct CareRecord {
 
     /// What the front desk needs of an appointment or a visit.
     private static let scheduling: Set<String> = [
-        "class", "end", "extension", "participant", "period", "resourceType", "serviceType",
+        "class", "end", "extension", "location", "participant", "period", "resourceType",
+        "serviceType",
         "start", "status", "subject", "type",
     ]
 
@@ -34,9 +35,16 @@ struct CareRecord {
     var type: String { stored.row.type }
     var reference: String { stored.row.reference }
     var isCopy: Bool { stored.sidecar.origin != nil }
+    var chartPath: String? { patientID.map { "/patients/\($0)" } }
     var reading: Reading { Reading(resource: json) }
     /// Of a Patient.
     var name: String { json["name"]?.humanName ?? "No name" }
+    var nameAndBirth: String {
+        line(name, json["birthDate"]?.string.map { localized("born \(Local.date($0))") })
+    }
+    var isDeceased: Bool {
+        json["deceasedDateTime"] != nil || json["deceasedBoolean"]?.bool == true
+    }
 
     /// The FHIR id of the Patient whom it is about.
     var patientID: String? {
@@ -74,6 +82,34 @@ struct CareHandler: RouteHandler {
         caller = try context.caller
         reader = try context.reader.forReception()
         nowMs = Int64(clamping: context.clock())
+    }
+
+    var zone: ReaderZone { ReaderZone(call) }
+    var service: CareService { services[CareService.self] }
+
+    /// This member's records, whoever may read them. Nothing about a patient may be shown of them.
+    func unaudited(_ type: String, _ clauses: [IndexClause]) async throws -> [CareRecord] {
+        let query = IndexQuery(type: type, clauses: clauses + [CopyMark.absent], limit: .max)
+        return try await records.open(
+            records.index.rows(query, in: .whole).map(\.row), isDecided: true
+        ).map { try CareRecord($0) }
+    }
+
+    /// An `unaudited` record as the caller may read it, audited; `nil` if it is hidden.
+    func shown(_ record: CareRecord) throws -> CareRecord? {
+        guard let found = try records.index.found(record: record.stored.row.record),
+            try reader.mayRead(found), try reader.note(.opening, found)
+        else { return nil }
+        return try CareRecord(record.stored, for: reader)
+    }
+
+    func person(_ reference: ReferenceView?) throws -> Identifier? {
+        try reference?.identifier?.person
+            ?? reference?.literal.flatMap { try records.index.people(behind: $0).first }
+    }
+
+    func patientName(_ record: CareRecord) async throws -> String {
+        try await patient(of: record)?.name ?? "Patient not available"
     }
 
     func may(_ roles: Set<Role>) -> Bool { !roles.isDisjoint(with: caller.roles) }

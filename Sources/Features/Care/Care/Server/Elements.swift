@@ -44,7 +44,7 @@ extension [Field.Option] {
 /// A FHIR dateTime. The node has no time zone, so each keeps that of the browser that sent it.
 struct LocalTime {
     let ms: Int64
-    private let offsetMinutes: Int
+    let offsetMinutes: Int
 
     /// How far a workstation's clock may be from the node's.
     static let toleranceMs = Duration.minutes(15).signedMs
@@ -63,6 +63,11 @@ struct LocalTime {
     func at(_ ms: Int64) -> LocalTime { LocalTime(ms: ms, offsetMinutes: offsetMinutes) }
 
     var day: String { String(text.prefix("2000-01-01".count)) }
+
+    /// "09:20".
+    var clock: String { String(text.dropFirst("2000-01-01T".count).prefix("00:00".count)) }
+
+    var date: CivilDate { CivilDate(ms: adding(.minutes(offsetMinutes)).ms) }
 
     var text: String {
         let clock = Instant.format(adding(.minutes(offsetMinutes)).ms).dropLast(".000Z".count)
@@ -102,4 +107,10 @@ func line(_ parts: String?...) -> String { parts.compactMap { $0 }.joined(separa
 /// Text as a search value, with the separators of FHIR's search syntax escaped.
 func searchLiteral(_ text: String) -> String {
     text.map { "\\$,|".contains($0) ? "\\\($0)" : String($0) }.joined()
+}
+
+extension IndexClause {
+    static func status(_ codes: [String]) -> IndexClause {
+        .token(parameter: "status", anyOf: codes.map(TokenMatch.anySystem))
+    }
 }

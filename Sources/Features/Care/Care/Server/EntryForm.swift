@@ -14,6 +14,11 @@ struct EntryForm: Sendable {
     var query: Set<String> = []
     /// Whether it leads back to the medication list instead of the chart.
     var returnsToMedicines = false
+    /// Whether it takes a time, a bed or the patient's one open visit.
+    var isDeskWork = false
+    var isTranslated = true
+    /// Where it leads from its first record, if not back.
+    var next: (@Sendable (VersionRow) -> String)?
     let fields: @Sendable (Chart) async throws -> [Field]
     /// The entries of the transaction, for values that each field accepts.
     let entries: @Sendable (Chart, FormValues) async throws -> [JSONObject]
@@ -21,15 +26,18 @@ struct EntryForm: Sendable {
     /// In the order of their buttons.
     static let all: [EntryForm] = [
         visit, note, vitals, score, problem, allergy, plan, document, appointment, referral,
-        opinion, medicine, stop, vaccination, death,
+        opinion, medicine, stop, vaccination, death, move, details, sickNote, invoice, bed, round,
     ]
+
+    static let deskTurn = "desk"
 
     func path(_ patient: String) -> String { "/care/patients/\(patient)/\(name)" }
 
     var endpoints: [Endpoint] {
-        Endpoint.form(
+        let routes = Endpoint.form(
             path("{id}"), name: "\(name)Form", permission: .roles(roles), summary: "\(title)."
         ) { try await answer(CareHandler($0)) }
+        return isTranslated ? routes.translated : routes
     }
 
     private func answer(_ handler: CareHandler) async throws -> Response {
@@ -42,24 +50,36 @@ struct EntryForm: Sendable {
         let back =
             returnsToMedicines
             ? CareHandler.medicinesPath(chart.patient.id) : "/patients/\(chart.patient.id)"
-        let visit = name == "appointment" ? nil : chart.visit
+        let visit = ["appointment", "move", "details"].contains(name) ? nil : chart.visit
         let form = Form(
             localized(key: title),
             action: path(chart.patient.id) + (call.query.map { "?\($0)" } ?? ""),
             fields: try await fields(chart), button: localized(key: button), cancel: back
         ) { html in
+            html.styleSheet("care.css")
             if let visit {
                 html.paragraph(localized("Open visit: \(visit.summary)"), style: "quiet")
             }
             if let hint { html.paragraph(localized(key: hint), style: "quiet") }
         }
         return try await handler.answer(form: form) { values in
+            let turn = await handler.service.turns.take([
+                isDeskWork ? Self.deskTurn : chart.patient.reference
+            ])
+            defer { turn.end() }
+            let chart = isDeskWork ? try await Chart(handler, patient: chart.patient.id) : chart
             let entries = try await entries(chart, values)
             let (warnings, details) = (chart.doubts.warnings, chart.doubts.details)
             if let page = await handler.confirmation(of: warnings, form, values, details: details) {
                 return page
             }
             let saved = try await handler.save(entries, values, as: handler.reader)
+            if let next, let row = saved.first?.row { return .saved(next: next(row)) }
+            if saved.first?.row?.type == "Appointment", call.query != nil,
+                let day = LocalTime(values["time"])?.day
+            {
+                return .saved(next: "/care/schedule?day=\(day)")
+            }
             if name == Self.medicine.name, let row = saved.first?.row {
                 return .saved(next: "\(back)?check=\(row.fhirID)")
             }
@@ -76,7 +96,7 @@ struct EntryForm: Sendable {
 struct Chart {
     let handler: CareHandler
     let patient: CareRecord
-    let visit: CareRecord?
+    var visit: CareRecord?
     let author: JSONObject
     fileprivate let doubts = Doubts()
 

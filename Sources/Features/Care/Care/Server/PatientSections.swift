@@ -10,13 +10,21 @@ extension CareHandler {
         "appointment": (.visits, 6), "referral": (.requests, nil), "opinion": (.requests, nil),
         "medicine": (.medication, nil), "stop": (.medication, nil),
         "vaccination": (.medication, nil), "death": (.administration, nil),
+        "details": (.administration, nil), "invoice": (.administration, nil), "bed": (.visits, nil),
+        "certificate": (.visits, nil), "round": (.medication, nil),
     ]
 
     /// On a copy, the forms are those of this member's record of the patient, or registration.
     func actions(_ shown: CareRecord) async throws -> [PatientAction] {
         let list = PatientAction(
             localized("Medication list"), Self.medicinesPath(shown.id), group: .medication, rank: 7)
-        let pages = may(CareRoles.medication) ? [list] : []
+        var pages = may(CareRoles.medication) ? [list] : []
+        if may(CareRoles.clinicians) {
+            pages.append(
+                PatientAction(
+                    localized("Growth and vaccines"), "/care/patients/\(shown.id)/prevention",
+                    group: .record))
+        }
         guard may(CareRoles.reception) else { return pages }
         guard let patient = try await localPatient(for: shown) else {
             let register = PatientAction(
@@ -26,7 +34,7 @@ extension CareHandler {
         }
         let visit = try await openVisit(of: patient)
         return pages
-            + EntryForm.all.filter { may($0.roles) }.map { form in
+            + EntryForm.all.filter { may($0.roles) && $0.name != EntryForm.move.name }.map { form in
                 let (group, rank) = Self.places[form.name] ?? (.record, nil)
                 guard form.name == EntryForm.visit.name, let visit else {
                     return PatientAction(
@@ -76,24 +84,20 @@ extension CareHandler {
 
     /// In a record's panel: a note's text, and what can be done with the record.
     func panel(_ record: CareRecord) -> PageSection? {
-        let notes = record.json.items("content").compactMap { content -> String? in
-            guard let attachment = content["attachment"],
-                attachment["contentType"]?.string?.hasPrefix("text/plain") == true,
-                let bytes = attachment["data"]?.string.flatMap(Base64.decode)
-            else { return nil }
-            return String(validating: bytes, as: UTF8.self)
-        }
+        let (notes, page) = (record.notes, ownPage(of: record))
         let change = StatusChange.all.first { may($0.roles) && $0.applies(to: record) }
         let isRequest = may(CareRoles.doctors) && RequestKind(record) != nil
         let isMedicine = ["MedicationRequest", "MedicationStatement"].contains(record.type)
         let list = isMedicine && may(CareRoles.medication) ? record.patientID : nil
-        let hasButtons = list != nil || change != nil || isRequest || record.meetingLink != nil
+        let hasButtons =
+            page != nil || list != nil || change != nil || isRequest || record.meetingLink != nil
         guard hasButtons || !notes.isEmpty else { return nil }
         return { html in
             if !notes.isEmpty { html.styleSheet("care.css") }
             for note in notes { html.paragraph(note, style: "typed note") }
             guard hasButtons else { return }
-            html.element("p", [("class", "buttons")]) { html in
+            html.element("div", [("class", "buttons")]) { html in
+                if let page { html.linkButton(localized("Open and print"), page, isPrimary: true) }
                 keep(record, &html)
                 if let change {
                     html.linkButton(localized(key: change.label), change.path(record.id))
@@ -108,6 +112,16 @@ extension CareHandler {
         }
     }
 
+    private func ownPage(of record: CareRecord) -> String? {
+        switch record.type {
+        case "Encounter" where may(CareRoles.clinicians): record.visitPath + "/summary"
+        case "DocumentReference" where may(CareRoles.clinicians) && !record.notes.isEmpty:
+            "/care/documents/\(record.id)"
+        case "Invoice" where may(CareRoles.reception): "/care/invoices/\(record.id)"
+        default: nil
+        }
+    }
+
     /// The buttons that keep a booked appointment.
     func keep(_ record: CareRecord, _ html: inout HTML) {
         if let link = record.meetingLink, record.reading.state != "cancelled" {
@@ -119,8 +133,17 @@ extension CareHandler {
         guard may(CareRoles.reception), StatusChange.appointment.applies(to: record),
             let patient = record.patientID
         else { return }
+        if isToday(record) {
+            html.postButton(
+                localized("Check in"),
+                action: StatusChange.appointment.path(record.id) + "/check-in", isPrimary: true)
+        }
         html.linkButton(
-            localized("Open visit"), EntryForm.visit.path(patient) + "?appointment=\(record.id)",
-            isPrimary: true)
+            localized("Open visit"), EntryForm.visit.path(patient) + "?appointment=\(record.id)")
+        html.linkButton(
+            localized(key: EntryForm.move.label),
+            EntryForm.move.path(patient) + "?appointment=\(record.id)")
+        html.linkButton(
+            localized(key: StatusChange.noShow.label), StatusChange.noShow.path(record.id))
     }
 }

@@ -33,13 +33,14 @@ extension CareHandler {
         let (request, kind) = try await namedRequest()
         let patient = try await patient(of: request)
         let all = try await consultations(try await group(of: request))
-        var attachments: [WorkItem] = []
+        var (attachments, attached) = ([WorkItem](), [CareRecord]())
         for link in ["supportingInfo", "reasonReference"].flatMap(request.json.references) {
             guard let record = try await resolve(link.literal), let patient else {
                 attachments.append(
                     WorkItem("Attachment", path: nil, detail: "Not available to you"))
                 continue
             }
+            attached.append(record)
             attachments.append(
                 WorkItem(
                     record.reading.title, path: "/patients/\(patient.id)#\(record.reference)",
@@ -53,6 +54,7 @@ extension CareHandler {
             try memberName(request.stored.sidecar.origin?.custodian))
         let isOwn = try isRequester(request)
         let hasAnswers = all.contains { !$0.answers.isEmpty }
+        let letter = try await referralLetter(request, attaching: attached)
         let content: PageSection = { html in
             html.styleSheet("care.css")
             Self.question(request, from: sender, &html)
@@ -61,6 +63,10 @@ extension CareHandler {
                 empty: "Nothing is attached.")
             if hasAnswers || !isRecipient(request) {
                 Self.answers(all, isVisible: isOwn || request.isCopy, &html)
+            }
+            if isOwn, kind == .referral {
+                letter(&html)
+                html.element("p", [("class", "buttons")]) { $0.printButton("Print the letter") }
             }
             guard isOwn, all.contains(where: \.isOpen) else { return }
             html.element("div", [("class", "buttons")]) { html in

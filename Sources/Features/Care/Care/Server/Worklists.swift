@@ -1,63 +1,30 @@
 import CairnKit
 
-/// The lists of the home page, the schedule and the page of requests.
+/// The lists of the home page and the page of requests.
 extension CareHandler {
     private typealias Criteria = [(name: String, value: String)]
 
     /// Each line is an audited read of a patient's record, so the home page shows few.
-    private static let homeMax = 25
+    static let homeMax = 25
 
-    /// Doctors see their own work; nurses and clerks that of the whole member.
+    /// Doctors see their own appointments; nurses and clerks the whole member's.
     func home() async throws -> PageSection {
         let isDoctor = may(CareRoles.doctors)
         let mine = isDoctor ? [try namingCaller("practitioner")] : []
-        let booked = try await appointments(on: try await today(), mine, atMost: Self.homeMax)
-        let visits = try await visits(
-            isDoctor ? [try namingCaller("participant")] : [], atMost: Self.homeMax)
+        let (booked, queue) = try await (appointments(mine), queue())
+        let drafts = isDoctor ? try await unsignedConsultations() : []
         let requests =
             isDoctor ? try await received().filter(\.isWaiting).map(\.item) + sent() : nil
         return { html in
+            queue(&html)
+            html.section("Unsigned consultations", id: "drafts", listing: drafts)
             html.section(
                 "Today's appointments", id: "appointments", listing: booked,
-                empty: "None today. Book one on a patient's page.")
-            html.section(
-                "Open visits", id: "visits", listing: visits,
-                empty: "None. Open one from an appointment or a patient's page.")
+                empty: "None is left today.")
             guard let requests else { return }
             html.section(
                 "Referrals and opinions", id: "requests", listing: requests,
                 empty: "No request waits for you, and you wait for no answer.")
-        }
-    }
-
-    /// GET /care/schedule
-    func schedulePage() async throws -> Response {
-        try parameters.requireOnly(["day"])
-        var day = try parameters.value("day") ?? ""
-        if day.isEmpty { day = try await today() }
-        guard let start = LocalTime(day), start.day == day else {
-            throw NodeError(.badRequest, "day is not a date", hint: "use a date such as 2027-03-01")
-        }
-        let booked = try await appointments(on: day, [], atMost: Self.listMax)
-        let visits = try await visits([], atMost: Self.listMax)
-        return await page(title: "Schedule") { html in
-            html.element("form", [("class", "buttons"), ("action", "/care/schedule")]) { html in
-                html.element("span") {
-                    $0.void(
-                        "input",
-                        [("type", "date"), ("name", "day"), ("value", day), ("aria-label", "Day")])
-                }
-                html.element("button", [("class", "plain")], "Show")
-                for (label, days) in [("Previous day", -1), ("Next day", 1)] {
-                    html.link(label, "?day=\(start.adding(.days(days)).day)")
-                }
-            }
-            html.section(
-                "Appointments on \(FHIRTime.words(day))", id: "appointments", listing: booked,
-                empty: "None. Book one on a patient's page.")
-            html.section(
-                "Open visits", id: "visits", listing: visits,
-                empty: "None. Open one from an appointment or a patient's page.")
         }
     }
 
@@ -75,8 +42,9 @@ extension CareHandler {
         }
     }
 
-    /// The date in the time zone in which the nearest appointment was booked.
-    private func today() async throws -> String {
+    /// The date in the reader's time zone, or else in that of the nearest appointment.
+    func today() async throws -> String {
+        if zone.isKnown { return zone.local(LocalTime(ms: nowMs)).day }
         let since = Instant.format(nowMs - Duration.days(1).signedMs)
         let nearest = try await search(
             "Appointment", [("date", "ge\(since)"), ("status", "booked"), ("_sort", "date")],
@@ -85,46 +53,31 @@ extension CareHandler {
             .day
     }
 
-    private func appointments(on day: String, _ more: Criteria, atMost limit: Int) async throws
-        -> [WorkItem]
-    {
-        try await items(.appointment, more + [("date", day), ("_sort", "date")], limit) {
-            found, name in
-            WorkItem(
-                name, path: StatusChange.appointment.path(found.id), detail: found.appointmentLine,
-                badge: found.meetingLink == nil ? nil : "Remote")
-        }
-    }
-
-    private func visits(_ more: Criteria, atMost limit: Int) async throws -> [WorkItem] {
-        try await items(.visit, more + [("_sort", "-date")], limit) { visit, name in
-            WorkItem(
-                name, path: visit.patientID.map { "/patients/\($0)" },
-                detail: line(
-                    visit.summary, visit.reading.finding, visit.clinician?.display))
-        }
-    }
-
-    /// This member's open records of a kind, each under its patient's name.
-    private func items(
-        _ kind: StatusChange, _ criteria: Criteria, _ limit: Int,
-        _ item: (CareRecord, String) -> WorkItem
-    ) async throws -> [WorkItem] {
+    private func appointments(_ more: Criteria) async throws -> [WorkItem] {
+        let now = zone.local(LocalTime(ms: nowMs))
+        let midnightMs = now.date.startMs - Duration.minutes(now.offsetMinutes).signedMs
+        let dates =
+            zone.isKnown
+            ? [
+                "ge" + Instant.format(midnightMs),
+                "lt" + Instant.format(midnightMs + Duration.days(1).signedMs),
+            ] : [try await today()]
+        let open: Criteria = [
+            ("status", StatusChange.appointment.states.joined(separator: ",")), ("_sort", "date"),
+        ]
         let found = try await search(
-            kind.type, criteria + [("status", kind.states.joined(separator: ","))], atMost: limit)
+            "Appointment", more + dates.map { ("date", $0) } + open, atMost: Self.homeMax)
         var items: [WorkItem] = []
         for record in found where !record.isCopy {
-            items.append(item(record, try await patientName(record)))
+            items.append(
+                WorkItem(
+                    try await patientName(record), path: StatusChange.appointment.path(record.id),
+                    detail: record.appointmentLine,
+                    badge: record.meetingLink == nil ? nil : "Remote"))
         }
-        guard found.count == limit else { return items }
-        let path = limit < Self.listMax ? "/care/schedule" : nil
-        return items + [
-            WorkItem("There may be more", path: path, detail: "The list ends at \(limit).")
-        ]
-    }
-
-    private func patientName(_ record: CareRecord) async throws -> String {
-        try await patient(of: record)?.name ?? "Patient not available"
+        return items
+            + (found.count < Self.homeMax
+                ? [] : [WorkItem("There may be more", path: "/care/schedule")])
     }
 
     private func received() async throws -> [(item: WorkItem, isWaiting: Bool)] {

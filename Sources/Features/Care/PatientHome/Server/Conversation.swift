@@ -19,7 +19,7 @@ struct Conversation: PatientRecordValue {
     let id: String
     /// The ledger id of the Patient.
     let patient: Identifier
-    /// The patient or guardian who began it.
+    /// The patient or guardian who began it, or to whom staff wrote.
     let author: Identifier
     let isByGuardian: Bool
     /// For a refill, the ledger id of the MedicationRequest.
@@ -39,6 +39,7 @@ struct Conversation: PatientRecordValue {
 
     var path: String { Self.path(id) }
     var isWaiting: Bool { messages.last?.person == author }
+    var isUnprompted: Bool { !messages.contains { $0.person == author } }
     var lastMs: Int64 { messages.last?.atMs ?? 0 }
     /// Of the first unanswered message: a reminder does not send it to the end of the queue.
     var waitingSinceMs: Int64 {
@@ -57,13 +58,16 @@ struct Conversation: PatientRecordValue {
     }
 }
 
-/// Both are about a conversation's id.
+/// All are about a conversation's id.
 extension Notice.Kind {
     static let patientMessage = Notice.Kind(
         "patient-message", isAwaited: true,
         headline: "A patient's message or refill request waits for an answer"
     ) { "a patient waits for an answer in the console: \(Conversation.path($0))" }
 
+    static let messageReceived = Notice.Kind(
+        "message-received", headline: "Your care team has written to you"
+    ) { "your care team has written; see the console: \(Conversation.path($0))" }
     static let messageAnswered = Notice.Kind(
         "message-answered", headline: "Your care team has answered"
     ) { "your care team has answered; see the console: \(Conversation.path($0))" }

@@ -174,7 +174,8 @@ extension Conversations: RecordNoticeSource {
         return try await (waiting(for: reader) + own.filter { !$0.value.isWaiting }).map(\.value)
             .map {
                 Notice(
-                    kind: $0.isWaiting ? .patientMessage : .messageAnswered,
+                    kind: $0.isWaiting
+                        ? .patientMessage : $0.isUnprompted ? .messageReceived : .messageAnswered,
                     atMs: UInt64(clamping: $0.lastMs), about: $0.id)
             }
     }

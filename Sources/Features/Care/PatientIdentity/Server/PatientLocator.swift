@@ -89,6 +89,9 @@ final class PatientLocator: Sendable {
         _ record: Identifier, for reader: RecordReader, isExplicit: Bool
     ) async throws -> Whereabouts {
         var members = try otherMembers()
+        if !isExplicit, !members.isEmpty {
+            members.removeAll(where: try membersWithoutCare().contains)
+        }
         guard !members.isEmpty else { return Whereabouts() }
         let around = try reader.access.links.neighbourhood(of: [record])
         let person = around.graph.person(of: record)
@@ -125,6 +128,22 @@ final class PatientLocator: Sendable {
                     patient: LinkedPatient(member: key.member, record: theirs), match: match))
         }
         return found
+    }
+
+    /// Manufacturers, insurers and institutes that no vote and no staff show to give care.
+    private func membersWithoutCare() throws -> Set<Identifier> {
+        let providers = try CareProviders.all(access.state.overlay)
+        let trades: [Role] =
+            [.supplyChainOfficer, .insurerOfficer] + (providers == nil ? [] : [.researcher])
+        var (offices, caring) = (Set<Identifier>(), Set(providers ?? []))
+        for person in try PeopleDirectory(state: access.state).staff(and: []) {
+            // Every member's first administrator is also a practitioner.
+            let roles = person.knownRoles.subtracting(
+                person.knownRoles.contains(.administrator) ? [.practitioner] : [])
+            if !roles.isDisjoint(with: trades) { offices.insert(person.member) }
+            if !roles.isDisjoint(with: Permissions.authors) { caring.insert(person.member) }
+        }
+        return offices.subtracting(caring)
     }
 
     /// Those that should answer. Two followers of an ordering node have no connection by default.

@@ -163,6 +163,8 @@ package struct Adjudication: Sendable, Equatable, Codable {
         let why = reasons.filter { !$0.isIndicator && $0 != .noPrice }.map(\.words)
         switch (status, use) {
         case (.pending, .preauthorization): return "Waiting for an officer of the insurer."
+        case (.pending, _) where reasons.contains(.noPolicy):
+            return "Waiting for an officer of the insurer. " + AdjudicationReason.noPolicy.words
         case (.pending, _):
             return "Waiting for an officer of the insurer. Of \(money(billed)) billed, the rules "
                 + "propose that the insurer pays \(money(sum(\.benefit)))."

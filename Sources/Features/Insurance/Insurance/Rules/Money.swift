@@ -41,7 +41,7 @@ package struct Money: Sendable, Hashable, Codable, CustomStringConvertible, JSON
     }
 
     /// A currency code in capitals; `nil` unless it has three letters.
-    static func code(_ text: String) -> String? {
+    package static func code(_ text: String) -> String? {
         let code = text.uppercased()
         return code.utf8.count == 3 && code.utf8.allSatisfy { (65...90).contains($0) } ? code : nil
     }

@@ -61,6 +61,27 @@ package struct RecordCheck {
             + moments.map { ms in try report { try $0 == order.record || writtenMs($0) > ms } }
     }
 
+    /// Counts Conditions and MedicationRequests as if this member had stored them.
+    mutating func assume(_ unsaved: [JSONView]) async throws {
+        var sidecar = patient.sidecar
+        sidecar.edits = []
+        for resource in unsaved {
+            if resource.resourceType == "Condition" {
+                _ = try await problems(withPast: true)
+                conditions?.append(
+                    StoredVersion(
+                        row: patient.row, sidecar: sidecar, content: Array(resource.rawBytes)))
+            } else {
+                let member = try reader.records.state.member(reader.access.member)?.description_p
+                    .name
+                profile.medicines.insert(
+                    .init(
+                        item: ProposedMedicine(resource: resource), memberName: member ?? "",
+                        record: patient.row.record), at: 0)
+            }
+        }
+    }
+
     mutating func read(for medicines: [ProposedMedicine]) async throws {
         let check = try SafetyCheck(medicines.first, profile, reader.access.services)
         try await read(Set(medicines.flatMap { check.factors(of: check.resolve($0)) }))

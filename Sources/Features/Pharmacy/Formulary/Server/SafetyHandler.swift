@@ -35,11 +35,13 @@ package struct SafetyHandler: RouteHandler {
     /// - Parameters:
     ///   - except: the records of the order itself.
     ///   - former: an order that it replaces, which is no duplicate but still interacts.
+    ///   - unsaved: Conditions and MedicationRequests that will be stored before it.
     package func safetyCheck(
         _ medicine: ProposedMedicine, for patient: StoredVersion, except: Set<Identifier> = [],
-        replacing former: Identifier? = nil
+        replacing former: Identifier? = nil, unsaved: [JSONView] = []
     ) async throws -> SafetyReport {
         var check = try await check(patient)
+        try await check.assume(unsaved)
         try await check.read(for: [medicine])
         var profile = check.profile
         let replaced = profile.medicines.filter { $0.order ?? $0.record == former }

@@ -1,4 +1,4 @@
-// Signs a prescription with a key of this browser. Without one, the node signs for its user.
+// Signs a form's prescriptions with a key of this browser. Without one, the node signs for its user.
 import { kept, privateKey } from "./browserkey.js";
 import { own, stampedBy } from "./stamp.js";
 import { hex, unhex } from "./wire.js";
@@ -7,13 +7,15 @@ async function sign(form) {
   const id = (await kept().catch(() => [])).find((id) => own.keys.split(" ").includes(id));
   if (!id) return;
   const key = { id, key: await privateKey(id) };
-  form.elements.stamp.value = hex(await stampedBy(key, unhex(form.elements.intent.value)));
+  for (const { name, value } of form.querySelectorAll("[name$=intent]")) {
+    form.elements[name.replace(/intent$/, "stamp")].value = hex(await stampedBy(key, unhex(value)));
+  }
 }
 
 // Captures, so that it runs before forms.js sends the form.
 document.addEventListener("submit", async (event) => {
   const form = event.target;
-  if (!form.elements.intent || form.dataset.signed) return;
+  if (!form.querySelector("[name$=intent]") || form.dataset.signed) return;
   event.preventDefault();
   event.stopImmediatePropagation();
   await sign(form);

@@ -81,6 +81,11 @@ extension PrescriptionStatus {
         self == .dispensed ? "fully dispensed" : String(rawValue.map { $0 == "-" ? " " : $0 })
     }
 
+    /// The ledger cancels what is left of a finished course, but nobody has cancelled the medicine.
+    func label(of order: MedicationOrder) -> String {
+        self == .cancelled && order.status == "completed" ? localized("Course finished") : label
+    }
+
     /// In the reader's language.
     var label: String {
         let words = translatedTerm(words)

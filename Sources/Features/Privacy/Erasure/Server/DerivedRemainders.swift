@@ -27,6 +27,8 @@ struct DerivedRemainders: RemainderSource {
                 switch relation {
                 case .quotes: "it quotes an erased record, and is now hidden from staff"
                 case .derives: "it was derived from an erased record"
+                case .fulfils where row.type == "MedicationAdministration":
+                    "it records a dose on a ward, which the law may require that member to keep"
                 case .fulfils:
                     "it records a dispense, which the law may require that member to keep"
                 }

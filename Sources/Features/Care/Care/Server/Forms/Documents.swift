@@ -23,14 +23,13 @@ extension EntryForm {
             ]
         },
         entries: { chart, values in
-            let type = noteTypes.label(of: values["type"])
-            let attachment = JSONObject([
-                "contentType": "text/plain; charset=utf-8",
-                "data": values["text"].map { Base64.encode(Array($0.utf8)) },
-                "title": values["title"] ?? type,
-            ])
-            let code = values["type"].map { JSONObject.coded(Systems.loinc, $0, text: type) }
-            return [try chart.document(attachment, type: code, values)]
+            [
+                .creating(
+                    "DocumentReference",
+                    try chart.note(
+                        values["text"] ?? "", code: values["type"] ?? "",
+                        type: noteTypes.label(of: values["type"]), values))
+            ]
         })
 
     static let document = EntryForm(
@@ -59,22 +58,48 @@ extension EntryForm {
             ])
             return [
                 .creating("Binary", binary, fullURL: JSONObject.entryURL(0)),
-                try chart.document(attachment, type: nil, values),
+                .creating("DocumentReference", try chart.document(attachment, type: nil, values)),
             ]
         })
 }
 
 extension Chart {
-    fileprivate func document(
-        _ attachment: JSONObject, type: JSONObject?, _ values: FormValues
-    ) throws -> JSONObject {
-        .creating(
-            "DocumentReference",
-            JSONObject([
-                "meta": values.meta, "status": "current", "docStatus": "final", "type": type,
-                "subject": subject, "date": try handler.past("time", values), "author": [author],
-                "description": values["title"], "content": [JSONObject(["attachment": attachment])],
-                "context": JSONObject(["encounter": encounter.map { [$0] }]),
-            ]))
+    /// - Parameter code: of its type, in LOINC.
+    func note(_ text: String, code: String?, type: String?, _ values: FormValues) throws
+        -> JSONObject
+    {
+        let attachment = JSONObject([
+            "contentType": "text/plain; charset=utf-8", "data": Base64.encode(Array(text.utf8)),
+            "title": values["title"] ?? type,
+        ])
+        return try document(
+            attachment, type: code.map { .coded(Systems.loinc, $0, text: type) } ?? .text(type),
+            values)
+    }
+
+    fileprivate func document(_ attachment: JSONObject, type: JSONObject?, _ values: FormValues)
+        throws -> JSONObject
+    {
+        JSONObject([
+            "meta": values.meta, "status": "current", "docStatus": "final", "type": type,
+            "subject": subject,
+            "date": try handler.past("time", values) ?? handler.now, "author": [author],
+            "description": values["title"],
+            "content": [JSONObject(["attachment": attachment])],
+            "context": JSONObject(["encounter": encounter.map { [$0] }]),
+        ])
+    }
+}
+
+extension CareRecord {
+    /// The plain texts inside a DocumentReference.
+    var notes: [String] {
+        json.items("content").compactMap { content in
+            guard let attachment = content["attachment"],
+                attachment["contentType"]?.string?.hasPrefix("text/plain") == true,
+                let bytes = attachment["data"]?.string.flatMap(Base64.decode)
+            else { return nil }
+            return String(validating: bytes, as: UTF8.self)
+        }
     }
 }

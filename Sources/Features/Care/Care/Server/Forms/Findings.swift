@@ -131,7 +131,7 @@ extension Chart {
     }
 
     /// This member's problems or allergies that still hold.
-    fileprivate func active(_ type: String) async throws -> [CareRecord] {
+    func active(_ type: String) async throws -> [CareRecord] {
         try await handler.ownRecords(
             type, of: patient, [("clinical-status:not", "inactive,resolved")]
         )
@@ -159,6 +159,11 @@ extension Chart {
             throw FormError(
                 "substance", localized("Name the substance, or tick “No known allergy”."))
         }
+        if values["none"] == nil, let concept = try code?.parsed(),
+            let same = known.first(where: { $0.names(concept) })
+        {
+            return [try adding(values, to: same)]
+        }
         let status = { JSONObject.hl7("allergyintolerance-clinical", $0) }
         let reaction = values["reaction"].map {
             [JSONObject(["manifestation": JSONObject.texts($0)])]
@@ -174,6 +179,28 @@ extension Chart {
             + (try denials.map {
                 try $0.changing(JSONObject(["clinicalStatus": status("inactive")]))
             })
+    }
+
+    /// A new reaction or a higher risk goes into the record that there is.
+    private func adding(_ values: FormValues, to allergy: CareRecord) throws -> JSONObject {
+        let reactions = allergy.json.items("reaction")
+        let known = reactions.flatMap { $0.items("manifestation") }.map { $0.concept?.lowercased() }
+        var change = JSONObject()
+        if let reaction = values["reaction"], !known.contains(reaction.lowercased()) {
+            change.add(
+                "reaction",
+                reactions.map { JSONObject(copying: $0) } + [
+                    JSONObject(["manifestation": JSONObject.texts(reaction)])
+                ])
+        }
+        let risk = allergy.json["criticality"]?.string
+        if risk == nil || risk != "high" && values["criticality"] == "high" {
+            change.add("criticality", values["criticality"])
+        }
+        guard !change.isEmptyJSON else {
+            throw FormError("substance", localized("This allergy is already recorded."))
+        }
+        return try allergy.changing(change)
     }
 
     fileprivate func plan(_ values: FormValues) async throws -> JSONObject {
@@ -196,5 +223,15 @@ extension Chart {
                 "addresses": values.list("problems").map { JSONObject.reference($0) },
                 "activity": activities,
             ])
+    }
+}
+
+extension CareRecord {
+    /// Whether its `code` has the same words as a CodeableConcept, with or without "allergy".
+    func names(_ concept: JSONView) -> Bool {
+        let words = [json["code"], concept].map {
+            $0?.concept?.lowercased().replacing(/^allergy to | allergy$/, with: "")
+        }
+        return words[0] != nil && words[0] == words[1]
     }
 }

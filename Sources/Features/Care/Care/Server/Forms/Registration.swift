@@ -12,6 +12,8 @@ extension CareHandler {
         ]
     }
 
+    var ownNumberSystem: String { "urn:cairn:patient-number:\(caller.member)" }
+
     /// With `from`, starts from another member's copy of the patient, and links the two.
     func register() async throws -> Response {
         try parameters.requireOnly(["from"])
@@ -43,7 +45,7 @@ extension CareHandler {
                 ), style: "lead")
         }
         return try await answer(form: form) { values in
-            let numberSystem = systems["MR"] ?? "urn:cairn:patient-number:\(caller.member)"
+            let numberSystem = systems["MR"] ?? ownNumberSystem
             let patient = try await patient(values, numberSystem: numberSystem)
             let matches = try await reader.patients.likelyDuplicates(of: patient.parsed())
                 .filter { $0.row.fhirID != copy?.id }
@@ -65,7 +67,7 @@ extension CareHandler {
         }
     }
 
-    private static func fields(_ known: JSONView?, nationalSystem: String?) -> [Field] {
+    static func fields(_ known: JSONView?, nationalSystem: String?) -> [Field] {
         let names = known?.items("name") ?? []
         let name = names.first { $0["use"]?.string == "official" } ?? names.first
         let address = known?["address"]?.first
@@ -113,7 +115,7 @@ extension CareHandler {
     }
 
     /// The commonest system of national identifiers (`NI`) and of record numbers (`MR`).
-    private func usualSystems() async throws -> [String: String] {
+    func usualSystems() async throws -> [String: String] {
         let query = IndexQuery(
             type: "Patient", clauses: [CopyMark.absent], sort: .lastUpdatedDescending,
             limit: Self.samplesMax)
@@ -135,7 +137,7 @@ extension CareHandler {
         }
     }
 
-    private func patient(_ values: FormValues, numberSystem: String) async throws -> JSONObject {
+    func patient(_ values: FormValues, numberSystem: String) async throws -> JSONObject {
         var identifiers: [JSONObject] = []
         func add(_ type: String, _ label: String, _ system: String, _ value: String) {
             let type = JSONObject.coded(Systems.hl7("v2-0203"), type, text: label)

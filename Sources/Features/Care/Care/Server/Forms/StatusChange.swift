@@ -9,6 +9,8 @@ struct StatusChange: Sendable {
     let roles: Set<Role>
     /// The states that it ends.
     let states: [String]
+    /// Its route's name, if the type has several changes.
+    var operation: String?
     var fields: @Sendable () -> [Field] = { [] }
     /// The members that change.
     let members: @Sendable (CareHandler, CareRecord, FormValues) throws -> JSONObject
@@ -16,11 +18,14 @@ struct StatusChange: Sendable {
     static let visit = StatusChange(
         name: "visits", type: "Encounter", label: translatable("Close visit"),
         roles: CareRoles.reception,
-        states: ["arrived", "triaged", "in-progress", "onleave"],
+        states: RecordReader.openVisitStates,
         fields: { [.time(localized("Ended", context: "time"))] },
         members: { handler, visit, values in
             let end = try handler.end(of: visit, values)
-            return JSONObject(["status": "finished", "period": JSONObject(["end": end])])
+            return JSONObject([
+                "status": "finished", "period": JSONObject(["end": end]),
+                "location": visit.locations(endingAt: end),
+            ])
         })
 
     static let appointment = StatusChange(
@@ -33,8 +38,18 @@ struct StatusChange: Sendable {
             ])
         })
 
+    static let noShow = StatusChange(
+        name: "no-shows", type: "Appointment", label: translatable("Record a no-show"),
+        roles: CareRoles.reception, states: ["booked"], operation: "recordNoShow",
+        members: { handler, booked, _ in
+            guard LocalTime(booked.json["start"]?.string)?.ms ?? 0 <= handler.nowMs else {
+                throw FormError(nil, localized("This appointment has not begun yet."))
+            }
+            return JSONObject(["status": "noshow"])
+        })
+
     static let all = [
-        visit, appointment,
+        visit, appointment, noShow, discharge,
         StatusChange(
             name: "problems", type: "Condition", label: translatable("Resolve problem"),
             roles: CareRoles.doctors,
@@ -73,7 +88,8 @@ struct StatusChange: Sendable {
 
     var endpoints: [Endpoint] {
         Endpoint.form(
-            path("{id}"), name: "end\(type)", permission: .roles(roles), summary: "\(label)."
+            path("{id}"), name: operation ?? "end\(type)", permission: .roles(roles),
+            summary: "\(label)."
         ) { try await answer(CareHandler($0)) }
     }
 
@@ -88,7 +104,7 @@ struct StatusChange: Sendable {
         let patient = try await handler.patient(of: record)
         let back = patient.map { "/patients/\($0.id)" } ?? "/home"
         // Worklists lead here for an appointment, so its page also offers to keep it.
-        let isAppointment = type == "Appointment"
+        let isAppointment = name == Self.appointment.name
         let label = localized(key: label)
         let form = Form(
             isAppointment ? localized("Appointment") : label, action: path(record.id),
@@ -99,7 +115,7 @@ struct StatusChange: Sendable {
             guard isAppointment else { return }
             html.styleSheet("care.css")
             if let words = record.json["patientInstruction"]?.filled { html.element("p", words) }
-            html.element("p", [("class", "buttons")]) { handler.keep(record, &$0) }
+            html.element("div", [("class", "buttons")]) { handler.keep(record, &$0) }
         }
         return try await handler.answer(form: form) { values in
             let entry = try record.changing(try members(handler, record, values))

@@ -5,34 +5,36 @@ extension EntryForm {
     static let appointment = EntryForm(
         name: "appointment", label: translatable("Appointment"),
         title: translatable("Book an appointment"), button: translatable("Book"),
-        roles: CareRoles.reception,
+        roles: CareRoles.reception, query: ["slot"], isDeskWork: true,
         fields: { chart in
-            [
-                Field("reason", localized("Reason"), isRequired: true),
-                try await chart.handler.clinicianField(localized("With")),
-                Field("time", localized("Starts"), .dateTime, isRequired: true),
-                Field(
-                    "minutes", localized("Duration"), .integer(5...480, unit: localized("minutes")),
-                    isRequired: true,
-                    initial: "20"),
-                Field(
-                    "mode", localized("Type"),
-                    .radio([("in-person", localized("In person")), ("remote", localized("Remote"))]
-                    ),
-                    isRequired: true, initial: "in-person"),
-                Field(
-                    "link", localized("Meeting link"), .url,
-                    hint: localized("For a remote appointment.")),
-                Field(
-                    "instructions", localized("Instructions for the patient"),
-                    hint: localized("Such as the room.")),
-            ]
+            try await [Field("reason", localized("Reason"), isRequired: true)] + chart.slotFields()
+                + [
+                    Field(
+                        "mode", localized("Type"),
+                        .radio([
+                            ("in-person", localized("In person")), ("remote", localized("Remote")),
+                        ]
+                        ),
+                        isRequired: true, initial: "in-person"),
+                    Field(
+                        "link", localized("Meeting link"), .url,
+                        hint: localized("For a remote appointment.")),
+                    Field(
+                        "instructions", localized("Instructions for the patient"),
+                        hint: localized("Such as the room.")),
+                ]
         }, entries: { try await [$0.appointment($1)] })
+
+    static let move = EntryForm(
+        name: "move", label: translatable("Move appointment"),
+        title: translatable("Move appointment"), roles: CareRoles.reception,
+        query: ["appointment"], isDeskWork: true, fields: { try await $0.slotFields() },
+        entries: { try await [$0.move($1)] })
 
     static let visit = EntryForm(
         name: "visit", label: translatable("Open visit"), title: translatable("Open a visit"),
         button: translatable("Open visit"),
-        roles: CareRoles.reception, query: ["appointment"],
+        roles: CareRoles.reception, query: ["appointment"], isDeskWork: true,
         fields: { chart in
             let booked = try await chart.bookedAppointment()
             var clinician = try await chart.handler.clinicianField(
@@ -76,7 +78,15 @@ enum Visit {
     static let virtualService =
         "http://hl7.org/fhir/5.0/StructureDefinition/extension-Appointment.virtualService"
 
-    /// The members of an Encounter in progress.
+    /// Of an Appointment.
+    static func participant(_ actor: JSONObject?, _ role: String?) -> JSONObject {
+        JSONObject([
+            "type": role.map { [JSONObject.hl7("v3-ParticipationType", $0)] }, "actor": actor,
+            "required": role == "ENT" ? "information-only" : "required", "status": "accepted",
+        ])
+    }
+
+    /// The members of an open Encounter. An outpatient waits for any clinician but the caller.
     static func members(
         _ handler: CareHandler, _ values: FormValues, subject: JSONObject, start: String?
     ) async throws -> JSONObject {
@@ -85,13 +95,15 @@ enum Visit {
         if values["clinician"] != "\(handler.caller.person)" {
             people.append(("ADM", try await handler.author()))
         }
-        let participants = people.map { role, person in
+        let participants = people.filter { $0.1 != nil }.map { role, person in
             JSONObject([
                 "type": [JSONObject.hl7("v3-ParticipationType", role)], "individual": person,
             ])
         }
         return JSONObject([
-            "status": "in-progress", "class": JSONObject.coding(Systems.hl7("v3-ActCode"), kind),
+            "status": ["AMB", "EMER"].contains(kind)
+                && values["clinician"] != "\(handler.caller.person)" ? "arrived" : "in-progress",
+            "class": JSONObject.coding(Systems.hl7("v3-ActCode"), kind),
             "type": JSONObject.texts(classes.label(of: kind)), "subject": subject,
             "participant": participants, "period": JSONObject(["start": start]),
             "reasonCode": JSONObject.texts(values["reason"]),
@@ -100,11 +112,84 @@ enum Visit {
 }
 
 extension Chart {
-    fileprivate func appointment(_ values: FormValues) async throws -> JSONObject {
+    /// Clinician, start and duration: those of the query's `slot` or `appointment`, if it has one.
+    fileprivate func slotFields() async throws -> [Field] {
+        var fields = [
+            try await handler.clinicianField(localized("With")),
+            Field("time", localized("Starts"), .dateTime, isRequired: true),
+            Field(
+                "minutes", localized("Duration"),
+                .integer(Agenda.slotLengths, unit: localized("minutes")), isRequired: true,
+                initial: "20"),
+        ]
+        var initial: [String?] = []
+        if let slot = try handler.parameters.value("slot")?.wholeMatch(
+            of: /(\w+)\.([0-9]{13})\.([0-9]+)/)
+        {
+            initial = [
+                String(slot.1), Int64(slot.2).map { LocalTime(ms: $0).text }, String(slot.3),
+            ]
+        } else if let booked = try await bookedAppointment() {
+            let (start, end) = (
+                LocalTime(booked.json["start"]?.string), LocalTime(booked.json["end"]?.string)
+            )
+            let length = Duration.milliseconds((end?.ms ?? 0) - (start?.ms ?? 0))
+            initial = [
+                try handler.person(booked.clinician)?.description, start?.text,
+                "\(length.wholeMinutes)",
+            ]
+        }
+        for (place, value) in initial.enumerated() { fields[place].initial = value ?? "" }
+        return fields
+    }
+
+    /// The chosen time, which needs a confirmation if the clinician or the patient is booked.
+    private func slot(_ values: FormValues, moving: CareRecord? = nil) async throws -> (
+        start: LocalTime, minutes: Int
+    ) {
         guard let start = LocalTime(values["time"]),
             let minutes = values["minutes"].flatMap({ Int($0) }),
             start.ms >= handler.nowMs - LocalTime.toleranceMs
         else { throw FormError("time", localized("This must not be in the past.")) }
+        let others = try await Agenda(fromMs: start.ms, days: 1, handler).overlapping(
+            start.ms, start.adding(.minutes(minutes)).ms
+        ).filter { $0.record.id != moving?.id }
+        if others.contains(where: { $0.clinician?.description == values["clinician"] }) {
+            confirm([localized("This clinician already has an appointment at that time.")])
+        }
+        if try others.contains(where: {
+            try $0.record.patientID == patient.id && handler.shown($0.record) != nil
+        }) {
+            confirm([localized("This patient already has an appointment at that time.")])
+        }
+        if patient.isDeceased {
+            confirm([localized("\(patient.name) has died. Check the patient.")])
+        }
+        return (start, minutes)
+    }
+
+    fileprivate func move(_ values: FormValues) async throws -> JSONObject {
+        guard let booked = try await bookedAppointment() else {
+            throw FormError(nil, localized("This appointment is no longer open."))
+        }
+        let (start, minutes) = try await slot(values, moving: booked)
+        let former = try handler.person(booked.clinician)
+        let others = try booked.json.items("participant").filter {
+            try former == nil || handler.person($0.reference("actor")) != former
+        }
+        let people =
+            [Visit.participant(try await handler.clinician(values), "ATND")]
+            + others.map { JSONObject(copying: $0) }
+        return try booked.changing(
+            JSONObject([
+                "status": "booked", "start": start.text,
+                "end": start.adding(.minutes(minutes)).text, "minutesDuration": minutes,
+                "participant": people,
+            ]))
+    }
+
+    fileprivate func appointment(_ values: FormValues) async throws -> JSONObject {
+        let (start, minutes) = try await slot(values)
         let link = values["link"]
         guard (link != nil) == (values["mode"] == "remote") else {
             throw FormError(
@@ -114,12 +199,7 @@ extension Chart {
                     : localized("Choose Remote, or clear this.")
             )
         }
-        func participant(_ actor: JSONObject?, _ role: String?) -> JSONObject {
-            JSONObject([
-                "type": role.map { [JSONObject.hl7("v3-ParticipationType", $0)] }, "actor": actor,
-                "required": role == "ENT" ? "information-only" : "required", "status": "accepted",
-            ])
-        }
+        let participant = Visit.participant
         var people = [
             participant(subject, nil), participant(try await handler.clinician(values), "ATND"),
         ]

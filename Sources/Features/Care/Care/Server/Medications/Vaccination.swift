@@ -2,7 +2,7 @@ import CairnKit
 
 extension EntryForm {
     /// CVX codes that name no particular product.
-    private static let vaccines: [Field.Option] = [
+    static let vaccines: [Field.Option] = [
         ("19", "BCG"), ("213", "COVID-19"), ("107", "DTaP"), ("85", "Hepatitis A"),
         ("45", "Hepatitis B"), ("17", "Hib"), ("137", "HPV"), ("88", "Influenza"),
         ("108", "Meningococcal ACWY"), ("164", "Meningococcal B"), ("03", "MMR"),

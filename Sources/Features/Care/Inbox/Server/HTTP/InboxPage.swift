@@ -176,7 +176,11 @@ struct InboxLine {
     }
 
     func write(to html: inout HTML) {
-        html.element("li") { html in
+        html.element("li", rank == .max ? [] : [("class", "alert")]) { html in
+            if rank != .max {
+                html.status(localized("Critical"), isUrgent: true)
+                html.text(" ")
+            }
             html.element("strong", translatedTerm(kind.headline) + ".")
             html.text(patient.map { " \($0). " } ?? " ")
             if let address {

@@ -1,4 +1,4 @@
-import CairnKit
+package import CairnKit
 
 /// Alarms and early-warning scores on the home page and the chart.
 extension OrderHandler {
@@ -45,5 +45,32 @@ extension OrderHandler {
     func readableParts(_ found: [FoundRecord]) async throws -> [ResultPart] {
         let noted = try found.filter { try reader.mayRead($0) && reader.note(.opening, $0) }
         return try await reader.access.parts(reader.readable(noted.map(\.row)).versions)
+    }
+}
+
+/// The early-warning score of a patient's latest vital signs.
+package struct TriageScore {
+    /// In words; a child has no total.
+    package let text: String
+    package let isUrgent: Bool
+
+    /// `nil` without a set since that time which the caller may read whole. The read is audited.
+    package init?(of subject: Identifier?, sinceMs: Int64, _ context: RouteContext) async throws {
+        let reader = try context.reader
+        let sets = try await context.node.criticalResults.vitalSets(of: subject).filter {
+            try $0.takenMs >= sinceMs && $0.records.allSatisfy(reader.mayRead)
+        }
+        // A later temperature alone says nothing about an earlier pressure.
+        let urgent = sets.last { set in
+            (set.isUrgent || !set.pending.isEmpty)
+                && !sets.contains {
+                    $0.takenMs > set.takenMs && Set($0.points.keys).isSuperset(of: set.points.keys)
+                }
+        }
+        guard let set = urgent ?? sets.last,
+            try set.records.allSatisfy({ try reader.note(.opening, $0) })
+        else { return nil }
+        isUrgent = urgent != nil
+        text = try (isUrgent ? "Urgent: " : "") + (set.score(for: reader) ?? "Measured, no score")
     }
 }

@@ -57,7 +57,7 @@ extension OrderHandler {
         }
     }
 
-    private func fields(_ performers: Performers) -> [Field] {
+    func fields(_ performers: Performers) -> [Field] {
         let named = Set(catalogue.entries.flatMap { $0.performers ?? [] })
         let able =
             Department.allCases.flatMap { performers.of($0, among: members) }
@@ -90,14 +90,14 @@ extension OrderHandler {
     }
 
     /// The test that was chosen.
-    private struct Choice {
+    struct Choice {
         let test: RequestedTest
         let department: Department
         let code: JSONObject
         var performers: [String]?
     }
 
-    private func choice(_ values: FormValues) throws -> Choice {
+    func choice(_ values: FormValues) throws -> Choice {
         // Clients may also send a department as `test`, with the name in `other`.
         let named = values["test"].flatMap(Department.init)
         guard let term = try node.terms.term(named == nil ? "test" : "other", .test, in: values)
@@ -121,7 +121,7 @@ extension OrderHandler {
             department: department, code: term.concept)
     }
 
-    private func performer(of choice: Choice, _ id: String?, _ performers: Performers) throws -> (
+    func performer(of choice: Choice, _ id: String?, _ performers: Performers) throws -> (
         id: Identifier, name: String
     ) {
         let able = performers.of(choice.department, named: choice.performers, among: members)
@@ -190,7 +190,7 @@ extension OrderHandler {
         return form
     }
 
-    private func request(
+    func request(
         _ choice: Choice, _ values: FormValues, _ patient: VersionRow,
         _ performer: (id: Identifier, name: String), _ reason: String?
     ) async throws -> JSONObject {
@@ -201,7 +201,8 @@ extension OrderHandler {
             "category": [JSONObject.concept(Catalogue.snomed, category.code, category.display)],
             "priority": values["priority"], "code": choice.code,
             "subject": JSONObject.reference(patient.reference),
-            "authoredOn": Instant.format(nowMs), "requester": try await author(),
+            "encounter": try reader.openVisit(of: patient), "authoredOn": Instant.format(nowMs),
+            "requester": try await author(),
             "performer": [JSONObject.reference(organization, display: performer.name)],
             "reasonCode": values["indication"].map { [JSONObject(["text": $0])] },
             "note": reason.map { [JSONObject(["text": "Reason for the repeat: \($0)"])] },

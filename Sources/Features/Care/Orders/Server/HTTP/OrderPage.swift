@@ -23,20 +23,7 @@ extension OrderHandler {
         )
         return await page(title: order.title) { html in
             heading(&html)
-            if records.state.pending.contains(record: order.stored.row.record) {
-                html.paragraph(
-                    "Not sent beyond this site: other members and outside systems get this "
-                        + "version of the order once the connection is back. If they need it "
-                        + "urgently, telephone them.",
-                    style: "alert")
-            }
-            if result.parts.contains(where: {
-                records.state.pending.contains(record: $0.stored.row.record)
-            }), order.stored.sidecar.origin != nil {
-                html.paragraph(
-                    "Result not sent: the requester gets it once the connection is back. If it "
-                        + "is urgent, telephone them.", style: "alert")
-            }
+            offlineWarnings(result, &html)
             if result.unacknowledged.contains(where: \.isCritical) {
                 html.criticalAlert(mayAcknowledge ? nil : "Telephone the requester.")
             }
@@ -70,7 +57,36 @@ extension OrderHandler {
                 }
                 if mayCancel { html.linkButton("Cancel order", order.path + "/cancel") }
             }
+            if let patient { Self.specimenLabel(order, patient, &html) }
         }
+    }
+
+    private func offlineWarnings(_ result: OrderResult, _ html: inout HTML) {
+        let order = result.order
+        if records.state.pending.contains(record: order.stored.row.record) {
+            html.paragraph(
+                "Not sent beyond this site: other members and outside systems get this "
+                    + "version of the order once the connection is back. If they need it "
+                    + "urgently, telephone them.",
+                style: "alert")
+        }
+        if result.parts.contains(where: {
+            records.state.pending.contains(record: $0.stored.row.record)
+        }), order.stored.sidecar.origin != nil {
+            html.paragraph(
+                "Result not sent: the requester gets it once the connection is back. If it "
+                    + "is urgent, telephone them.", style: "alert")
+        }
+    }
+
+    private static func specimenLabel(_ order: Order, _ patient: JSONView, _ html: inout HTML) {
+        guard order.isOpen, order.departments.contains(.laboratory) else { return }
+        let id = "\(order.stored.row.record)"
+        html.adhesiveLabel(
+            [
+                label(patient), order.title, "Order \(id.suffix(8))",
+                "Taken: ____________ by: ______",
+            ], code: id)
     }
 
     /// The facts of an order.

@@ -38,7 +38,7 @@ extension HomeHandler {
             }
         }
         try await attempt { alerts += try await PrescriptionsFeature.recalls(context) }
-        var covered = Set<Identifier>()
+        var (covered, normal) = (Set<Identifier>(), [WorkItem]())
         for account in all {
             var name = account.isWard ? account.row.reference : nil
             try await attempt {
@@ -51,7 +51,8 @@ extension HomeHandler {
                 let results = try await TestResults(
                     of: account, patient, self, storedSinceMs: nowMs - Self.recentMs)
                 let (visits, unread) = try await appointments(account, name)
-                items += newResults(results, account, name) + visits
+                items += newResults(results, account, name, areNormal: false) + visits
+                normal += newResults(results, account, name, areNormal: true)
                 alerts += try await gaps(account, hasUnread: results.hasUnread || unread > 0).map {
                     line(name, $0)
                 }
@@ -61,7 +62,11 @@ extension HomeHandler {
         try await attempt { items += try await unanswered() }
         try await attempt { items += try await notices() }
         let attention = Self.attention(alerts, items, isStaff ? [] : others)
-        return (isStaff ? others : []) + [attention] + menus
+        let news: PageSection = { [normal] in
+            $0.section(
+                localized("New results in the usual range"), id: "normal-results", listing: normal)
+        }
+        return (isStaff ? others : []) + [attention, news] + menus
     }
 
     private static func attention(_ alerts: [String], _ items: [WorkItem], _ others: [PageSection])
@@ -86,12 +91,13 @@ extension HomeHandler {
         }
     }
 
-    private func newResults(_ results: TestResults, _ account: Account, _ ward: String?)
-        -> [WorkItem]
-    {
+    private func newResults(
+        _ results: TestResults, _ account: Account, _ ward: String?, areNormal: Bool
+    ) -> [WorkItem] {
         let new = results.current.filter {
             $0.isChanged || $0.timeMs >= nowMs - Self.resultAgeMaxMs
         }
+        .filter { areNormal == ($0.level == .normal && !$0.isChanged) }
         .sorted { $0.gravity > $1.gravity }
         let shown = new.prefix(
             max(Self.resultsShown, new.count { $0.isChanged || $0.level == .critical }))
@@ -131,7 +137,7 @@ extension HomeHandler {
                 line(
                     ward,
                     isCancelled ? localized("Cancelled appointment") : localized("Appointment")),
-                path: "\(account.path)#\(stored.row.reference)",
+                path: account.path + "/appointments",
                 detail: line(Local.minute(startMs), json["description"]?.filled))
         }
         return (items, unread)
@@ -155,7 +161,7 @@ extension HomeHandler {
         ).compactMap {
             notice in
             let path =
-                notice.kind == .messageAnswered
+                [.messageAnswered, .messageReceived].contains(notice.kind)
                 ? Conversation.path(notice.about) : Self.noticePaths[notice.kind.rawValue]
             guard let path, seen.insert(path).inserted else { return nil }
             return WorkItem(
@@ -170,7 +176,8 @@ extension HomeHandler {
             (localized("Medicines"), "\(path)/medicines", localized("Request a refill")),
             (localized("Test results"), "\(path)/test-results", localized("Values and trends")),
             (localized("Messages"), "\(path)/messages", localized("Write to the care team")),
-            (localized("Bills"), "/insurance", localized("What the insurer pays")),
+            (localized("Appointments"), "\(path)/appointments", localized("Book or cancel")),
+            (localized("Bills"), "/insurance", localized("Who pays what")),
             (localized("Health summary"), "\(path)/summary", localized("To print or save")),
             (
                 localized("Download the whole record"), "\(path)/download",

@@ -104,6 +104,40 @@ extension HomeHandler {
         }
     }
 
+    /// GET and POST /patients/{id}/new-message
+    func staffMessagePage() async throws -> Response {
+        try requireNoQuery()
+        let patient = try await reader.read(type: "Patient", id: call.resourceID(0))
+        guard let person = try account(of: patient) else {
+            throw NodeError(
+                .conflict, "this patient has no single account here",
+                hint: "see Online access, or telephone")
+        }
+        let field = Field(
+            "text", localized("Your message"), .lines, isRequired: true,
+            hint: localized("It may not be read for days. Telephone if it is urgent."))
+        let form = Form(
+            localized("Message the patient"), action: call.path, fields: [field, .sensitivity],
+            button: localized("Send"), cancel: "/patients/\(patient.row.fhirID)")
+        return try await answer(form: form) { values in
+            let draft = Conversation(
+                about: values.idempotencyKey ?? "\(nowMs)", patient: patient.row.record,
+                author: person, isByGuardian: false)
+            guard try conversations.permit(draft, reader) != nil else {
+                throw NodeError(.forbidden, "you may not exchange messages with this patient")
+            }
+            return try await send(values, in: draft, seen: 0)
+        }
+    }
+
+    /// The one account of a local Patient.
+    func account(of patient: StoredVersion) throws -> Identifier? {
+        let people = try patient.parsed().identifiers.compactMap(\.person).filter {
+            try node.people.person($0)?.knownRoles.contains(.patient) == true
+        }
+        return patient.sidecar.origin == nil && people.count == 1 ? people[0] : nil
+    }
+
     /// GET and POST /patient-messages/{id}
     func conversationPage() async throws -> Response {
         try parameters.requireOnly(["seen"])
@@ -325,5 +359,9 @@ extension Conversation {
     }
 
     var title: String { prescription == nil ? localized("Message") : localized("Refill request") }
-    var state: String { isWaiting ? localized("Not answered yet") : localized("Answered") }
+    var state: String {
+        isWaiting
+            ? localized("Not answered yet")
+            : isUnprompted ? localized("From the care team") : localized("Answered")
+    }
 }

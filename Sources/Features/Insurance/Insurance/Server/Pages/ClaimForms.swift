@@ -141,6 +141,13 @@ extension InsuranceHandler {
                     lines.isClaim
                         ? "A line without an amount is left out." : "Amounts are optional.")
             }
+            if patient != nil, corrected == nil, !policies.contains(where: { $0.status == .active })
+            {
+                html.paragraph(
+                    "No active policy is known here. Check eligibility first, or write a "
+                        + "cash invoice under Cash desk.",
+                    style: "alert")
+            }
         }
         return try await answer(form) { values in
             var members = try lines.members(values)

@@ -101,7 +101,8 @@ extension HTML {
         var columns: [(name: String, part: (LineOutcome) -> Int64)] = [
             (localized("Billed"), { $0.billed })
         ]
-        if !(isPending && isForPatient), result.use != .preauthorization {
+        let isUninsured = full.lines.contains { $0.reasons.contains(.noPolicy) }
+        if !(isPending && (isForPatient || isUninsured)), result.use != .preauthorization {
             let rare: [(name: String, part: (LineOutcome) -> Int64)] = [
                 (localized("Other insurer"), { $0.otherPayer }),
                 (localized("Not payable"), { $0.writtenOff }),

@@ -61,7 +61,9 @@ extension HTML {
             view.status.isDispensable
             ? ": " + localized("\(view.shown(entry.remaining)) left")
             : view.ending.map { ": " + translated($0) } ?? ""
-        element("p", [("class", "verdict"), ("id", "rx-state")], view.status.label + left)
+        element(
+            "p", [("class", "verdict"), ("id", "rx-state")],
+            view.status.label(of: view.order) + left)
         if entry.unconfirmed > 0 {
             let sentence = localized(
                 """

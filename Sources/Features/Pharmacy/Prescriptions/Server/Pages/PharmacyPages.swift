@@ -98,8 +98,28 @@ extension PrescriptionHandler {
                         localized("The prescriber's member did not supply it."), style: "quiet")
                 }
                 html.prescription(redeemed.view)
+                if fill.undoneMs == 0 {
+                    html.adhesiveLabel(Self.label(json, quantity, redeemed.view))
+                }
             }
         }
+    }
+
+    private static func label(_ dispense: JSONView, _ quantity: String, _ view: PrescriptionView)
+        -> [String?]
+    {
+        let isSubstitute = dispense["substitution"]?["wasSubstituted"]?.bool == true
+        return [
+            view.patientName,
+            "\(dispense["medicationCodeableConcept"]?.concept ?? view.medicine), \(quantity)",
+            // "Two tablets" of another strength would be another dose.
+            isSubstitute
+                ? localized("Directions") + ": ________________"
+                : DosageText.shown(view.order.json),
+            [dispense.pharmacyName, dispense["whenHandedOver"]?.string.map(Local.date)].compactMap(
+                \.self
+            ).joined(separator: ", "),
+        ]
     }
 
     func undoSubmit() async throws -> Response {

@@ -126,7 +126,7 @@ extension PrescriptionHandler {
                 order.medicine ?? referred ?? localized("Medicine"),
                 path: "/prescriptions/\(stored.row.fhirID)",
                 detail: Local.joined(details.compactMap { $0 }, separator: " · "),
-                badge: status.label)
+                badge: status.label(of: order))
             items.append((item, status.isDispensable))
         }
         return items
@@ -213,6 +213,7 @@ extension PrescriptionHandler {
                 }
                 html.element("div", [("class", "rx-details")]) { html in
                     html.prescription(view)
+                    if token != nil { html.printButton(localized("Print")) }
                     guard isOpen, isDoctor else { return }
                     html.postButton(localized("Cancel prescription"), action: path + "/cancel")
                 }

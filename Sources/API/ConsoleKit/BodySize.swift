@@ -1,0 +1,36 @@
+import CivilTime
+package import FHIR
+
+/// A measured weight or length, in kilograms or centimetres.
+package struct BodySize {
+    package let value: Double
+    package let atMs: Int64
+
+    /// LOINC's body height: unspecified, lying, standing and measured.
+    package static let heightCodes = ["8302-2", "8306-3", "8308-9", "3137-7"]
+    private static let factors: [String: Double] = [
+        "kg": 1, "g": 0.001, "[lb_av]": 0.453_592_37, "lb": 0.453_592_37, "cm": 1, "m": 100,
+        "[in_i]": 2.54, "in": 2.54,
+    ]
+
+    /// `nil` without a date, an exact number or a known unit.
+    package init?(_ observation: JSONView) {
+        guard let quantity = observation.quantity("valueQuantity"), quantity.comparator == nil,
+            let number = quantity.value, number > 0,
+            let factor = Self.factors[(quantity.code ?? quantity.unit ?? "").lowercased()],
+            let ms = observation.clinicalDate?.timeMs
+        else { return nil }
+        (value, atMs) = (number * factor, ms)
+    }
+
+    /// Of a weight, to one decimal place. A height from before the age of 20 holds for a month.
+    package func bodyMassIndex(height: BodySize, born: String?) -> Double? {
+        let years = born.flatMap {
+            FHIRTime.years(from: $0, to: FHIRTime.date(min(atMs, height.atMs)))
+        }
+        guard years ?? 0 >= 20 || abs(atMs - height.atMs) <= Duration.days(30).signedMs else {
+            return nil
+        }
+        return (value / height.value / height.value * 100_000).rounded() / 10
+    }
+}

@@ -1,0 +1,110 @@
+import CairnKit
+import FoundationEssentials
+import SampleData
+
+/// The hospital's outpatient day in progress, its ward, prices, vaccine schedule and a recall list.
+struct DemoDay: DemoSetup {
+    let layout: DemoLayout
+    let start: Date
+
+    private static let slotMinutes = 20
+
+    func setUp() async throws {
+        let (doctor, nurse) = (try DemoUser.named("doctor"), try DemoUser.named("nurse"))
+        let actor = JSONObject(["identifier": doctor.identifier, "display": doctor.name])
+        let sessions = (0..<7).map { day in
+            JSONObject.putting(
+                "Schedule", id: "session-\(day)",
+                JSONObject([
+                    "extension": [
+                        JSONObject([
+                            "url": "urn:cairn:slot-minutes", "valueInteger": Self.slotMinutes,
+                        ]),
+                        JSONObject(["url": "urn:cairn:online-booking", "valueBoolean": true]),
+                    ],
+                    "actor": [actor],
+                    "planningHorizon": JSONObject([
+                        "start": slot(72 * day - 3), "end": slot(72 * day + 9),
+                    ]),
+                ]))
+        }
+        let beds = (1...4).map {
+            JSONObject.putting(
+                "Location", id: "bed-\($0)",
+                JSONObject([
+                    "status": "active", "name": "A\($0)",
+                    "physicalType": Self.concept(
+                        "http://terminology.hl7.org/CodeSystem/location-physical-type", "bd"),
+                ]))
+        }
+        try await layout.client(doctor).send(
+            .post, "/fhir", JSONObject.transaction(sessions + beds).bytes,
+            as: "application/fhir+json")
+        let clinician = ["clinician": doctor.person]
+        for (role, reason, place) in [
+            (SampleRole.pregnancy, "Antenatal check", 2), (.main, "Diabetes review", 4),
+        ] {
+            try await post(
+                form("appointment", role), clinician,
+                ["reason": reason, "time": slot(place), "minutes": "20", "mode": "in-person"],
+                as: doctor)
+        }
+        for (role, reason, place) in [
+            (SampleRole.correction, "Cough and fever", -2), (.minor, "Earache", -1),
+        ] {
+            try await post(
+                form("visit", role), clinician,
+                ["class": "AMB", "reason": reason, "time": slot(place)], as: nurse)
+        }
+        let signs = [
+            "systolic": "128", "diastolic": "78", "pulse": "96", "breathing": "20",
+            "temperature": "38.4", "saturation": "96", "oxygen": "0", "consciousness": "0",
+        ]
+        try await post(form("vitals", .correction), signs, ["time": slot(-1)], as: nurse)
+        try await post(
+            form("bed", .fibrillation), clinician, ["bed": "bed-1", "reason": "Collapse"], as: nurse
+        )
+        for (title, price) in [("Consultation", "40"), ("Blood test", "12.50"), ("Dressing", "8")] {
+            try await post(
+                "/care/prices", ["title": title, "price": price, "currency": "USD"], as: doctor)
+        }
+        try await post(
+            "/care/vaccine-schedule",
+            ["cvx03": "12 months, 4 years, until 18 years", "cvx137": "11 years, until 18 years"],
+            as: doctor)
+        try await post(
+            "/care/recalls",
+            [
+                "name": "Diabetes without an HbA1c", "with": "diabetes", "without": "HbA1c",
+                "months": "6",
+            ], as: doctor)
+    }
+
+    /// The start of a slot, counted from the one in which the demo began.
+    private func slot(_ place: Int) -> String {
+        let length = Double(Self.slotMinutes * 60)
+        return Date(
+            timeIntervalSince1970: ((start.timeIntervalSince1970 / length).rounded(.down)
+                + Double(place)) * length
+        ).ISO8601Format()
+    }
+
+    private func form(_ name: String, _ role: SampleRole) -> String {
+        "/care/patients/\(SampleStory.patientID(role, at: .hospital))/\(name)"
+    }
+
+    /// Each form is a step of its own, since a second submission would be refused.
+    private func post(_ path: String, _ fields: [String: String]..., as user: DemoUser) async throws
+    {
+        let body = fields.joined().map { "\($0)=\(SearchLinks.encoded($1))" }.sorted().joined(
+            separator: "&")
+        let request = ClientRequest(
+            .post, path, headers: [("content-type", "application/x-www-form-urlencoded")],
+            body: .bytes(Array(body.utf8), digest: nil))
+        try await layout.step(
+            "day-\(path.split(separator: "/").last ?? "")-\("\(Digest.sha256(Array(body.utf8)))".prefix(8))"
+        ) {
+            _ = try await layout.client(user).with { try await $0.send(request) }
+        }
+    }
+}

@@ -1,0 +1,226 @@
+import CairnKit
+import Insurance
+
+/// R4's Invoice has no element for its visit or its payment.
+private enum InvoiceMark {
+    /// An identifier system.
+    static let visit = "urn:cairn:invoiced-visit"
+    /// Extensions.
+    static let (paid, method, cashier) = (
+        "urn:cairn:paid", "urn:cairn:payment-method", "urn:cairn:cashier"
+    )
+}
+
+extension EntryForm {
+    static let invoice = EntryForm(
+        name: "invoice", label: translatable("Cash invoice"), title: "Write an invoice",
+        button: "Issue invoice",
+        hint:
+            "The patient pays this. Enter how many of each; prices come from the cash "
+            + "desk's price list.",
+        roles: CareRoles.reception, query: ["visit"], isTranslated: false,
+        next: { "/care/invoices/\($0.fhirID)" },
+        fields: { chart in
+            try await chart.handler.prices().map {
+                Field("item-\($0.record.id)", $0.title, .integer(0...999, unit: "× \($0.amount)"))
+            }
+        }, entries: { try await [$0.invoice($1)] })
+}
+
+extension Chart {
+    fileprivate func invoice(_ values: FormValues) async throws -> JSONObject {
+        let lines = try await handler.prices().map {
+            ($0, count: values["item-\($0.record.id)"].flatMap { Int($0) } ?? 0)
+        }.filter { $0.count > 0 }
+        guard let currency = lines.first?.0.amount.currency,
+            lines.allSatisfy({ $0.0.amount.currency == currency })
+        else {
+            throw FormError(nil, "Enter at least one item, all in one currency.")
+        }
+        let named = try handler.parameters.value("visit").map { [("_id", searchLiteral($0))] }
+        let billed =
+            try await handler.ownRecords("Encounter", of: patient, named ?? handler.recentVisits)
+            .first ?? visit
+        if let billed, try handler.isInvoiced(billed) {
+            confirm(["This visit already has an invoice."])
+        }
+        let amounts = lines.map { Money(minor: $0.amount.minor * Int64($1), currency: currency) }
+        let items = zip(lines, amounts).map { line, amount in
+            JSONObject([
+                "chargeItemCodeableConcept": JSONObject.text(line.0.title),
+                "priceComponent": Price.component(amount, count: line.count),
+            ])
+        }
+        return .creating(
+            "Invoice",
+            JSONObject([
+                "identifier": billed.map { [JSONObject.identifier(InvoiceMark.visit, $0.id)] },
+                "status": "issued", "subject": subject,
+                "recipient": subject, "date": handler.now,
+                "participant": [JSONObject(["actor": author])], "lineItem": items,
+                "totalGross": Money(minor: amounts.map(\.minor).reduce(0, +), currency: currency),
+            ]))
+    }
+}
+
+/// The cash desk.
+extension CareHandler {
+    private static let methods = ["Cash", "Card", "Mobile money", "Bank transfer"]
+    private var yesterday: String { "ge" + Instant.format(nowMs - Duration.days(1).signedMs) }
+    fileprivate var recentVisits: [(name: String, value: String)] {
+        [("date", yesterday), ("_lastUpdated", yesterday), ("_sort", "-date")]
+    }
+
+    fileprivate func isInvoiced(_ visit: CareRecord) throws -> Bool {
+        let key = IndexClause.token(
+            parameter: "identifier", anyOf: [.exact(system: InvoiceMark.visit, code: visit.id)])
+        return try !reader.find("Invoice", [key, .status(["issued", "balanced"])], limit: 1).isEmpty
+    }
+
+    /// GET /care/invoices
+    func cashDeskPage() async throws -> Response {
+        try requireNoQuery()
+        var isCut = false
+        func own(_ type: String, _ criteria: [(name: String, value: String)]) async throws
+            -> [CareRecord]
+        {
+            let found = try await search(type, criteria, atMost: SearchQuery.countMax)
+            if found.count == SearchQuery.countMax { isCut = true }
+            return found.filter { !$0.isCopy }
+        }
+        func item(_ invoice: CareRecord) async throws -> WorkItem {
+            WorkItem(
+                try await patientName(invoice), path: "/care/invoices/\(invoice.id)",
+                detail: line(
+                    invoice.total?.description, LocalTime.words(invoice.json["date"]?.string)),
+                badge: invoice.mark(InvoiceMark.method))
+        }
+        var (unbilled, unpaid, paid, takings) = (
+            [WorkItem](), [WorkItem](), [WorkItem](), [String: Money]()
+        )
+        for visit in try await own("Encounter", recentVisits + [("status", "finished")])
+        where try !isInvoiced(visit) {
+            unbilled.append(
+                WorkItem(
+                    try await patientName(visit),
+                    path: visit.patientID.map { EntryForm.invoice.path($0) + "?visit=\(visit.id)" },
+                    detail: visit.summary))
+        }
+        for invoice in try await own("Invoice", [("status", "issued"), ("_sort", "-date")]) {
+            unpaid.append(try await item(invoice))
+        }
+        for invoice in try await own(
+            "Invoice", [("status", "balanced"), ("_lastUpdated", yesterday)])
+        {
+            guard let time = LocalTime(invoice.mark(InvoiceMark.paid)).map(zone.local),
+                time.day == time.at(nowMs).day, let total = invoice.total
+            else { continue }
+            paid.append(try await item(invoice))
+            let key = line(invoice.mark(InvoiceMark.method), total.currency)
+            takings[key] = Money(
+                minor: total.minor + (takings[key]?.minor ?? 0), currency: total.currency)
+        }
+        return await page(title: "Cash desk") { html in
+            html.buttonRow("Price list", "/care/prices")
+            if isCut { html.paragraph("These lists and sums are incomplete.", style: "alert") }
+            html.section(
+                "Visits without an invoice", id: "unbilled", listing: unbilled,
+                empty: "None in the last day.")
+            html.section("Unpaid", id: "unpaid", listing: unpaid, empty: "None.")
+            html.section("Paid today", id: "paid", listing: paid, empty: "None.")
+            html.facts(takings.sorted { $0.key < $1.key }.map { ($0, $1.decimalText) })
+        }
+    }
+
+    /// GET and POST /care/invoices/{id}: the invoice, which becomes the receipt.
+    func invoicePage() async throws -> Response {
+        try requireNoQuery()
+        let invoice = try await read("Invoice", call.resourceID(0))
+        if call.head.method == .post { return try await settle(invoice, FormValues(call)) }
+        let state = invoice.reading.state
+        let title = state == "balanced" ? "Receipt" : "Invoice"
+        let facts = [
+            ("Number", "\(invoice.stored.row.record)".suffix(10).uppercased()),
+            ("Date", LocalTime.words(invoice.json["date"]?.string)),
+            (
+                "Paid",
+                line(
+                    LocalTime.words(invoice.mark(InvoiceMark.paid)),
+                    invoice.mark(InvoiceMark.method))
+            ),
+            ("Received by", invoice.mark(InvoiceMark.cashier)),
+            ("Cancelled because", invoice.json["cancelledReason"]?.string),
+        ]
+        let rows = invoice.json.items("lineItem").map { item -> [Cell] in
+            let price = item["priceComponent"]?.first
+            return [
+                .text(item["chargeItemCodeableConcept"]?.concept ?? "Item"),
+                .text(price?["factor"]?.numberText), .text(Money(price?["amount"])?.description),
+            ]
+        }
+        let sheet = try await letter(title, about: invoice, facts) { html in
+            html.table(["Item", "Quantity", "Amount"], rows: rows)
+            html.paragraph(
+                "\(state == "issued" ? "To pay" : "Total"): "
+                    + "\(invoice.total?.description ?? "not stated")",
+                style: "verdict")
+        }
+        return await page(title: title) { html in
+            html.element("div", [("class", "buttons")]) { html in
+                for method in Self.methods where state == "issued" && !invoice.isCopy {
+                    html.postButton(
+                        "Paid by \(method.lowercased())", action: call.path,
+                        values: ["method": method], isPrimary: method == Self.methods[0])
+                }
+                html.printButton("Print")
+            }
+            sheet(&html)
+            guard ["issued", "balanced"].contains(state), !invoice.isCopy else { return }
+            html.element("details") { html in
+                html.element(
+                    "summary", state == "issued" ? "Cancel this invoice" : "Cancel and refund")
+                Form("", action: call.path, fields: [Self.cancellation], button: "Cancel invoice")
+                    .write(&html)
+            }
+        }
+    }
+
+    private static let cancellation = Field("reason", "Reason", isRequired: true)
+
+    private func settle(_ invoice: CareRecord, _ values: FormValues) async throws -> Response {
+        let method = Self.methods.first { $0 == values["method"] }
+        guard
+            invoice.reading.state == "issued"
+                || invoice.reading.state == "balanced" && method == nil
+        else {
+            throw NodeError(
+                .conflict, "this invoice is already paid or cancelled", hint: "reload the page")
+        }
+        var change = JSONObject(["status": "cancelled", "cancelledReason": values["reason"]])
+        if let method {
+            let payment = [
+                JSONObject(["url": InvoiceMark.paid, "valueDateTime": now]),
+                JSONObject(["url": InvoiceMark.method, "valueString": method]),
+                JSONObject([
+                    "url": InvoiceMark.cashier, "valueString": await clinicianName(caller.person),
+                ]),
+            ]
+            change = JSONObject([
+                "status": "balanced",
+                "extension": invoice.json.items("extension").map { JSONObject(copying: $0) }
+                    + payment,
+            ])
+        } else if !values.errors(in: [Self.cancellation]).isEmpty {
+            throw NodeError(.unprocessable, "cancelling needs a reason of one line")
+        }
+        try await save([invoice.changing(change)], values)
+        return .saved(next: call.path)
+    }
+}
+
+extension CareRecord {
+    fileprivate var total: Money? { Money(json["totalGross"]) }
+    fileprivate func mark(_ url: String) -> String? {
+        json.extensions(url).first?.choiceValue?.value.string
+    }
+}

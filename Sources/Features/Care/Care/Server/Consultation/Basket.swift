@@ -1,0 +1,229 @@
+import CairnKit
+import Orders
+import Prescriptions
+import Terminology
+
+/// A consultation's entries, checked against the chart and against each other.
+///
+/// Each prescription has its own signature, and so its own transaction. Every record carries a key
+/// of its form and row, so that signing again after a failure saves only what is missing.
+struct Basket {
+    private static let keySystem = "urn:cairn:consultation-entry"
+
+    private let chart: Chart
+    private let visit: CareRecord
+    private let typed: FormValues
+    /// The note and the new diagnoses.
+    private var resources: [JSONView] = []
+    /// Diagnoses that are on the problem list already.
+    private var problems: [CareRecord] = []
+    private var prescriptions: [(prefix: String, item: BasketPrescription)] = []
+    private var orders: [(prefix: String, item: BasketOrder)] = []
+    private var saved: [String] = []
+
+    private var handler: CareHandler { chart.handler }
+
+    /// - Parameter typed: `values` without the answers to a review.
+    init(_ values: FormValues, typed: FormValues, _ panel: ConsultationPanel) async throws {
+        (chart, visit, self.typed) = (panel.chart, panel.visit, typed)
+        guard visit.reading.mistake == nil, visit.reading.state != "cancelled" else {
+            throw FormError(
+                nil, localized("This visit was withdrawn. Copy your text, and check the patient."))
+        }
+        if let text = typed["note"], try !skips("DocumentReference", "note", localized("Note")) {
+            let note = try chart.note(text, code: "11506-3", type: "Progress note", typed).adding([
+                "identifier": identifier("note")
+            ])
+            resources.append(try JSONObject.resource("DocumentReference", note).parsed())
+        }
+        for kind in ConsultationPanel.Kind.allCases {
+            for prefix in kind.prefixes where !typed.within(prefix).values.isEmpty {
+                var row = values.within(prefix).values
+                row["prescriber"] = typed.values["prescriber"]
+                do { try await add(kind, FormValues(row), prefix) } catch let error as FormError {
+                    throw error.prefixed(prefix)
+                }
+            }
+        }
+        guard
+            resources.count + problems.count + prescriptions.count + orders.count + saved.count > 0
+        else {
+            throw FormError(nil, localized("Enter at least one value."))
+        }
+    }
+
+    private mutating func add(_ kind: ConsultationPanel.Kind, _ row: FormValues, _ prefix: String)
+        async throws
+    {
+        switch kind {
+        case .diagnosis:
+            guard try !skips("Condition", prefix, row["problem"]) else { return }
+            try await addDiagnosis(row, prefix)
+        case .medicine:
+            guard try !skips("MedicationRequest", prefix, row["medication"]) else { return }
+            let earlier =
+                resources.filter { $0.resourceType == "Condition" }
+                + prescriptions.map(\.item.resource)
+            prescriptions.append(
+                (
+                    prefix,
+                    try await BasketPrescription(
+                        row, for: chart.patient.stored, adding: elements(prefix), after: earlier,
+                        handler.context)
+                ))
+        case .test:
+            guard try !skips("ServiceRequest", prefix, row["test"]) else { return }
+            let order = try await BasketOrder(row, for: chart.patient.stored.row, handler.context)
+            guard !orders.contains(where: { $0.item.name == order.name }) else {
+                throw FormError("test", localized("This is entered twice."))
+            }
+            orders.append((prefix, order))
+        }
+    }
+
+    private mutating func addDiagnosis(_ row: FormValues, _ prefix: String) async throws {
+        guard
+            let code = try handler.node.terms.term("problem", .diagnosis, in: row)?.concept.parsed()
+        else {
+            throw FormError("problem", localized("Fill in this field."))
+        }
+        guard !resources.contains(where: { $0["code"]?.concept == code.concept }) else {
+            throw FormError("problem", localized("This is entered twice."))
+        }
+        let certainty = row["provisional"] == nil ? "confirmed" : "provisional"
+        let known = try await chart.active("Condition").first {
+            $0.names(code) && ClinicalState($0.json, nowMs: handler.nowMs).isCurrent
+                && $0.json["verificationStatus"]?.code ?? "confirmed" == certainty
+        }
+        if let known { return problems.append(known) }
+        let condition = elements(prefix).adding([
+            "clinicalStatus": JSONObject.hl7("condition-clinical", "active"),
+            "verificationStatus": JSONObject.hl7("condition-ver-status", certainty),
+            "category": [JSONObject.hl7("condition-category", "encounter-diagnosis")], "code": code,
+            "subject": chart.subject,
+            "recordedDate": handler.now, "recorder": chart.author,
+        ])
+        resources.append(try JSONObject.resource("Condition", condition).parsed())
+    }
+
+    private func key(_ prefix: String) -> String {
+        let parts = typed.within(prefix).values.sorted { $0.key < $1.key }.flatMap {
+            [$0.key] + $0.value
+        }
+        return
+            "\(Digest.sha256(Array("\([visit.id, typed.idempotencyKey ?? "", prefix] + parts)".utf8)))"
+    }
+
+    private func identifier(_ prefix: String) -> [JSONObject] {
+        [.identifier(Self.keySystem, key(prefix))]
+    }
+
+    private func elements(_ prefix: String) -> JSONObject {
+        JSONObject([
+            "meta": typed.meta, "identifier": identifier(prefix),
+            "encounter": JSONObject.reference(visit.reference),
+        ])
+    }
+
+    private mutating func skips(_ type: String, _ prefix: String, _ name: String?) throws -> Bool {
+        let clause = IndexClause.token(
+            parameter: "identifier", anyOf: [.exact(system: Self.keySystem, code: key(prefix))])
+        let isSaved = try !handler.records.index.rows(
+            IndexQuery(type: type, clauses: [clause], limit: 1), in: .whole
+        ).isEmpty
+        if isSaved { saved.append(name ?? "") }
+        return isSaved
+    }
+
+    /// Stands for all that was typed.
+    var digest: String { key("") }
+    var isSignable: Bool { prescriptions.allSatisfy(\.item.isSignable) }
+    var errors: [FormError] {
+        prescriptions.flatMap { prefix, item in item.errors.map { $0.prefixed(prefix) } }
+    }
+
+    private var lastFields: [Field] {
+        var fields = [Field("reviewed", "", .hidden, initial: digest)]
+        if chart.patient.isDeceased {
+            fields.append(
+                Field(
+                    "confirmed", localized("\(chart.patient.name) has died. Check the patient."),
+                    .checkbox, isRequired: true))
+        }
+        return fields
+            + (mayClose
+                ? [Field("close", localized("Close visit"), .checkbox, initial: "yes")] : [])
+    }
+
+    private var mayClose: Bool { !visit.isStay && StatusChange.visit.applies(to: visit) }
+
+    private var items: [(write: PageSection, fields: [Field])] {
+        prescriptions.map { prefix, item in
+            (item.write, item.signingFields.map { $0.prefixed(prefix) })
+        }
+            + orders.map { prefix, item in
+                (item.write, item.signingFields.map { $0.prefixed(prefix) })
+            }
+    }
+
+    /// What the review adds to the form.
+    var fields: [Field] { items.flatMap(\.fields) + lastFields }
+
+    func write(_ html: inout HTML, _ write: (Field, inout HTML) -> Void) {
+        for name in saved {
+            html.paragraph(localized("Already saved: \(name)"), style: "site-notice")
+        }
+        if let note = typed["note"] { html.paragraph(note, style: "typed note") }
+        for condition in resources.filter({ $0.resourceType == "Condition" }) + problems.map(\.json)
+        {
+            html.element("h3", Reading(resource: condition).diagnosisTitle)
+        }
+        for item in items {
+            item.write(&html)
+            for field in item.fields { write(field, &html) }
+        }
+        for field in lastFields { write(field, &html) }
+    }
+
+    /// The diagnoses come first, because the prescriptions' overrides may name them.
+    func save(closingVisit: Bool) async throws {
+        var entries = resources.map {
+            JSONObject.entry("POST", $0.resourceType ?? "", resource: $0)
+        }
+        for (prefix, order) in orders {
+            var request = try await order.request()
+            for (name, value) in elements(prefix).members { request[name] = value }
+            entries.append(.creating("ServiceRequest", request))
+        }
+        if !entries.isEmpty { try await handler.save(entries, FormValues([:])) }
+        for (_, prescription) in prescriptions { try await prescription.save() }
+        // A sensitive entry may have relabelled the visit meanwhile.
+        guard let visit = try await handler.resolve(visit.reference) else { return }
+        let known = visit.json.items("diagnosis")
+        let added = problems.filter { problem in
+            !known.contains { $0.reference("condition")?.literal == problem.reference }
+        }
+        var change = JSONObject()
+        if !added.isEmpty {
+            change.add(
+                "diagnosis",
+                known.map { JSONObject(copying: $0) }
+                    + added.map { JSONObject(["condition": JSONObject.reference($0.reference)]) })
+        }
+        if closingVisit, mayClose {
+            change = change.adding([
+                "status": "finished",
+                "period": JSONObject(["end": LocalTime(ms: max(handler.nowMs, visit.startMs)).text]
+                ),
+            ])
+        }
+        if !change.isEmptyJSON { try await handler.save([visit.changing(change)], FormValues([:])) }
+    }
+}
+
+extension Reading {
+    var diagnosisTitle: String {
+        let certainty = resource["verificationStatus"]?.code
+        return line(title, certainty == "confirmed" ? nil : certainty.map(translatedTerm))
+    }
+}

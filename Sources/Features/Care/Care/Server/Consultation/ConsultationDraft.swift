@@ -1,0 +1,35 @@
+import CairnKit
+
+/// What a doctor has typed and not signed. Only they read it.
+struct ConsultationDraft: PatientRecordValue {
+    static let kind = "consultation-draft"
+
+    let author, patient, visit: Identifier
+    let values: [String: [String]]
+
+    static func name(_ author: Identifier, _ visit: CareRecord) -> String {
+        "\(author)/\(visit.stored.row.record)"
+    }
+
+    var filing: PatientFiling {
+        PatientFiling(
+            name: "\(author)/\(visit)", patient: patient, sources: [visit], keys: ["\(author)"])
+    }
+}
+
+extension CareHandler {
+    func unsignedConsultations() async throws -> [WorkItem] {
+        var items = [WorkItem]()
+        for entry in try await service.drafts.all(withKey: "\(caller.person)") {
+            guard
+                let patient = try await resolve(
+                    records.index.current(record: entry.value.patient)?.reference)
+            else { continue }
+            items.append(
+                WorkItem(
+                    patient.name, path: "/patients/\(patient.id)",
+                    detail: Local.minute(entry.row.lastUpdatedMs), badge: "Not signed"))
+        }
+        return items
+    }
+}

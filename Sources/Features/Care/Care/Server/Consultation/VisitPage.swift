@@ -1,0 +1,133 @@
+import CairnKit
+
+/// Past and open visits, each with its work.
+extension CareHandler {
+    private static let visitsMax = 20
+
+    private static var visitParts: [(type: String, title: String)] {
+        [
+            ("Observation", localized("Vital signs and results")),
+            ("DocumentReference", localized("Notes")),
+            ("Condition", localized("Diagnoses")),
+            ("MedicationRequest", localized("Prescriptions")),
+            ("ServiceRequest", localized("Orders and referrals")),
+            ("Procedure", localized("Procedures")),
+        ]
+    }
+
+    func layout(for patient: CareRecord) async throws -> ChartLayout {
+        var layout = ChartLayout()
+        guard may(CareRoles.clinicians) else { return layout }
+        let (rows, hasOlder) = try reader.compartment(patient.stored.row.record).latest(
+            types: ["Encounter"], atMost: Self.visitsMax)
+        let (visits, unread) = try await reader.readable(rows)
+        let items = try visits.map { try CareRecord($0) }.map { visit in
+            WorkItem(
+                visit.summary, path: visit.visitPath + "/summary",
+                detail: line(visit.reading.finding, visit.clinician?.display),
+                badge: visit.reading.state == "finished"
+                    ? nil : visit.reading.state.map(translatedTerm))
+        }
+        layout.tabs = [
+            Tab("visits", localized("Visits")) { html in
+                html.worklist(items, empty: localized("None in the records that you can read"))
+                if hasOlder || unread > 0 {
+                    html.paragraph(localized("The timeline has more."), style: "quiet")
+                }
+            }
+        ]
+        layout.sidePanels = try await [consultationPanel(for: patient)].compactMap(\.self)
+        return layout
+    }
+
+    /// GET /care/visits/{id}/summary
+    func visitPage() async throws -> Response {
+        try requireNoQuery()
+        let visit = try await read("Encounter", call.resourceID(0))
+        var parts = [(title: String, lines: [PageSection])]()
+        var list = [MedicationEntry]()
+        if let patient = try await patient(of: visit) {
+            let all = try await MedicationList(
+                of: patient.stored.row.record, in: reader, withPast: true)
+            list = all.current + all.past
+        }
+        for (type, title) in Self.visitParts {
+            var found = try await search(type, [("encounter", visit.reference)])
+            let isCut = found.count == Self.listMax
+            for diagnosis in type == "Condition" ? visit.json.items("diagnosis") : [] {
+                guard let known = try await resolve(diagnosis.reference("condition")?.literal),
+                    !found.contains(where: { $0.id == known.id })
+                else { continue }
+                found.append(known)
+            }
+            var lines = found.filter {
+                $0.reading.mistake == nil && $0.patientID == visit.patientID
+            }.map { entry($0, list) }
+            if isCut {
+                lines.append { $0.paragraph(localized("The timeline has more."), style: "alert") }
+            }
+            if !lines.isEmpty { parts.append((title, lines)) }
+        }
+        let facts = [
+            (
+                localized("Date"),
+                line(
+                    LocalTime.words(visit.reading.time.start),
+                    LocalTime.words(visit.reading.time.end))
+            ),
+            (localized("Responsible clinician"), visit.clinician?.display),
+            (localized("Reason"), try await reason(for: visit)),
+        ]
+        let sheet = try await letter(localized("Visit summary"), about: visit, facts) { html in
+            for part in parts {
+                html.element("h3", part.title)
+                for write in part.lines { write(&html) }
+            }
+        }
+        return await page(title: visit.reading.shownTitle) { html in
+            html.element("div", [("class", "buttons")]) { html in
+                html.linkButton(localized("Next patient"), "/home", isPrimary: true)
+                html.printButton(localized("Print"))
+                guard !visit.isCopy, let patient = visit.patientID else { return }
+                for form in [EntryForm.sickNote, .appointment, .referral] where may(form.roles) {
+                    html.linkButton(localized(key: form.label), form.path(patient))
+                }
+            }
+            sheet(&html)
+        }
+    }
+
+    private func entry(_ record: CareRecord, _ medicines: [MedicationEntry]) -> PageSection {
+        var (title, path) = (
+            record.reading.shownTitle, "\(record.chartPath ?? "")#\(record.reference)"
+        )
+        var detail = record.reading.ending(nowMs: nowMs).map(translated)
+        switch record.type {
+        case "Observation":
+            detail = line(
+                record.reading.finding.map(QuantityView.plain),
+                record.reading.state == "final" ? nil : record.reading.state.map(translatedTerm))
+        case "Condition": title = record.reading.diagnosisTitle
+        case "DocumentReference":
+            detail = line(detail, record.json.references("author").first?.display)
+        case "MedicationRequest":
+            let entry = medicines.first { $0.stored.row.record == record.stored.row.record }
+            (title, detail) = (
+                entry?.title ?? title, entry?.detail ?? record.reading.state.map(translatedTerm)
+            )
+            if !record.isCopy, may(CareRoles.doctors),
+                record.json["dispenseRequest"]?["quantity"] != nil
+            {
+                path = "/prescriptions/\(record.id)"
+            }
+        default: break
+        }
+        return { html in
+            html.element("div", [("class", "entry")]) { html in
+                html.link(title, path)
+                html.element("span", detail ?? "")
+            }
+            for note in record.notes { html.paragraph(note, style: "typed note") }
+        }
+    }
+}

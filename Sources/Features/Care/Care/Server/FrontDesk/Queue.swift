@@ -1,0 +1,180 @@
+import CairnKit
+import Orders
+
+/// Outpatients between check-in and the end of their visit.
+extension CareHandler {
+    private static let waiting = ["arrived", "triaged"]
+
+    func isToday(_ appointment: CareRecord) -> Bool {
+        guard let start = LocalTime(appointment.json["start"]?.string).map(zone.local) else {
+            return false
+        }
+        return start.day == start.at(nowMs).day
+            || abs(start.ms - nowMs) < Duration.hours(4).signedMs
+    }
+
+    /// POST /care/appointments/{id}/check-in
+    func checkIn() async throws -> Response {
+        let values = try await FormValues(call)
+        let turn = await service.turns.take([EntryForm.deskTurn])
+        defer { turn.end() }
+        let booked = try await read("Appointment", call.resourceID(0))
+        guard StatusChange.appointment.applies(to: booked), isToday(booked),
+            let named = try await patient(of: booked),
+            let patient = try await localPatient(for: named), !patient.isDeceased
+        else {
+            throw NodeError(
+                .conflict, "this is no open appointment for today of a living patient",
+                hint: "reload the page")
+        }
+        guard try await openVisit(of: patient) == nil else {
+            throw NodeError(
+                .conflict, "this patient already has an open visit", hint: "close it first")
+        }
+        let typed: [String: String?] = [
+            "class": booked.meetingLink == nil ? "AMB" : "VR",
+            "clinician": try person(booked.clinician)?.description,
+            "reason": booked.json["description"]?.filled,
+        ]
+        var visit = try await Visit.members(
+            self, FormValues(typed.compactMapValues { $0.map { [$0] } }),
+            subject: .reference(patient.reference, display: patient.name),
+            start: zone.local(LocalTime(ms: nowMs)).text)
+        visit["status"] = "arrived"
+        visit.add("appointment", [JSONObject.reference(booked.reference)])
+        try await save(
+            [.creating("Encounter", visit), booked.changing(JSONObject(["status": "fulfilled"]))],
+            values, as: reader)
+        return .saved(next: "/care/schedule")
+    }
+
+    /// POST /care/visits/{id}/start
+    func callIn() async throws -> Response {
+        let (values, visit) = try await (FormValues(call), read("Encounter", call.resourceID(0)))
+        guard !visit.isCopy, Self.waiting.contains(visit.reading.state ?? "") else {
+            throw NodeError(.conflict, "this patient is no longer waiting", hint: "reload the page")
+        }
+        var people = visit.json.items("participant").map { JSONObject(copying: $0) }
+        if try person(visit.clinician) != caller.person {
+            people.insert(
+                JSONObject([
+                    "type": [JSONObject.hl7("v3-ParticipationType", "ATND")],
+                    "individual": try await author(),
+                ]), at: 0)
+        }
+        try await save(
+            [visit.changing(JSONObject(["status": "in-progress", "participant": people]))], values)
+        return .saved(next: visit.chartPath ?? "/home")
+    }
+
+    /// The open visits, unopened, and a text that changes with them and their patients'
+    /// measurements.
+    private func queued() throws -> (visits: [FoundRecord], state: String) {
+        let clauses: [IndexClause] = [
+            .status(StatusChange.visit.states), CopyMark.absent,
+            .token(parameter: "class", anyOf: [.anySystem(code: "IMP")], negated: true),
+        ]
+        let visits = try reader.find(
+            "Encounter", clauses, sort: .lastUpdatedDescending, limit: Self.listMax)
+        let subjects = visits.compactMap(\.data.subject)
+        let measured =
+            subjects.isEmpty
+            ? []
+            : try reader.find(
+                "Observation", [.subject(anyOf: subjects)], sort: .lastUpdatedDescending, limit: 1)
+        return (
+            visits,
+            "\(Digest.sha256((visits + measured).flatMap { $0.row.record.bytes + $0.row.etag.utf8 }))"
+        )
+    }
+
+    /// GET /care/queue: 204 while it is as `known`, so that watching it fills nobody's access log.
+    func queuePage() async throws -> Response {
+        try parameters.requireOnly(["known"])
+        guard try parameters.value("known") != queued().state else {
+            return .saved(next: call.path)
+        }
+        return await page(title: "Waiting room", try await queue())
+    }
+
+    func queue() async throws -> PageSection {
+        let (found, state) = try queued()
+        let visits = try await reader.opened(all: found).map { try CareRecord($0, for: reader) }
+        var rows = [(rank: Int, sinceMs: Int64, cells: [Cell])]()
+        for visit in visits {
+            let isWaiting = Self.waiting.contains(visit.reading.state ?? "")
+            let (sinceMs, score) = (visit.startMs, try await triage(visit))
+            let minutes = "\(max(0, Duration.milliseconds(nowMs - sinceMs).wholeMinutes)) min"
+            var cells: [Cell] = [
+                .link(try await patientName(visit), visit.chartPath),
+                .text(line(visit.reading.title, try await reason(for: visit))),
+                .text(visit.clinician?.display),
+                isWaiting
+                    ? .content { $0.element("span", [("data-since", "\(sinceMs)")], minutes) }
+                    : .status("Being seen"),
+            ]
+            if may(CareRoles.clinicians) {
+                cells.append(.status(score?.text ?? "No score", isUrgent: score?.isUrgent == true))
+            }
+            rows.append(
+                (
+                    score?.isUrgent == true ? 0 : isWaiting ? 1 : 2, sinceMs,
+                    cells + [actions(in: visit, isWaiting: isWaiting)]
+                ))
+        }
+        let columns =
+            ["Patient", "Reason", "With", "Waiting"] + (may(CareRoles.clinicians) ? ["Triage"] : [])
+            + ["Next"]
+        return { html in
+            html.styleSheet("care.css")
+            html.script("queue.js")
+            html.section("Queue", id: "queue") { html in
+                html.element(
+                    "p", [("class", "bad"), ("role", "status"), ("data-state", state)],
+                    found.count == Self.listMax || visits.count < found.count
+                        ? "Some open visits are not listed." : "")
+                html.table(
+                    columns,
+                    rows: rows.sorted { ($0.rank, $0.sinceMs) < ($1.rank, $1.sinceMs) }.map(
+                        \.cells), empty: "Nobody is waiting.")
+            }
+        }
+    }
+
+    func triage(_ visit: CareRecord) async throws -> TriageScore? {
+        guard may(CareRoles.clinicians) else { return nil }
+        return try await TriageScore(
+            of: visit.stored.sidecar.patient, sinceMs: visit.startMs - LocalTime.toleranceMs,
+            context)
+    }
+
+    /// A clerk checks in without seeing the appointment's reason, which then stays there.
+    func reason(for visit: CareRecord) async throws -> String? {
+        if let own = visit.reading.finding { return own }
+        return try await resolve(visit.json.references("appointment").first?.literal)?.json[
+            "description"]?.filled
+    }
+
+    private func actions(in visit: CareRecord, isWaiting: Bool) -> Cell {
+        .content { html in
+            html.element("div", [("class", "buttons")]) { html in
+                if may(CareRoles.doctors) {
+                    if isWaiting {
+                        html.postButton(
+                            "Call in", action: visit.visitPath + "/start", isPrimary: true)
+                    }
+                } else if may(CareRoles.clinicians), let patient = visit.patientID {
+                    html.linkButton("Triage", EntryForm.vitals.path(patient))
+                } else {
+                    html.linkButton("Close visit", visit.visitPath)
+                }
+            }
+        }
+    }
+}
+
+extension CareRecord {
+    var startMs: Int64 { LocalTime(reading.time.start)?.ms ?? stored.row.lastUpdatedMs }
+    var visitPath: String { StatusChange.visit.path(id) }
+    var isStay: Bool { json["class"]?["code"]?.string == "IMP" }
+}

@@ -1,0 +1,104 @@
+import CairnKit
+
+/// The times at which clinicians can be booked. Each session is a Schedule.
+extension CareHandler {
+    private static let weeksMax = 26
+
+    /// GET and POST /care/sessions
+    func sessionsPage() async throws -> Response {
+        try requireNoQuery()
+        let sessions = try await Agenda(fromMs: nowMs, days: 7 * Self.weeksMax, self).sessions
+            .filter { $0.endMs > nowMs }
+        var rows = [[Cell]]()
+        for session in sessions {
+            rows.append([
+                .text(
+                    "\(FHIRTime.words(session.start.day)), \(session.start.clock) to "
+                        + "\(session.start.at(session.endMs).clock)"
+                ),
+                .text(await clinicianName(session.clinician)),
+                .content { $0.postButton("Close", action: "/care/sessions/\(session.record.id)") },
+            ])
+        }
+        let fields = [
+            try await clinicianField("Clinician"),
+            Field("time", "First session starts", .dateTime, isRequired: true),
+            Field(
+                "hours", "Length", .number(0.25...12, unit: "hours"), isRequired: true, initial: "4"
+            ),
+            Field(
+                "minutes", "Each slot", .integer(Agenda.slotLengths, unit: "minutes"),
+                isRequired: true, initial: "20"),
+            Field(
+                "days", "Also on", .checkboxes((1...7).map { ("\($0 % 7)", Self.weekdays[$0 % 7]) })
+            ),
+            Field(
+                "weeks", "Repeat for", .integer(1...Self.weeksMax, unit: "weeks"), isRequired: true,
+                initial: "1"),
+            Field("online", "Patients may book these slots themselves", .checkbox),
+        ]
+        let form = Form(
+            "Sessions", action: call.path, fields: fields, button: "Add sessions",
+            cancel: "/care/schedule"
+        ) { html in
+            html.element("details") { html in
+                html.element("summary", "Planned sessions: \(rows.count)")
+                html.paragraph(
+                    "Closing one removes its free slots. Its appointments stay until you "
+                        + "move them.",
+                    style: "quiet")
+                html.table(["When", "Clinician", "Action"], rows: rows)
+            }
+        }
+        return try await answer(form: form) { values in
+            guard let first = LocalTime(values["time"]) else {
+                throw FormError("time", "Enter a date and a time.")
+            }
+            try await save(schedules(from: first, values, beside: sessions), values)
+            return .saved(next: "/care/schedule?day=\(first.day)")
+        }
+    }
+
+    private func schedules(from first: LocalTime, _ values: FormValues, beside known: [Agenda.Slot])
+        async throws -> [JSONObject]
+    {
+        let length = Duration.minutes(Int((values.number("hours")?.value ?? 0) * 60))
+        let (actor, days) = (
+            try await clinician(values), values.list("days") + ["\(first.date.weekday)"]
+        )
+        let starts = (0..<7 * (values["weeks"].flatMap { Int($0) } ?? 1)).map {
+            zone.adding(days: $0, to: first)
+        }
+        return try starts.filter { days.contains("\($0.date.weekday)") }.map { start in
+            let end = start.adding(length)
+            guard
+                !known.contains(where: {
+                    $0.clinician?.description == values["clinician"] && $0.start.ms < end.ms
+                        && start.ms < $0.endMs
+                })
+            else {
+                throw FormError("time", "This overlaps a session on \(FHIRTime.words(start.day)).")
+            }
+            let extensions = [
+                JSONObject([
+                    "url": Agenda.slotMinutes,
+                    "valueInteger": values["minutes"].flatMap { Int($0) },
+                ]),
+                JSONObject(["url": Agenda.online, "valueBoolean": values["online"] != nil]),
+            ]
+            return .creating(
+                "Schedule",
+                JSONObject([
+                    "extension": extensions, "active": true, "actor": actor.map { [$0] },
+                    "planningHorizon": JSONObject(["start": start.text, "end": end.text]),
+                ]))
+        }
+    }
+
+    /// POST /care/sessions/{id}
+    func closeSession() async throws -> Response {
+        let (values, session) = try await (FormValues(call), read("Schedule", call.resourceID(0)))
+        try await save([session.changing(JSONObject(["active": false]))], values)
+        return .saved(next: "/care/sessions")
+    }
+}

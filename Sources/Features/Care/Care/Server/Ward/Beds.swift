@@ -1,0 +1,209 @@
+import CairnKit
+import Orders
+
+/// A Location, with the stay that occupies it. The caller may not be allowed to read that.
+private typealias Bed = (location: CareRecord, name: String, stay: CareRecord?)
+
+extension CareRecord {
+    /// The Locations at which an Encounter's patient is now.
+    fileprivate var places: [String] {
+        json.items("location").filter(Self.isPresent).compactMap {
+            $0.reference("location")?.literal
+        }
+    }
+
+    private static func isPresent(_ place: JSONView) -> Bool {
+        place["status"]?.string ?? "active" == "active" && place["period"]?["end"] == nil
+    }
+
+    func locations(endingAt end: String?) -> [JSONObject] {
+        json.items("location").map { place in
+            guard Self.isPresent(place) else { return JSONObject(copying: place) }
+            let start = place["period"]?["start"]?.string
+            let last = [LocalTime(start), LocalTime(end)].compactMap(\.self).max { $0.ms < $1.ms }
+            return place.setting([
+                "status": "completed", "period": JSONObject(["start": start, "end": last?.text]),
+            ])
+        }
+    }
+}
+
+extension CareHandler {
+    /// Also the stays that have no bed.
+    fileprivate func ward() async throws -> (beds: [Bed], others: [CareRecord]) {
+        let open = try await unaudited("Encounter", [.status(StatusChange.visit.states)])
+        let beds: [Bed] = try await unaudited("Location", [.status(["active"])]).filter {
+            $0.json["physicalType"]?.hasCode(["bd"]) == true
+        }
+        .map { bed in
+            (
+                bed, bed.json["name"]?.filled ?? bed.id,
+                open.first { $0.places.contains(bed.reference) }
+            )
+        }
+        return (
+            beds.sorted { ($0.name.count, $0.name) < ($1.name.count, $1.name) },
+            open.filter { stay in stay.isStay && !beds.contains { $0.stay?.id == stay.id } }
+        )
+    }
+
+    /// GET /care/ward
+    func wardPage() async throws -> Response {
+        try requireNoQuery()
+        let (beds, others) = try await ward()
+        var rows = [[Cell]]()
+        for bed in beds {
+            let row =
+                try await row(of: bed.stay) ?? [.status(bed.stay == nil ? "Free" : "Occupied")]
+                + Array(repeating: .text(nil), count: 3)
+            rows.append([.text(bed.name)] + row)
+        }
+        for stay in others {
+            if let row = try await row(of: stay) { rows.append([.text("No bed")] + row) }
+        }
+        return await page(title: "Ward", kind: "desk") { html in
+            html.styleSheet("care.css")
+            html.paragraph(
+                "Free beds: \(beds.count { $0.stay == nil }) of \(beds.count). Admit from "
+                    + "a patient's chart.",
+                style: "lead")
+            html.table(["Bed", "Patient", "Admitted", "Early warning", "Next"], rows: rows)
+            html.buttonRow("Add or remove beds", "/care/beds")
+        }
+    }
+
+    private func row(of stay: CareRecord?) async throws -> [Cell]? {
+        guard let stay = try stay.flatMap(shown), let patient = try await patient(of: stay) else {
+            return nil
+        }
+        let score = try await triage(stay)
+        let links = [
+            ("Medication round", EntryForm.round.path(patient.id)),
+            ("Vital signs", EntryForm.vitals.path(patient.id)),
+            ("Transfer", EntryForm.bed.path(patient.id)),
+            ("Discharge", StatusChange.discharge.path(stay.id)),
+        ]
+        return [
+            .link(patient.nameAndBirth, stay.chartPath),
+            .text(line(Local.minute(stay.startMs), stay.reading.finding)),
+            .status(score?.text ?? "No score", isUrgent: score?.isUrgent == true),
+            .content {
+                $0.element("div", [("class", "buttons")]) {
+                    for (label, path) in links { $0.linkButton(label, path) }
+                }
+            },
+        ]
+    }
+
+    /// GET and POST /care/beds
+    func bedsPage() async throws -> Response {
+        try requireNoQuery()
+        let beds = try await ward().beds
+        let free = beds.filter { $0.stay == nil }.map { ($0.location.id, $0.name) }
+        let fields =
+            [Field("names", "New beds", hint: "Separate them by commas, such as A1, A2, A3.")]
+            + (free.isEmpty ? [] : [Field("remove", "Remove", .checkboxes(free))])
+        return try await answer(
+            form: Form("Beds", action: call.path, fields: fields, cancel: "/care/ward")
+        ) { values in
+            var known = Set(beds.map { $0.name.lowercased() })
+            var entries = try beds.filter {
+                $0.stay == nil && values.list("remove").contains($0.location.id)
+            }.map { try $0.location.changing(JSONObject(["status": "inactive"])) }
+            for name in (values["names"] ?? "").split(separator: /\s*,\s*/) {
+                guard known.insert(name.lowercased()).inserted else {
+                    throw FormError("names", "There is already a bed \(name).")
+                }
+                entries.append(
+                    .creating(
+                        "Location",
+                        JSONObject([
+                            "status": "active", "name": String(name),
+                            "physicalType": JSONObject.hl7("location-physical-type", "bd"),
+                        ])))
+            }
+            if !entries.isEmpty { try await save(entries, values) }
+            return .saved(next: "/care/ward")
+        }
+    }
+}
+
+extension EntryForm {
+    static let bed = EntryForm(
+        name: "bed", label: translatable("Admit or transfer"), title: "Admit or transfer",
+        roles: CareRoles.clinicians,
+        isDeskWork: true, isTranslated: false, next: { _ in "/care/ward" },
+        fields: { chart in
+            let free = try await chart.handler.ward().beds.filter { $0.stay == nil }.map {
+                ($0.location.id, $0.name)
+            }
+            let bed = Field(
+                "bed", "Free bed", .select(free), isRequired: true,
+                hint: free.isEmpty ? "None is free. Add beds on the ward's page." : "")
+            guard chart.visit?.isStay != true else { return [bed] }
+            return [
+                bed, Field("reason", "Reason for admission", isRequired: true),
+                try await chart.handler.clinicianField("Responsible clinician"),
+            ]
+        },
+        entries: { chart, values in
+            let (handler, now) = (chart.handler, chart.handler.now)
+            guard
+                let bed = try await handler.ward().beds.first(where: {
+                    $0.location.id == values["bed"] && $0.stay == nil
+                })
+            else {
+                throw FormError("bed", "This bed has just been taken.")
+            }
+            if chart.patient.isDeceased {
+                chart.confirm(["This patient has died. Check the patient."])
+            }
+            let place = JSONObject([
+                "location": JSONObject.reference(bed.location.reference, display: bed.name),
+                "status": "active", "period": JSONObject(["start": now]),
+            ])
+            if let stay = chart.visit, stay.isStay {
+                return [
+                    try stay.changing(
+                        JSONObject(["location": stay.locations(endingAt: now) + [place]]))
+                ]
+            }
+            let typed = FormValues(values.values.merging(["class": ["IMP"], "time": [now]]) { $1 })
+            let stay = try await Visit.members(handler, typed, subject: chart.subject, start: now)
+                .adding(["location": [place]])
+            let ended = try chart.visit.map {
+                [try $0.changing(StatusChange.visit.members(handler, $0, typed))]
+            }
+            return [.creating("Encounter", stay)] + (ended ?? [])
+        })
+}
+
+extension StatusChange {
+    private static var dispositions: [Field.Option] {
+        [
+            ("home", localized("Went home")), ("other-hcf", localized("To another facility")),
+            ("aadvice", localized("Left against advice")), ("exp", localized("Deceased")),
+        ]
+    }
+
+    static let discharge = StatusChange(
+        name: "stays", type: "Encounter", label: translatable("Discharge"),
+        roles: CareRoles.clinicians, states: visit.states, operation: "discharge",
+        fields: {
+            [
+                Field(
+                    "outcome", localized("Outcome"), .radio(dispositions), isRequired: true,
+                    hint: localized(
+                        "Discharge stops no medicine and records no death: do that in the chart."))
+            ] + visit.fields()
+        },
+        members: { handler, stay, values in
+            let outcome = values["outcome"].map {
+                JSONObject.coded(
+                    Systems.hl7("discharge-disposition"), $0, text: dispositions.label(of: $0))
+            }
+            return try visit.members(handler, stay, values).adding([
+                "hospitalization": JSONObject(["dischargeDisposition": outcome])
+            ])
+        })
+}

@@ -1,0 +1,77 @@
+package import CairnKit
+
+/// An order for a test or image that is reviewed and signed together with others.
+package struct BasketOrder {
+    private let handler: OrderHandler
+    private let values: FormValues
+    private let patient: VersionRow
+    private let choice: OrderHandler.Choice
+    private let performer: (id: Identifier, name: String)
+    private let repeats: RepeatCheck
+
+    /// What the requester types. Only the test is needed, if one member is the obvious performer.
+    package static func fields(_ context: RouteContext) throws -> [Field] {
+        try OrderHandler(context).fields(Performers(context.node.people)).map { field in
+            switch field.kind {
+            case .radio(let options): Field(field.name, field.label, .select(options))
+            case .hidden: field
+            default: Field(field.name, field.label, field.kind)
+            }
+        }
+    }
+
+    package init(_ values: FormValues, for patient: VersionRow, _ context: RouteContext)
+        async throws
+    {
+        let (handler, performers) = (try OrderHandler(context), try Performers(context.node.people))
+        choice = try handler.choice(values)
+        let able = performers.of(
+            choice.department, named: choice.performers, among: handler.members)
+        let obvious = able.count == 1 ? able[0].id : handler.caller.member
+        performer = try handler.performer(
+            of: choice, values["performer"] ?? "\(obvious)", performers)
+        repeats = try await RepeatCheck(choice.test, patient: patient.fhirID, handler.reader)
+        self.values = FormValues(values.values.merging(["priority": ["routine"]]) { own, _ in own })
+        (self.handler, self.patient) = (handler, patient)
+    }
+
+    /// The test, as the catalogue names it.
+    package var name: String { choice.test.name }
+
+    /// What its review adds to the form.
+    package var signingFields: [Field] {
+        repeats.isEmpty
+            ? [] : [Field("reason", localized("Reason for the repeat"), isRequired: true)]
+    }
+
+    /// How it was read, and what it would repeat.
+    package func write(_ html: inout HTML) {
+        html.element("h3", name)
+        html.facts([
+            (localized("Performed at"), performer.name),
+            (localized("Indication"), values["indication"]),
+            (
+                localized("Priority"),
+                values["priority"].flatMap(Priority.init(rawValue:)).map {
+                    translatedTerm($0.title)
+                }
+            ),
+        ])
+        for earlier in repeats.results {
+            let parts = [
+                localized("\(name) was done recently"), Local.day(earlier.atMs),
+                earlier.part.finding,
+            ]
+            html.paragraph(parts.compactMap(\.self).joined(separator: " · "), style: "alert")
+        }
+        if !repeats.orders.isEmpty {
+            html.paragraph(localized("\(name) was already ordered"), style: "alert")
+        }
+    }
+
+    /// The elements of its ServiceRequest.
+    package func request() async throws -> JSONObject {
+        try await handler.request(
+            choice, values, patient, performer, repeats.isEmpty ? nil : values["reason"])
+    }
+}

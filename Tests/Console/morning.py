@@ -1,0 +1,196 @@
+#!/usr/bin/python3
+"""Walks a clinic's morning in a running `cairn demo`, with real clicks and keys. axe checks each page."""
+
+import argparse
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.dont_write_bytecode = True
+sys.path.append(str(ROOT / "Scripts"))
+from browser import HEADLESS_SHELL, Browser, driver  # noqa: E402
+
+WIDTH, HEIGHT = 1366, 768
+TAB, ENTER = "\ue004", "\ue007"
+NOTE = "Productive cough for five days. Crackles at the right base. <u>No</u> chest pain."
+
+
+class Morning:
+    def __init__(self, browser, url, family):
+        self.browser, self.url, self.family = browser, url, family
+        self.axe = (ROOT / subprocess.check_output([ROOT / "Scripts/axe.sh"], text=True).strip()).read_text("utf-8")
+        self.clicks, self.faults = 0, []
+        # A zone in which it is about ten in the morning.
+        offset = (time.gmtime().tm_hour - 10 + 12) % 24 - 12
+        browser.devtools("Emulation.setTimezoneOverride", {"timezoneId": f"Etc/GMT{offset:+d}"})
+
+    def find(self, selector, text="", within=""):
+        found = (f"[...document.querySelectorAll({selector!r})].find((one) => one.checkVisibility() && !one.disabled"
+                 f" && one.innerText.includes({text!r}) && (one.closest('tr, li')?.innerText ?? '').includes({within!r}))")
+        self.browser.wait(f"document.readyState === 'complete' && {found}")
+        return f"/element/{next(iter(self.browser.run('return ' + found).values()))}"
+
+    def click(self, text, within="", selector="main :is(a, button, summary)"):
+        self.browser.ask("POST", self.find(selector, text, within) + "/click")
+        self.clicks += 1
+
+    def press(self, keys):
+        actions = [{"type": kind, "value": key} for key in keys for kind in ("keyDown", "keyUp")]
+        self.browser.ask("POST", "/actions", {"actions": [{"type": "key", "id": "keyboard", "actions": actions}]})
+
+    def type(self, name, keys):
+        self.click("", selector=f"main [name='{name}']")
+        self.press(keys)
+
+    def see(self, text):
+        self.find("main", text)
+
+    def holds(self, name, text):
+        self.browser.wait(f"document.getElementById('field-{name}')?.value === {text!r}")
+
+    def open(self, path):
+        self.browser.open(self.url + path)
+
+    def log_in(self, label):
+        self.browser.devtools("Network.clearBrowserCookies", {})
+        self.open("/")
+        self.click("", selector=f'a[href$="#as={label}"]')
+        self.find("[data-do=leave]")
+
+    def look(self, name, text):
+        self.see(text)
+        (ROOT / ".build/screenshots").mkdir(exist_ok=True)
+        self.browser.picture(ROOT / f".build/screenshots/morning-{name}.png")
+        found = self.browser.run(self.axe + ";return window.axe.run({preload: false}).then((all) => all.violations)")
+        self.faults += [f"{name}: {one['id']} at {one['nodes'][0]['html'][:150]}" for one in found]
+        if self.browser.run(f"return document.documentElement.scrollWidth > {WIDTH} || !!document.querySelector('main u')"):
+            self.faults.append(f"{name}: scrolls sideways, or typed markup became an element")
+
+    def fits(self, name):
+        if excess := self.browser.run("return consultation.scrollHeight - consultation.clientHeight"):
+            self.faults.append(f"{name}: {excess} px too tall")
+
+    def book(self):
+        self.log_in("clerk")
+        self.open("/care/register")
+        self.type("given", f"Imani{TAB}{self.family}{TAB}05171988")
+        self.click("Register")
+        self.see("Unknown")
+        self.chart = self.browser.run("return location.pathname")
+        self.open("/care/schedule")
+        self.click("Free")
+        self.see("Book an appointment")
+        self.type("q", self.family + ENTER)
+        self.click(self.family)
+        self.type("reason", "Cough" + ENTER)
+        self.click("Check in", within=self.family)
+        self.find("#queue", self.family)
+        self.look("front-desk", "Came")
+        self.click("Solberg")
+        self.look("week", "The week of")
+
+    def triage(self):
+        self.log_in("nurse")
+        self.click("Triage", within=self.family)
+        self.type("systolic", TAB.join(["122", "76", "94", "20", "38.3", "97", "0", "64", "167", "A"]))
+        self.browser.ask("POST", "/refresh")
+        self.holds("height", "167")
+        self.look("triage", "typed earlier")
+        self.click("Save")
+        self.see("BMI 22.9")
+        self.open("/care/ward")
+        self.look("ward", "Free beds")
+        self.click("Medication round")
+        self.look("round", "prescribed at this site")
+
+    def consult(self):
+        self.log_in("doctor")
+        self.look("queue", "NEWS2 2, from 7 of 7")
+        self.clicks = 0
+        self.click("Call in", within=self.family)
+        self.find("#field-note:focus")
+        self.keep_typing()
+        self.type("diagnosis0.problem", "Pneumonia" + TAB)
+        self.type("medicine0.medication", f"Amoxicillin 500 mg capsules{TAB}500 mg po tid for 5 days")
+        self.type("test0.test", "CRP" + TAB)
+        self.look("consultation", "Draft saved")
+        self.fits("consultation")
+        self.click("Review", selector=".side button")
+        self.look("review", "500 mg by mouth 3 times a day for 5 days")
+        self.fits("review")
+        self.click("Sign and save")
+        self.look("visit", "Visit summary")
+        print(f"the consultation took {self.clicks} clicks")
+        assert self.clicks <= 8
+        for text in ("Cough", "38.3", NOTE, "Pneumonia", "reactive protein"):
+            self.see(text)
+        self.click("Amoxicillin")
+        self.look("prescription", "own key")
+        return self.browser.run("return token.innerText")
+
+    def keep_typing(self):
+        """The note outlasts Back, the end of the session, and a tab that has lost its storage."""
+        clicks = self.clicks
+        self.press(NOTE[:10])
+        for step in ("/back", "/forward"):
+            self.browser.ask("POST", step)
+        self.holds("note", NOTE[:10])
+        self.browser.devtools("Network.clearBrowserCookies", {})
+        self.type("note", NOTE[10:])
+        self.see("Not saved")
+        assert "cough" not in self.browser.run("return JSON.stringify(sessionStorage)")
+        self.log_in("doctor")
+        self.open(self.chart)
+        self.see("Draft saved")
+        self.browser.run("sessionStorage.clear()")
+        self.browser.ask("POST", "/refresh")
+        self.holds("note", NOTE)
+        self.clicks = clicks
+
+    def dispense(self, token):
+        self.log_in("hospital-pharmacist")
+        self.type("token", token + ENTER)
+        self.see(self.family)
+        self.click("Dispense")
+        self.look("dispense", "Dispensed: 15")
+        self.find(".paper.label", "3 times a day")
+
+    def pay(self):
+        self.log_in("clerk")
+        self.open("/care/invoices")
+        self.click(self.family)
+        self.click("Blood test", selector="label")
+        self.press(f"1{TAB}1{ENTER}")
+        self.click("Paid by cash")
+        self.look("receipt", "Total: 52.50 USD")
+        self.browser.devtools("Emulation.setEmulatedMedia", {"media": "print"})
+        printed = self.browser.run("return document.body.innerText")
+        assert self.family in printed and "Allergies" not in printed, printed
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("url", help="of the demo's hospital")
+    parser.add_argument("family", nargs="?", default="Mwangi", help="a family name that no patient has")
+    options = parser.parse_args()
+    program, port = driver()
+    browser = Browser(port, WIDTH, HEIGHT, binary=HEADLESS_SHELL)
+    try:
+        morning = Morning(browser, options.url, options.family)
+        morning.book()
+        morning.triage()
+        morning.dispense(morning.consult())
+        morning.pay()
+    except BaseException:
+        print(browser.run("return document.body.innerText"))
+        raise
+    finally:
+        browser.quit()
+        program.kill()
+    return "\n".join(morning.faults) or 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

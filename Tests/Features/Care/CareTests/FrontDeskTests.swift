@@ -1,0 +1,94 @@
+import CairnKit
+@testable import NodeTestSupport
+import Testing
+
+struct FrontDeskTests {
+    @Test func aSlotIsBookedOnceMovedAndCancelled() async throws {
+        try await Clinic.with { clinic in
+            let (clerk, patient, own) = (clinic.clerk, clinic.patient, "/patients/41/appointments")
+            let time = [
+                "clinician": "\(clinic.doctor.id)", "time": moment(inMinutes: 60), "minutes": "30",
+            ]
+            try await clerk.save(
+                "/care/sessions",
+                time.merging(["hours": "1", "weeks": "1", "online": "yes"]) { $1 })
+            let slots = try await patient.page(own).matches(of: /<option value="([^"]+)"/).map {
+                String($0.1)
+            }
+            try #require(slots.count == 2)
+            try await patient.save(own, ["slot": slots[0], "reason": "Rash"])
+            #expect(try await patient.get("/inbox").shows("begins within a day"))
+            let (id, other) = try await (
+                clinic.doctor.id(of: "Appointment"), clinic.site.enrolPatient("7")
+            )
+            #expect(
+                try await other.post(
+                    "/patients/7/appointments", form: ["slot": slots[0], "reason": "Cough"]
+                ).status == 422)
+            #expect(try await other.post("/patients/7/appointments/\(id)").status == 409)
+            #expect(try await other.post("\(own)/\(id)").status == 404)
+
+            let booking = time.merging(["reason": "Cough", "mode": "in-person"]) { $1 }
+            #expect(
+                try await clerk.post("/care/patients/7/appointment", form: booking).shows(
+                    "already has an appointment"))
+            #expect(try await clerk.post("/care/no-shows/\(id)").shows("not begun"))
+            let day = try await clerk.save(
+                "/care/patients/41/move?appointment=\(id)",
+                time.merging(["time": moment(inMinutes: 120)]) { $1 })
+            let week = try await clerk.get(day + "&week=\(clinic.doctor.id)")
+            #expect(week.shows("Reed") && !week.shows("Rash"))
+            try await clerk.save("/care/patients/7/appointment", booking)
+            try await patient.save("\(own)/\(id)")
+            #expect(try await clinic.doctor.id(of: "Appointment?status=cancelled") == id)
+            #expect(try await !patient.get("/inbox").shows("begins within a day"))
+        }
+    }
+
+    @Test func aSessionKeepsItsHourWhenTheClocksChange() async throws {
+        try await Clinic.with { clinic in
+            let form =
+                "clinician=\(clinic.doctor.id)&time=2036-03-24T09:00:00%2B01:00&hours=1&minutes=20&weeks=2"
+            _ = try await clinic.clerk.send(
+                "POST", "/care/sessions", body: Array(form.utf8),
+                type: "application/x-www-form-urlencoded",
+                headers: ["cookie": "cairn-zone=Europe/Madrid"])
+            #expect(try await clinic.clerk.get("/fhir/Schedule").shows("2036-03-31T09:00:00+02:00"))
+        }
+    }
+
+    @Test func theQueueKeepsAnUrgentScoreAndAnInvoiceIsPaidOnce() async throws {
+        try await Clinic.with { clinic in
+            let (clerk, nurse, chart) = (clinic.clerk, clinic.nurse, "/care/patients/41/")
+            _ = try await clinic.visit()
+            try await nurse.save(
+                chart + "vitals",
+                [
+                    "systolic": "70", "diastolic": "40", "temperature": "37",
+                    "time": moment(inMinutes: -5),
+                ])
+            try await nurse.save(chart + "vitals", ["temperature": "37", "time": moment()])
+            #expect(try await nurse.get("/care/queue").shows("Reed", "Wheeze", "Urgent: NEWS2 3"))
+            let desk = try await clerk.get("/care/queue")
+            #expect(desk.shows("Reed") && !desk.shows("NEWS2") && !desk.shows("Wheeze"))
+
+            try await clerk.save(chart + "details", ["phone": "555 0101", "given": "Ada"])
+            #expect(
+                try await clinic.patient.get("/fhir/Patient/41").shows(
+                    "555 0101", "Ada", "Reed", "1980-02-03"))
+            #expect(
+                try await clerk.post(chart + "details", form: ["born": "1999-01-01"]).status == 422)
+
+            try await clerk.save(
+                "/care/prices", ["title": "Dressing", "price": "8,10", "currency": "eur"])
+            let items = ["item-\(try await clerk.id(of: "ChargeItemDefinition"))": "3"]
+            let invoice = try await clerk.save(chart + "invoice", items)
+            #expect(
+                try await clerk.post(chart + "invoice", form: items).shows("already has an invoice")
+            )
+            try await clerk.save(invoice, ["method": "Cash"])
+            #expect(try await clerk.post(invoice, form: ["method": "Card"]).status == 409)
+            #expect(try await clerk.get(invoice).shows("Receipt", "Total: 24.30 EUR"))
+        }
+    }
+}

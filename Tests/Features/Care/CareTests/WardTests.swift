@@ -1,0 +1,57 @@
+import CairnKit
+@testable import NodeTestSupport
+import Testing
+
+struct WardTests {
+    @Test func aBedHasOnePatientAndASecondDoseIsQuestioned() async throws {
+        try await Clinic.with { clinic in
+            let (nurse, chart) = (clinic.nurse, "/care/patients/41/")
+            try await nurse.save("/care/beds", ["names": "A1, A2"])
+            try await clinic.site.put("Patient", "7")
+            let admission = [
+                "bed": try await nurse.id(of: "Location?name=A1"), "reason": "Sepsis",
+                "clinician": "\(clinic.doctor.id)",
+            ]
+            _ = try await clinic.visit()
+            try await nurse.save(chart + "bed", admission)
+            #expect(try await nurse.post("/care/patients/7/bed", form: admission).status == 422)
+            try await nurse.save(chart + "bed", ["bed": nurse.id(of: "Location?name=A2")])
+            try await nurse.save("/care/patients/7/bed", admission)
+
+            let dosage = String(
+                decoding: Dosage(line: "500 mg po tid").json(startMs: 0).bytes, as: UTF8.self)
+            let order =
+                #","status":"active","intent":"order","subject":{"reference":"Patient/41"},"#
+                + #""medicationCodeableConcept":{"text":"Amoxicillin"},"#
+                + #""dosageInstruction":[\#(dosage)]"#
+            try await clinic.site.put("MedicationRequest", "m", order)
+            func record(_ outcome: String, minutes: Int64, dose: String = "500 mg") async throws
+                -> TestReply
+            {
+                try await nurse.post(
+                    chart + "round",
+                    form: [
+                        "order-m-1.outcome": outcome, "order-m-1.dose": dose,
+                        "time": moment(inMinutes: minutes),
+                    ])
+            }
+            #expect(
+                try await record("given", minutes: -500, dose: "5 g").shows("not the prescribed"))
+            #expect(try await record("given", minutes: -500).status == 204)
+            #expect(try await record("Withheld", minutes: -40).shows("Say why"))
+            #expect(try await record("Refused", minutes: -30).status == 204)
+            #expect(try await record("given", minutes: -20).status == 204)
+            #expect(try await record("given", minutes: 0).shows("another is due"))
+            try await clinic.site.put(
+                "MedicationRequest", "m", order.replacing("active", with: "stopped"))
+            #expect(try await record("given", minutes: 0).shows("changed or stopped"))
+
+            let stay = try await nurse.id(of: "Encounter?patient=41&status=in-progress")
+            #expect(
+                try await nurse.find("MedicationAdministration?context=Encounter/\(stay)").count
+                    == 3)
+            try await nurse.save("/care/stays/\(stay)", ["outcome": "home", "time": moment()])
+            #expect(try await nurse.get("/care/ward").shows("Free beds: 1 of 2"))
+        }
+    }
+}
