@@ -3,8 +3,8 @@
 
 Starts a node in a folder of its own, loads one sample patient with at least RECORDS records, logs a
 browser in, and opens the page again and again with an empty cache. Prints milliseconds since the
-navigation began: first contentful paint; interactive, when the newest records are drawn and take keys;
-complete, when all are drawn; and beside them the same browser's first contentful paint of the log-in page.
+navigation began: first contentful paint; interactive, when the summary, tabs and keys work; complete, when
+the timeline, opened at once, has drawn all records; and beside them the same browser's first contentful paint of the log-in page.
 
 With --combined, a clinic holds the records and shares them with a hospital that has the same patient,
 and the page is the hospital's: its own records and the copies together.
@@ -121,7 +121,9 @@ def main():
                 browser.devtools("Network.clearBrowserCache", {})
                 browser.open(f"{server}/livez")
                 browser.open(page)
-                browser.wait(f"{COMPLETE} && {PAINT}")
+                browser.wait(f"{INTERACTIVE} && {PAINT}")
+                browser.run("document.getElementById('tab-timeline').click()")
+                browser.wait(COMPLETE)
                 paints.append(browser.run(f"return {PAINT}"))
                 interactives.append(browser.run(f"return {INTERACTIVE}"))
                 completes.append(browser.run(f"return {COMPLETE}"))

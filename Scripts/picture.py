@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Makes the screenshots in docs/images.
 
-Starts the demo in a folder of its own, and takes the main patient's page, a pack's journey and a
+Starts the demo in a folder of its own, and takes a consultation, a pack's journey and a
 claim with headless Chromium. Needs .build/release/cairn (`make build`), chromium and
 chromium-driver (`Scripts/install-packages.sh --tests`).
 """
@@ -14,9 +14,16 @@ import tempfile
 from browser import Browser, driver
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-WIDTH, HEIGHT = 1280, 1100
+WIDTH = 1280
 GUIDE_HEIGHT = 860
-PATIENT = "Castellanos"
+PATIENT = "Wrenfield"
+CONSULTATION: dict[str, str] = {
+    "note": "Productive cough and fever for five days. No chest pain.\nCrackles at the right base.\nReview in two days.",
+    "diagnosis0.problem": "Pneumonia",
+    "medicine0.medication": "Amoxicillin 500 mg capsules",
+    "medicine0.dosage": "500 mg po tid for 5 days",
+    "test0.test": "CRP",
+}
 WARM_PACK = "(01)09528731000027(21)IG77311001"
 SECONDS_MAX = 300
 
@@ -48,12 +55,13 @@ def save(browser: Browser, name: str) -> None:
 
 
 def take_patient(driver_port: int, url: str, theme: str) -> None:
-    browser = Browser(driver_port, WIDTH, HEIGHT, theme == "dark")
+    browser = Browser(driver_port, 1366, 768, theme == "dark")
     log_in(browser, url, "doctor")
-    browser.open(f"{url}/patients?q={PATIENT}")
-    browser.wait("document.querySelector('main a[href*=\"/patients/\"]')")
-    browser.run("document.querySelector('main a[href*=\"/patients/\"]').click()")
-    browser.wait("document.querySelector('#list li')")
+    browser.open(browser.run(f"return [...queue.querySelectorAll('a')].find((a) => a.text.includes({PATIENT!r})).href"))
+    for name, text in CONSULTATION.items():
+        browser.run(f"const field = document.getElementById('field-{name}'); field.value = {text!r};"
+                    "field.dispatchEvent(new Event('input', {bubbles: true}))")
+    browser.wait("consultation.innerText.includes('Draft saved')")
     save(browser, f"console-{theme}")
 
 

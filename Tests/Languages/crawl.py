@@ -62,6 +62,7 @@ class Crawl:
     def inspect(self) -> list[str]:
         """Notes the faults of the open page, and returns its links."""
         if self.browser.run("return document.body.dataset.page") == "patient":
+            self.click("#tab-timeline")
             self.browser.wait("document.querySelector('#list a')")
             self.browser.run(f"location.hash = {self.record!r}")
             self.click("[data-act=verify]")

@@ -42,8 +42,7 @@ extension ConsoleHandler {
         let banner = try await PatientBanner(stored, missing: missing, reader)
         let view = SummaryView(try await summary, missing: missing, members)
         let page = await page(
-            title: banner.name, kind: "patient",
-            preload: "/patients/\(row.fhirID)/timeline?part=newest")
+            title: banner.name, kind: "patient")
         return Response.page(
             page.html { html in
                 html.element("article", [("data-patient", row.fhirID)]) { html in

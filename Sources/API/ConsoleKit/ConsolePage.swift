@@ -25,8 +25,6 @@ package struct ConsolePage {
     package let network: String
     /// The text in the search box.
     var query: String = ""
-    /// Data that the page's script fetches at once.
-    var preload: String?
     /// Whether others registered a key for the caller that is not valid yet and can be rejected.
     var hasWaitingKey = false
     /// Whether a passkey of the caller may have been copied.
@@ -45,7 +43,7 @@ package struct ConsolePage {
 
     package init(
         title: String, kind: String, guardToken: String? = nil, caller: Caller? = nil,
-        who: WhoIsIn? = nil, network: String, query: String = "", preload: String? = nil,
+        who: WhoIsIn? = nil, network: String, query: String = "",
         hasWaitingKey: Bool = false, hasDoubtedKey: Bool = false, nowMs: UInt64? = nil,
         ledgerMs: UInt64 = 0
     ) {
@@ -56,7 +54,6 @@ package struct ConsolePage {
         self.who = who
         self.network = network
         self.query = query
-        self.preload = preload
         self.hasWaitingKey = hasWaitingKey
         self.hasDoubtedKey = hasDoubtedKey
         self.nowMs = nowMs
@@ -130,14 +127,6 @@ package struct ConsolePage {
         }
         html.void("link", [("rel", "icon"), ("href", "/assets/cairn.svg")])
         html.void("link", [("rel", "stylesheet"), ("href", "/assets/console.css")])
-        if let preload {
-            html.void(
-                "link",
-                [
-                    ("rel", "preload"), ("as", "fetch"), ("href", preload),
-                    ("crossorigin", "anonymous"),
-                ])
-        }
         if Language.current != .english {
             let source = "/assets/messages-\(Language.current.rawValue).js"
             html.element("script", [("defer", ""), ("src", source)], "")
@@ -283,7 +272,7 @@ extension Response {
 extension RouteHandler {
     /// The frame of a page for this request.
     package func page(
-        title: String, kind: String, query: String = "", preload: String? = nil
+        title: String, kind: String, query: String = ""
     ) async -> ConsolePage {
         let who: WhoIsIn? =
             if let caller = call.caller { await handlers.whoIsIn(caller) } else { nil }
@@ -295,7 +284,7 @@ extension RouteHandler {
         var page = ConsolePage(
             title: title, kind: kind, guardToken: call.session?.guardToken, caller: call.caller,
             who: who, network: node.identity.genesis.body.name, query: query,
-            preload: preload, hasWaitingKey: keys.contains { $0.fromMs > nowMs },
+            hasWaitingKey: keys.contains { $0.fromMs > nowMs },
             hasDoubtedKey: keys.contains { node.passkeys.isDoubted($0.id) }, nowMs: nowMs,
             ledgerMs: node.engine.head.tip.timeMs)
         (page.links, page.path) = (handlers.navigation(for: call.caller), call.path)

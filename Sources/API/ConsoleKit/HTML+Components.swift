@@ -54,7 +54,7 @@ extension HTML {
         }
     }
 
-    /// The tabs pattern of WAI-ARIA. The first is shown, and all are printed.
+    /// The tabs pattern of WAI-ARIA. The first is shown.
     package mutating func tabs(_ tabs: [Tab]) {
         element("div", [("role", "tablist")]) { html in
             for (place, tab) in tabs.enumerated() {

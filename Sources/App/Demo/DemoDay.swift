@@ -38,17 +38,13 @@ struct DemoDay: DemoSetup {
                 ]))
         }
         try await layout.client(doctor).send(
-            .post, "/fhir", JSONObject.transaction(sessions + beds).bytes,
+            .post, "/fhir", JSONObject.transaction(sessions + beds + [wardOrder(by: actor)]).bytes,
             as: "application/fhir+json")
         let clinician = ["clinician": doctor.person]
-        for (role, reason, place) in [
-            (SampleRole.pregnancy, "Antenatal check", 2), (.main, "Diabetes review", 4),
-        ] {
-            try await post(
-                form("appointment", role), clinician,
-                ["reason": reason, "time": slot(place), "minutes": "20", "mode": "in-person"],
-                as: doctor)
-        }
+        try await post(
+            form("appointment", .pregnancy), clinician,
+            ["reason": "Antenatal check", "time": slot(7), "minutes": "20", "mode": "in-person"],
+            as: doctor)
         for (role, reason, place) in [
             (SampleRole.correction, "Cough and fever", -2), (.minor, "Earache", -1),
         ] {
@@ -76,8 +72,21 @@ struct DemoDay: DemoSetup {
             "/care/recalls",
             [
                 "name": "Diabetes without an HbA1c", "with": "diabetes", "without": "HbA1c",
-                "months": "6",
+                "months": "3",
             ], as: doctor)
+    }
+
+    private func wardOrder(by doctor: JSONObject) -> JSONObject {
+        .putting(
+            "MedicationRequest", id: "ward-order",
+            JSONObject([
+                "status": "active", "intent": "order",
+                "medicationCodeableConcept": JSONObject(["text": "Paracetamol 500 mg tablet"]),
+                "subject": JSONObject.reference(
+                    "Patient/\(SampleStory.patientID(.fibrillation, at: .hospital))"),
+                "authoredOn": slot(0), "requester": doctor,
+                "dosageInstruction": [Dosage(line: "500 mg po q6h prn").json(startMs: 0)],
+            ]))
     }
 
     /// The start of a slot, counted from the one in which the demo began.
@@ -101,9 +110,10 @@ struct DemoDay: DemoSetup {
         let request = ClientRequest(
             .post, path, headers: [("content-type", "application/x-www-form-urlencoded")],
             body: .bytes(Array(body.utf8), digest: nil))
-        try await layout.step(
-            "day-\(path.split(separator: "/").last ?? "")-\("\(Digest.sha256(Array(body.utf8)))".prefix(8))"
-        ) {
+        let (name, digest) = (
+            path.split(separator: "/").last ?? "", Digest.sha256(Array(body.utf8))
+        )
+        try await layout.step("day-\(name)-\(digest.description.prefix(8))") {
             _ = try await layout.client(user).with { try await $0.send(request) }
         }
     }

@@ -35,3 +35,18 @@ extension PermissionTests {
         ("/care/requests/{id}", "D"),
     ]
 }
+
+extension Question {
+    /// For doctors or patients, or about visits and invoices, of which the family has none.
+    /// PromiseTests reads them as excluded staff.
+    static let clinicDay =
+        [
+            "closeCareSession", "checkIn", "careQueue", "callIn", "saveConsultationDraft",
+            "signConsultation", "visitSummary", "printNote", "cashDesk", "ward",
+            "cancelOwnAppointment",
+        ]
+        + [
+            "careSessions", "priceList", "cashInvoice", "beds", "vaccineSchedule", "recallLists",
+            "recallList", "ownAppointments", "certificateForm", "recordNoShow", "discharge",
+        ].flatMap { [$0, $0 + "Submit"] }
+}

@@ -110,7 +110,8 @@ import Testing
                         // Staff record a paper form or a review there.
                         && !route.pattern.hasSuffix("/research-form")
                         && !route.pattern.hasSuffix("/lost-records")
-                        // Only staff invite and restore.
+                        // Only staff invite, restore and write to a patient.
+                        && !route.pattern.hasSuffix("/new-message")
                         && !route.pattern.hasPrefix("/patients/{id}/accounts")
                     let expected = isOwn || Self.isPermitted(row.who, role, tier: .bound)
                     #expect((decision == .permitted) == expected, "\(row.route) \(role)")

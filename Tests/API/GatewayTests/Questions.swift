@@ -135,9 +135,15 @@ struct Question: Sendable {
 
     /// The forms that a nurse may open, and their empty submissions.
     private static let careForms: [Question] =
-        (["appointment", "visit", "document", "note", "vitals", "score", "allergy", "plan"]
-        .map { "/care/patients/parent/\($0)" } + ["/care/register?from=parent"])
+        ([
+            "appointment", "visit", "document", "note", "vitals", "score", "allergy", "plan",
+            "move", "details", "invoice", "bed", "round",
+        ]
+        .map { "/care/patients/parent/\($0)" } + [
+            "/care/register?from=parent", "/patients/parent/new-message",
+        ])
         .flatMap { [Question("GET", $0), Question("POST", $0)] }
+        + ["/care/patients/parent/prevention", "/care/book?q=quentin"].map { Question("GET", $0) }
 
     /// Searches of compartments and of the system, each by GET and by POST.
     private static let wideSearches: [Question] = [
@@ -288,7 +294,7 @@ struct Question: Sendable {
     }
 
     /// What no question is about.
-    static let apart = listedApart.union(FeatureRoutes.all.flatMap(\.apart))
+    static let apart = listedApart.union(FeatureRoutes.all.flatMap(\.apart) + clinicDay)
 
     private static let listedApart: Set<String> = [
         // A node, its keys, its people, and how they sign in.

@@ -55,7 +55,7 @@ extension ConsoleBench {
     }
 
     private func checkFirstScreen(of name: String, _ browser: Browser) async throws {
-        try await browser.wait("document.querySelector('#list li')")
+        try await browser.wait("performance.getEntriesByName('interactive').length")
         for width in [390, 1_280] {
             try await browser.become(width: width, height: 800, isDark: false)
             let shown = try await browser.text(

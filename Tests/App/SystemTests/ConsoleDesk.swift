@@ -49,8 +49,9 @@ struct ConsoleDesk {
 extension Browser {
     /// Opens that tab of a chart, and waits until it is drawn.
     func showTimeline() async throws {
-        try await wait("document.querySelector('#list li')")
+        try await wait("performance.getEntriesByName('interactive').length")
         try await run("document.getElementById('tab-timeline').click()")
+        try await wait("document.querySelector('#list li')")
         try await run("for (const _ of [1, 2, 3]) await new Promise(requestAnimationFrame)")
     }
 }

@@ -370,9 +370,7 @@ struct ConsoleProofTests {
                 try await browser.text("document.querySelector('#panel').innerText").contains(
                     "<img"))
             let struck = try await browser.text(
-                "String(window.struck) + document.querySelectorAll('img[src=x], main "
-                    + "script, aside script').length"
-            )
+                "`${window.struck}` + document.querySelectorAll('img[src=x], main script').length")
             #expect(struck == "undefined0", "\(reference)")
         }
         let page = try await browser.text("document.querySelector('main').textContent")

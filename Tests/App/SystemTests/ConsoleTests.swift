@@ -18,7 +18,7 @@ struct ConsoleTests {
                 "Ngozi Okafor"))
         try await browser.picture("find")
         try await browser.press("j\u{E007}")
-        try await browser.wait("document.querySelector('#list li')")
+        try await browser.wait("document.querySelector('.summary')")
         // The answer first.
         let summary = try await browser.text("document.querySelector('.summary').innerText")
         for word in [
@@ -161,7 +161,7 @@ struct ConsoleTests {
     ) async throws {
         let name = "\(width)-\(isDark ? "dark" : "light")"
         for (path, ready) in [
-            ("/patients", "#results li"), ("/patients/\(console.patient)", "#list li"),
+            ("/patients", "#results li"), ("/patients/\(console.patient)", ".summary li"),
             ("/network", "#blocks tbody tr"),
         ] {
             try await browser.open(console.url + path)
@@ -286,7 +286,7 @@ struct ConsoleTests {
         let console = try await ConsoleBench.start("paper")
         let browser = try await console.browser(width: 1_280, isDark: true)
         try await browser.open(console.page)
-        try await browser.wait("document.querySelector('#list li')")
+        try await browser.showTimeline()
         let colours = try await browser.text(
             """
             await (async () => {
@@ -309,7 +309,7 @@ struct ConsoleTests {
         for place in ["America/Los_Angeles", "Asia/Tokyo"] {
             try await browser.devtools("Emulation.setTimezoneOverride", ["timezoneId": place])
             try await browser.open(console.page)
-            try await browser.wait("document.querySelector('#list li')")
+            try await browser.showTimeline()
             let weight = "#list a[data-record=\"Observation/\(console.weight)\"] .date"
             let date = try await browser.text("document.querySelector('\(weight)').textContent")
             #expect(date == "1 Jun 2024", "\(place)")
@@ -342,7 +342,7 @@ struct ConsoleTests {
         let console = try await ConsoleBench.start("tabs")
         let browser = try await console.browser(width: 1_280)
         try await browser.open(console.page)
-        try await browser.wait("document.querySelector('#list li')")
+        try await browser.showTimeline()
         try await browser.run("window.other = window.open('/network')")
         try await browser.wait("other.document.querySelector('#blocks tbody tr')")
         try await browser.run("other.document.querySelector('[data-do=leave]').click()")

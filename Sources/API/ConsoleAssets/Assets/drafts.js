@@ -12,9 +12,10 @@ const nameOf = (input) => (isBox(input) ? `${input.name}=${input.value}` : input
 const edits = new Map();
 let writing = Promise.resolve();
 
-/** Confirmations are given anew, and so is a scanned code, which may be another patient's by then. */
+/** Confirmations and a round's doses are entered anew, and so is a scanned code, which may be another patient's by then. */
 const isKept = (input) => key && input.form?.matches(".form[data-form]") && !["hidden", "file"].includes(input.type)
-  && !/(confirmed|checked|distinct|override|token|pack)$/.test(input.name) && !input.closest(".review");
+  && !/(confirmed|checked|distinct|override|token|pack)$/.test(input.name) && !input.closest(".review")
+  && (!input.form.matches("[action$='/round']") || input.name.endsWith(".reason"));
 
 function keep({ target }) {
   if (!isKept(target)) return;
@@ -36,6 +37,7 @@ export function forget(form) {
   sessionStorage.removeItem(place(form));
 }
 
+/** Gives the form if anything was restored. */
 export async function restore(form) {
   const [atMs, iv, sealed] = JSON.parse(sessionStorage.getItem(place(form))) ?? [0];
   if (Date.now() - atMs > lifetimeMs) return;
@@ -49,12 +51,14 @@ export async function restore(form) {
     if (code) code.value = "";
     input.dispatchEvent(new Event("input", { bubbles: true }));
   }
-  if (!inputs.length || form.closest(".side")) return;
+  if (!inputs.length) return;
+  if (form.closest(".side")) return form;
   const discard = Object.assign(document.createElement("button"), { type: "button", className: "plain", textContent: localized("Discard") });
   discard.onclick = () => { forget(form); location.reload(); };
   const notice = Object.assign(document.createElement("p"), { className: "site-notice", role: "status" });
-  notice.append(localized("This is what you typed earlier. It is not saved yet."), " ", discard);
+  notice.append(`${new Date(atMs).toTimeString().slice(0, 5)} · `, localized("This is what you typed earlier. It is not saved yet."), " ", discard);
   form.prepend(notice);
+  return form;
 }
 
 document.addEventListener("input", keep);

@@ -111,4 +111,4 @@ document.addEventListener("submit", async (event) => {
 });
 
 enhanceFields();
-document.querySelectorAll(".form[data-form]").forEach(restore);
+export const restored = Promise.all([...document.querySelectorAll(".form[data-form]")].map(restore));

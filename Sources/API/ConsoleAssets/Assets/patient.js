@@ -16,6 +16,7 @@ const state = document.getElementById("lanes-state");
 const menu = document.querySelector(".menu");
 const page = 60;
 
+let loading;
 let data;
 let timeline;
 let shown = [];
@@ -96,8 +97,10 @@ function grow() {
   more.textContent = localized("Older: {0} more", shown.length - list.children.length);
 }
 
-function open(ref, from) {
+async function open(ref, from) {
   if (location.hash !== `#${ref}`) history.pushState(null, "", `#${ref}`);
+  // The panel names the records that this one refers to.
+  if (!data) await needRecords();
   panel.open(ref, from);
   for (const link of list.querySelectorAll("a")) {
     link.classList.toggle("here", link.dataset.record === ref);
@@ -214,15 +217,14 @@ function show() {
   }
 }
 
-async function load() {
+async function load(onFirstPart) {
   const read = async (query) => (await ask(`/patients/${patient}/timeline${query}`)).json();
   try {
     data = await read("?part=newest");
     // The node reads the rest while the browser draws the newest.
     const all = data.hasOlder && read("");
     show();
-    performance.mark("interactive");
-    if (location.hash) follow();
+    onFirstPart();
     if (all) {
       data = await all;
       show();
@@ -231,7 +233,17 @@ async function load() {
   } catch (error) {
     state.textContent = `${data ? localized("Older records cannot be shown.") : localized("The records cannot be shown.")} ${error.message}`;
     state.className = "bad";
+    onFirstPart();
   }
 }
 
-load();
+/** Reading every record is slow and fills the access log, so it waits until somebody looks. */
+function needRecords() {
+  return (loading ??= new Promise(load));
+}
+
+const view = document.getElementById("view-timeline");
+new MutationObserver(() => view.hidden || needRecords()).observe(view, { attributes: true });
+if (!view.hidden) needRecords();
+if (location.hash) follow();
+performance.mark("interactive");

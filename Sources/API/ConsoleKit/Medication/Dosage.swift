@@ -230,7 +230,7 @@ extension Dosage {
         "q6h": "every 6 hours",
         "q8h": "every 8 hours", "q12h": "every 12 hours", "daily": "a day", "weekly": "a week",
         "three": "3", "four": "4", "mcg": "microgram", "tab": "tablet", "tabs": "tablet",
-        "x": "for",
+        "x": "for", "stat": "once",
     ]
 
     /// Reads "500 mg po tid for 7 days; with food". Unless each word before the semicolon is
@@ -238,25 +238,33 @@ extension Dosage {
     package init(line: String) {
         directions = line
         let halves = line.split(separator: ";", maxSplits: 1)
+        // A remark that goes on with a taper must not leave the first step as the whole course.
+        let schedule =
+            /(?i)\d|then|after(wards| that)|until|follow|reduc|creas|taper|day|week|luego|d[ií]a/
+        guard !halves.dropFirst().contains(where: { $0.contains(schedule) }) else { return }
         let words = (halves.first ?? "").lowercased().replacing(", ", with: " ").split(
             separator: " "
         )
         .map { Self.abbreviations[$0] ?? $0 }.joined(separator: " ")
         let pattern =
-            /([0-9.]+) ?([a-z]+?)s? (.+?)( as needed)?(?: (?:for )?([0-9]{1,3}) ?(?:d|days?))?/
+            /([0-9.]+) ?([a-z]+?)s? (.+?)( as needed)?(?: (?:for )?([0-9]{1,3}) ?(d|days?|weeks?))?/
         guard let parts = words.wholeMatch(of: pattern),
             DecimalText.ambiguity(String(parts.1)) == nil
         else { return }
         let way = Self.routes.first { parts.3.hasPrefix($0.label + " ") }
         let often = String(parts.3.dropFirst(way.map { $0.label.count + 1 } ?? 0))
         // "3 g daily" may be a total of several doses, so "once" is never supplied.
-        guard let rule = Self.frequencies.first(where: { inEnglish($0.words) == often }),
+        guard
+            let rule = Self.frequencies.first(where: {
+                often == "once" ? $0.code == Frequency.once.code : inEnglish($0.words) == often
+            }),
             let measure = Self.units.first(where: { $0.name.lowercased() == parts.2 })
         else { return }
         let typed: [String: String?] = [
             "dose": String(parts.1), "doseUnit": measure.name, "route": way?.value,
             "frequency": rule.code,
-            "asNeeded": parts.4.map(String.init), "days": parts.5.map(String.init),
+            "asNeeded": parts.4.map(String.init),
+            "days": parts.5.flatMap { Int($0) }.map { "\($0 * (parts.6?.first == "w" ? 7 : 1))" },
             "dosage": halves.dropFirst().first.map { String($0.drop(while: \.isWhitespace)) },
         ]
         let values = FormValues(typed.compactMapValues { $0.map { [$0] } })

@@ -8,7 +8,10 @@ struct ConsultationTests {
             ("500mg PO tds x 7d; with food", "500 mg by mouth 3 times a day for 7 days; with food"),
             ("2 tabs q6h prn", "2 tablets every 6 hours as needed"),
             ("7.50 mg once weekly", "7.5 mg once a week"),
-            ("3 g daily", nil), ("1,000 mg bid", nil), ("5 mg od", nil), ("1-2 tabs bid", nil),
+            ("1 g iv stat", "1 g intravenously as a single dose"),
+            ("1 g bd for 2 weeks", "1 g twice a day for 14 days"),
+            ("40 mg po once daily for 5 days; then 20 mg", nil), ("3 g daily", nil),
+            ("1,000 mg bid", nil), ("5 mg od", nil), ("1-2 tabs bid", nil),
             ("40 mg bid for 3 days then 20 mg", nil), ("0 mg bid", nil),
         ] as [(String, String?)])
     func directionsAreReadWholeOrKeptAsTyped(line: String, read: String?) {
@@ -66,6 +69,26 @@ struct ConsultationTests {
                 try await doctor.get(visit + "/summary").shows(
                     "Wheeze", escaped, "Asthma", "once a day for 7 days"))
             #expect(try await !doctor.get("/home").shows("Not signed"))
+        }
+    }
+
+    @Test func aNoteTakesItsDiagnosisLabelAndOutlastsASecondTab() async throws {
+        try await Clinic.with { clinic in
+            let (doctor, visit) = (clinic.doctor, try await clinic.visit())
+            try await doctor.save(visit + "/draft", ["writer": "first", "note": "Unfinished"])
+            let form = [
+                "writer": "second", "note": "Counselled", "diagnosis0.problem": "HIV disease",
+            ]
+            #expect(try await doctor.post(visit + "/draft", form: form).status == 409)
+            try await doctor.save(
+                visit + "/consultation",
+                doctor.post(visit + "/consultation", form: form).passingOn(form))
+            #expect(
+                try await doctor.find("DocumentReference").map { $0.at("meta.security.code") } == [
+                    "HIV"
+                ])
+            #expect(try await doctor.get(visit + "/summary").shows("Also print the sensitive"))
+            #expect(try await doctor.get("/patients/41").shows("Unfinished"))
         }
     }
 

@@ -45,10 +45,40 @@ struct FrontDeskTests {
         }
     }
 
+    @Test func thePatientsPagesAreCalmAndInHerLanguage() async throws {
+        try await Clinic.with { clinic in
+            let subject = #","subject":{"reference":"Patient/41"}"#
+            try await clinic.site.put(
+                "Observation", "k",
+                subject + #","status":"final","effectiveDateTime":"\#(moment())","#
+                    + #""category":[{"coding":[{"code":"laboratory"}]}],"code":{"text":"Zinc"},"#
+                    + #""valueQuantity":{"value":4},"interpretation":[{"coding":[{"code":"N"}]}]"#)
+            #expect(
+                try await clinic.patient.get("/home").shows(
+                    "Nothing new is shown", "in the usual range", "Zinc"))
+            var dosage = Dosage(line: "1 tablet bid").json(startMs: 0)
+            dosage["text"] = "Take 1 morning and night"
+            for status in ["active", "completed"] {
+                try await clinic.site.put(
+                    "MedicationRequest", status,
+                    subject + #","status":"\#(status)","intent":"order","#
+                        + #""medicationCodeableConcept":{"text":"Zinc"},"#
+                        + #""dispenseRequest":{"quantity":{"value":9}},"dosageInstruction":["#
+                        + String(decoding: dosage.bytes, as: UTF8.self) + "]")
+            }
+            #expect(try await clinic.patient.get("/prescriptions").shows("Course finished"))
+            #expect(
+                try await clinic.patient.get(
+                    "/patients/41/medicines", headers: ["accept-language": "es"]
+                ).shows("al día (Take 1"))
+        }
+    }
+
     @Test func aSessionKeepsItsHourWhenTheClocksChange() async throws {
         try await Clinic.with { clinic in
             let form =
-                "clinician=\(clinic.doctor.id)&time=2036-03-24T09:00:00%2B01:00&hours=1&minutes=20&weeks=2"
+                "clinician=\(clinic.doctor.id)&time=2036-03-24T09:00:00%2B01:00"
+                + "&hours=1&minutes=20&weeks=2"
             _ = try await clinic.clerk.send(
                 "POST", "/care/sessions", body: Array(form.utf8),
                 type: "application/x-www-form-urlencoded",

@@ -13,7 +13,8 @@ struct PreventionTests {
                 try await clinic.site.put(
                     "Observation", code,
                     #","status":"final","subject":{"reference":"Patient/boy"},"#
-                        + #""effectiveDateTime":"2020-12-31","code":{"coding":[{"code":"\#(code)"}]},"#
+                        + #""effectiveDateTime":"2020-12-31","#
+                        + #""code":{"coding":[{"code":"\#(code)"}]},"#
                         + #""valueQuantity":{"value":\#(value),"unit":"\#(unit)"}"#)
             }
             #expect(

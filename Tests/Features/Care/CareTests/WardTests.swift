@@ -50,6 +50,9 @@ struct WardTests {
             #expect(
                 try await nurse.find("MedicationAdministration?context=Encounter/\(stay)").count
                     == 3)
+            #expect(
+                try await clinic.clerk.post("/care/visits/\(stay)", form: ["time": moment()]).status
+                    == 422)
             try await nurse.save("/care/stays/\(stay)", ["outcome": "home", "time": moment()])
             #expect(try await nurse.get("/care/ward").shows("Free beds: 1 of 2"))
         }

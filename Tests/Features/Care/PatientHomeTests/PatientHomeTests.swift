@@ -95,7 +95,7 @@ private struct HomeStage {
             """)
         #expect(
             try await ada.get("/home").shows(
-                "New result: Potassium", "7.2 mmol/L", "Critical high", "#Appointment/a"))
+                "New result: Potassium", "7.2 mmol/L", "Critical high", ">Appointment<"))
         let page = results + "/Observation/new"
         #expect(
             try await ada.get(page).shows("urgent care", "not final", "<polyline", "4.1 mmol/L"))

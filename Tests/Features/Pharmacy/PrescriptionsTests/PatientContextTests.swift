@@ -241,6 +241,55 @@ struct PatientContextTests {
         }
     }
 
+    @Test func everyViewAgreesOnCurrentMedicinesAndAllergies() async throws {
+        try await PrescriptionStage.with([]) { stage in
+            var all = [(type: String, members: String)]()
+            for status in [
+                "active", "on-hold", "stopped", "completed", "draft", "entered-in-error", "unknown",
+            ] {
+                for end in ["2002", "2090"] {
+                    all.append(
+                        (
+                            "MedicationRequest",
+                            #","status":"\#(status)","intent":"order","subject":WHO,"#
+                                + #""medicationCodeableConcept":WHAT,"dosageInstruction":"#
+                                + #"[{"timing":{"repeat":{"boundsPeriod":{"end":"\#(end)"}}}}]"#
+                        ))
+                }
+            }
+            func concept(_ system: String, _ code: String) -> String {
+                #""\#(system)Status":{"coding":[{"code":"\#(code)","system":"#
+                    + #""http://terminology.hl7.org/CodeSystem/allergyintolerance-\#(system)"}]}"#
+            }
+            for status in ["active", "inactive", "resolved"] {
+                for doubt in ["unconfirmed", "refuted"] {
+                    all.append(
+                        (
+                            "AllergyIntolerance",
+                            #","patient":WHO,"code":WHAT,"# + concept("clinical", status) + ","
+                                + concept("verification", doubt)
+                        ))
+                }
+            }
+            for (number, one) in all.enumerated() {
+                try await stage.net[0].put(
+                    one.type, "r\(number)",
+                    one.members.replacing("WHO", with: #"{"reference":"Patient/41"}"#).replacing(
+                        "WHAT", with: #"{"text":"zq\#(number)"}"#))
+            }
+            let chart = try await stage.doctor.page("/patients/41").components(
+                separatedBy: "h-new")[0]
+            let views = try await [
+                chart, stage.doctor.page("/fhir/Patient/41/$summary"),
+                stage.doctor.page("/prescribe/41"), stage.patient.page("/patients/41/summary"),
+            ]
+            for (place, text) in views.enumerated() {
+                #expect(
+                    Set(text.matches(of: /zq(\d+)/).map(\.1)) == ["1", "3", "13", "14"], "\(place)")
+            }
+        }
+    }
+
     /// Every combination of the elements that decide whether a problem is current.
     @Test func everyViewAgreesOnWhatIsCurrent() async throws {
         func concept(_ name: String, _ system: String, _ codes: [String]) -> [String] {

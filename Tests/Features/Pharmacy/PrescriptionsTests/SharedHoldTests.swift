@@ -8,7 +8,8 @@ struct SharedHoldTests {
             let (doctor, other) = (net[0].administrator, net[1].administrator)
             func send(_ type: String, _ segments: String...) async throws {
                 let header =
-                    #"MSH|^~\&|HIS|HIS|CAIRN|CAIRN|20250301080000+0000||\#(type)|\#(type.prefix(3))|P|2.5.1"#
+                    #"MSH|^~\&|HIS|HIS|CAIRN|CAIRN|20250301080000+0000||"#
+                    + #"\#(type)|\#(type.prefix(3))|P|2.5.1"#
                 let text = ([header, "PID|1||77^^^HIS^MR||Brandt^Ilse||19600102|F"] + segments)
                     .joined(separator: "\r")
                 try #require(

@@ -1,7 +1,7 @@
 // The consultation's rows, its way back from the review, and its draft on the node.
 
 import { forget } from "./drafts.js";
-import { send } from "./forms.js";
+import { restored, send } from "./forms.js";
 import { localized } from "./localized.js";
 
 const pauseMs = 3_000;
@@ -11,6 +11,7 @@ const make = (tag, properties) => Object.assign(document.createElement(tag), pro
 const status = make("span", { id: "draft-state", role: "status", className: "quiet" });
 const isUsed = (row) => [...row.querySelectorAll("input:not([type=hidden]), select")]
   .some((input) => (input.type === "checkbox" ? input.checked : input.value));
+const conflict = `conflict ${location.pathname}`;
 let [timer, saving] = [0, Promise.resolve()];
 
 function showRows() {
@@ -26,6 +27,7 @@ function save() {
   timer = 0;
   saving = saving.then(async () => {
     const answer = await send(form(), form().getAttribute("action").replace("/consultation", "/draft")).catch(() => null);
+    if (answer?.status === 409) sessionStorage.setItem(conflict, "yes");
     if (timer) return;
     if (answer?.ok) forget(form());
     status.className = answer?.ok ? "quiet" : "bad";
@@ -75,4 +77,11 @@ panel.addEventListener("keydown", (event) => {
 panel.addEventListener("replaced", prepare);
 document.addEventListener("visibilitychange", () => timer && save());
 prepare();
+restored.then((forms) => {
+  const { note } = form().elements;
+  // Another tab's note stays above this one's.
+  if (sessionStorage.getItem(conflict) && !note.value.includes(note.defaultValue)) note.value = `${note.defaultValue}\n\n${note.value}`;
+  sessionStorage.removeItem(conflict);
+  if (forms.includes(form())) note.dispatchEvent(new Event("input", { bubbles: true }));
+});
 if (getComputedStyle(panel).position === "fixed" && !location.hash) form().elements.note.focus();

@@ -35,6 +35,7 @@ struct CareRecord {
     var type: String { stored.row.type }
     var reference: String { stored.row.reference }
     var isCopy: Bool { stored.sidecar.origin != nil }
+    var isSensitive: Bool { !stored.sidecar.sensitivity.isEmpty }
     var chartPath: String? { patientID.map { "/patients/\($0)" } }
     var reading: Reading { Reading(resource: json) }
     /// Of a Patient.

@@ -18,7 +18,7 @@ extension CareFeature {
             summary: "Finds the patient for a slot."
         ) { try await CareHandler($0).bookingPage() },
         Endpoint.post(
-            "/care/sessions/{id}", name: "closeSession", permission: desk,
+            "/care/sessions/{id}", name: "closeCareSession", permission: desk,
             summary: "Closes a session to bookings."
         ) { try await CareHandler($0).closeSession() },
         Endpoint.post(

@@ -114,3 +114,15 @@ extension IndexClause {
         .token(parameter: "status", anyOf: codes.map(TokenMatch.anySystem))
     }
 }
+
+extension JSONObject {
+    /// A resource's `meta` with sensitivity classes as labels.
+    static func labels(_ classes: some Sequence<String>) -> JSONObject {
+        let codes = Set(classes.map { $0.uppercased() }).sorted()
+        return JSONObject([
+            "security": codes.map {
+                coding(Systems.hl7($0 == "R" ? "v3-Confidentiality" : "v3-ActCode"), $0)
+            }
+        ])
+    }
+}

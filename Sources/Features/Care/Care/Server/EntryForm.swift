@@ -180,9 +180,5 @@ extension Field {
 
 extension FormValues {
     /// The `meta` that `Field.sensitivity` asks for.
-    var meta: JSONObject {
-        JSONObject([
-            "security": list("sensitivity").map { JSONObject.coding(Systems.hl7("v3-ActCode"), $0) }
-        ])
-    }
+    var meta: JSONObject { .labels(list("sensitivity")) }
 }

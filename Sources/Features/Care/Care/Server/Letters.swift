@@ -8,7 +8,11 @@ extension CareHandler {
         isOnScreen: Bool = true, _ body: @escaping PageSection
     ) async throws -> PageSection {
         let sender = try memberName(record.stored.sidecar.origin?.custodian ?? caller.member) ?? ""
-        let patient = try await patient(of: record)?.nameAndBirth
+        var named = try await patient(of: record)
+        if let merged = named, merged.isReplaced {
+            named = try await localPatient(for: merged) ?? merged
+        }
+        let patient = named?.nameAndBirth
         let void = record.reading.mistake ?? record.reading.ending(nowMs: nowMs)
         return { html in
             html.styleSheet("care.css")
@@ -40,10 +44,28 @@ extension CareHandler {
         }
     }
 
+    /// The current allergies and medicines at all members that are not sensitive.
+    private func essentials(of request: CareRecord) async throws -> [CareRecord] {
+        guard let patient = try await patient(of: request) else { return [] }
+        let allergies = try await search("AllergyIntolerance", [("patient", patient.id)]).filter {
+            ClinicalState.isCurrent(allergy: $0.json)
+        }
+        let medicines = try await MedicationList(of: patient.stored.row.record, in: reader).current
+            .filter { $0.reportedStop == nil }.map { try CareRecord($0.stored) }
+        // Only a referral with a summary has a note.
+        return (allergies + (request.json["note"] == nil ? [] : medicines)).filter {
+            !$0.isSensitive
+        }
+    }
+
     /// A referral with its attachments, for the printer only.
     func referralLetter(_ request: CareRecord, attaching attached: [CareRecord]) async throws
         -> PageSection
     {
+        let attached =
+            try await essentials(of: request).filter {
+                !attached.map(\.reference).contains($0.reference)
+            } + attached
         let held = try await reader.heldOrders(among: attached.map(\.stored.row))
         var lines = [(String, String?)]()
         for record in attached where record.reading.mistake == nil {
@@ -80,7 +102,7 @@ extension CareHandler {
             html.paragraph(request.reading.finding ?? "", style: "typed")
             html.facts(lines)
             html.paragraph(
-                "Only the attached records are listed. Ask the patient about allergies and "
+                "This list may be incomplete. Ask the patient about allergies and "
                     + "medicines.",
                 style: "quiet")
             html.paragraph(request.json.reference("requester")?.display ?? "", style: "signature")
@@ -107,6 +129,10 @@ extension EntryForm {
         entries: { chart, values in
             guard let first = values["first"], let last = values["last"], first <= last else {
                 throw FormError("last", localized("This must not be before the start."))
+            }
+            if (LocalTime(last)?.ms ?? 0) - (LocalTime(first)?.ms ?? 0) > Duration.days(92).signedMs
+            {
+                chart.confirm([localized("This is longer than three months.")])
             }
             let (from, to) = (Local.date(first), Local.date(last))
             let sentence = localized("Unfit for work or school from \(from) to \(to) inclusive.")

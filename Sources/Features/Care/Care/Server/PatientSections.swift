@@ -35,7 +35,13 @@ extension CareHandler {
         let visit = try await openVisit(of: patient)
         return pages
             + EntryForm.all.filter { may($0.roles) && $0.name != EntryForm.move.name }.map { form in
-                let (group, rank) = Self.places[form.name] ?? (.record, nil)
+                var (group, rank) = Self.places[form.name] ?? (.record, nil)
+                // Notes, prescriptions and orders then stand beside the chart.
+                if visit != nil, may(CareRoles.doctors),
+                    ["vitals", "allergy", "referral"].contains(form.name)
+                {
+                    rank = 0
+                }
                 guard form.name == EntryForm.visit.name, let visit else {
                     return PatientAction(
                         localized(key: form.label), form.path(patient.id), group: group, rank: rank)

@@ -54,7 +54,9 @@ extension CareHandler {
             try memberName(request.stored.sidecar.origin?.custodian))
         let isOwn = try isRequester(request)
         let hasAnswers = all.contains { !$0.answers.isEmpty }
-        let letter = try await referralLetter(request, attaching: attached)
+        let letter =
+            isOwn && kind == .referral
+            ? try await referralLetter(request, attaching: attached) : nil
         let content: PageSection = { html in
             html.styleSheet("care.css")
             Self.question(request, from: sender, &html)
@@ -64,7 +66,7 @@ extension CareHandler {
             if hasAnswers || !isRecipient(request) {
                 Self.answers(all, isVisible: isOwn || request.isCopy, &html)
             }
-            if isOwn, kind == .referral {
+            if let letter {
                 letter(&html)
                 html.element("p", [("class", "buttons")]) { $0.printButton("Print the letter") }
             }

@@ -20,6 +20,8 @@ struct Basket {
     private var prescriptions: [(prefix: String, item: BasketPrescription)] = []
     private var orders: [(prefix: String, item: BasketOrder)] = []
     private var saved: [String] = []
+    /// The sensitivity classes of all entries.
+    private var classes: Set<String> = []
 
     private var handler: CareHandler { chart.handler }
 
@@ -30,12 +32,6 @@ struct Basket {
             throw FormError(
                 nil, localized("This visit was withdrawn. Copy your text, and check the patient."))
         }
-        if let text = typed["note"], try !skips("DocumentReference", "note", localized("Note")) {
-            let note = try chart.note(text, code: "11506-3", type: "Progress note", typed).adding([
-                "identifier": identifier("note")
-            ])
-            resources.append(try JSONObject.resource("DocumentReference", note).parsed())
-        }
         for kind in ConsultationPanel.Kind.allCases {
             for prefix in kind.prefixes where !typed.within(prefix).values.isEmpty {
                 var row = values.within(prefix).values
@@ -45,11 +41,32 @@ struct Basket {
                 }
             }
         }
+        try addNote()
         guard
             resources.count + problems.count + prescriptions.count + orders.count + saved.count > 0
         else {
             throw FormError(nil, localized("Enter at least one value."))
         }
+    }
+
+    /// The note tells of the other entries, so it takes their labels.
+    private mutating func addNote() throws {
+        classes.formUnion(
+            typed.list("sensitivity").map { $0.lowercased() }
+                + problems.flatMap(\.stored.sidecar.sensitivity.codes))
+        let tests = try orders.map { try JSONObject(["code": $0.item.code]).parsed() }
+        for entry in resources + prescriptions.map(\.item.resource) + tests {
+            classes.formUnion(SensitivityLabel(of: entry, by: handler.records.sensitivity).codes)
+        }
+        guard let text = typed["note"], try !skips("DocumentReference", "note", localized("Note"))
+        else { return }
+        let note = try chart.note(
+            text, code: "11506-3", type: "Progress note",
+            FormValues(["sensitivity": Array(classes)]))
+        resources.append(
+            try JSONObject.resource(
+                "DocumentReference", note.adding(["identifier": identifier("note")])
+            ).parsed())
     }
 
     private mutating func add(_ kind: ConsultationPanel.Kind, _ row: FormValues, _ prefix: String)
@@ -110,8 +127,8 @@ struct Basket {
         let parts = typed.within(prefix).values.sorted { $0.key < $1.key }.flatMap {
             [$0.key] + $0.value
         }
-        return
-            "\(Digest.sha256(Array("\([visit.id, typed.idempotencyKey ?? "", prefix] + parts)".utf8)))"
+        let all = [visit.id, typed.idempotencyKey ?? "", prefix] + parts
+        return Digest.sha256(Array("\(all)".utf8)).description
     }
 
     private func identifier(_ prefix: String) -> [JSONObject] {
@@ -128,11 +145,13 @@ struct Basket {
     private mutating func skips(_ type: String, _ prefix: String, _ name: String?) throws -> Bool {
         let clause = IndexClause.token(
             parameter: "identifier", anyOf: [.exact(system: Self.keySystem, code: key(prefix))])
-        let isSaved = try !handler.records.index.rows(
-            IndexQuery(type: type, clauses: [clause], limit: 1), in: .whole
-        ).isEmpty
-        if isSaved { saved.append(name ?? "") }
-        return isSaved
+        let query = IndexQuery(type: type, clauses: [clause], limit: 1)
+        guard let found = try handler.records.index.rows(query, in: .whole).first else {
+            return false
+        }
+        saved.append(name ?? "")
+        classes.formUnion(found.data.sensitivity.codes)
+        return true
     }
 
     /// Stands for all that was typed.
@@ -173,10 +192,17 @@ struct Basket {
         for name in saved {
             html.paragraph(localized("Already saved: \(name)"), style: "site-notice")
         }
+        html.facts([
+            (Field.sensitivity.label, classes.sorted().joined(separator: ", ").uppercased())
+        ])
         if let note = typed["note"] { html.paragraph(note, style: "typed note") }
         for condition in resources.filter({ $0.resourceType == "Condition" }) + problems.map(\.json)
         {
-            html.element("h3", Reading(resource: condition).diagnosisTitle)
+            html.element(
+                "h3",
+                line(
+                    Reading(resource: condition).diagnosisTitle,
+                    condition.codes("code").first ?? localized("uncoded")))
         }
         for item in items {
             item.write(&html)
@@ -200,8 +226,10 @@ struct Basket {
         // A sensitive entry may have relabelled the visit meanwhile.
         guard let visit = try await handler.resolve(visit.reference) else { return }
         let known = visit.json.items("diagnosis")
+        // Naming a sensitive problem would label the visit, and hide it from the cash desk.
         let added = problems.filter { problem in
-            !known.contains { $0.reference("condition")?.literal == problem.reference }
+            !problem.isSensitive
+                && !known.contains { $0.reference("condition")?.literal == problem.reference }
         }
         var change = JSONObject()
         if !added.isEmpty {

@@ -6,6 +6,20 @@ struct ConsultationDraft: PatientRecordValue {
 
     let author, patient, visit: Identifier
     let values: [String: [String]]
+    /// Names the page that saved it.
+    let writer: String?
+
+    var version: String {
+        let parts = values.filter { $0.key != "form-key" }.sorted { $0.key < $1.key }.map {
+            [$0] + $1
+        }
+        return Digest.sha256(Array("\(parts)".utf8)).description
+    }
+
+    /// Whether the page that sent a form wrote this draft, or began with it.
+    func isKnown(to form: FormValues) -> Bool {
+        writer == form["writer"] || version == form["base"]
+    }
 
     static func name(_ author: Identifier, _ visit: CareRecord) -> String {
         "\(author)/\(visit.stored.row.record)"

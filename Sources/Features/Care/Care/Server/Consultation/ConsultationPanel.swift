@@ -71,16 +71,32 @@ struct ConsultationPanel {
 
     /// POST /care/visits/{id}/draft. An empty form discards the draft.
     func saveDraft(_ values: FormValues) async throws -> Response {
-        let (typed, drafts) = (typed(in: values).values, handler.service.drafts)
-        if typed.keys.allSatisfy({ $0 == "form-key" }) {
-            try await drafts.remove(draftName)
+        let draft = ConsultationDraft(
+            author: handler.caller.person, patient: chart.patient.stored.row.record,
+            visit: visit.stored.row.record, values: typed(in: values).values,
+            writer: values["writer"])
+        if draft.values.keys.allSatisfy({ $0 == "form-key" }) {
+            try await discardDraft(knownTo: values)
         } else {
-            let draft = ConsultationDraft(
-                author: handler.caller.person, patient: chart.patient.stored.row.record,
-                visit: visit.stored.row.record, values: typed)
-            try await drafts.update(draftName) { $0?.values == typed ? nil : draft }
+            try await handler.service.drafts.update(draftName) { stored in
+                guard let stored else { return draft }
+                if stored.version == draft.version {
+                    return stored.isKnown(to: values) ? nil : draft
+                }
+                guard stored.isKnown(to: values) else {
+                    throw NodeError(.conflict, "this draft was changed in another tab")
+                }
+                return draft
+            }
         }
         return .saved(next: "/patients/\(chart.patient.id)")
+    }
+
+    private func discardDraft(knownTo values: FormValues) async throws {
+        let drafts = handler.service.drafts
+        if try await drafts.get(draftName)?.value.isKnown(to: values) == true {
+            try await drafts.remove(draftName)
+        }
     }
 
     /// POST /care/visits/{id}/consultation: the review, and then the signature.
@@ -93,11 +109,12 @@ struct ConsultationPanel {
             { errors = [error] }
         }
         if let basket, values["reviewed"] == basket.digest {
-            errors = values.errors(in: basket.fields) + basket.errors
+            errors = values.errors(in: basket.fields)
+            if errors.isEmpty { errors = basket.errors }
             if errors.isEmpty, basket.isSignable {
                 try await basket.save(closingVisit: values["close"] != nil)
                 await FailureLog.attempt("removing a signed draft") {
-                    try await handler.service.drafts.remove(draftName)
+                    try await discardDraft(knownTo: values)
                 }
                 return .saved(next: visit.visitPath + "/summary")
             }
@@ -123,6 +140,7 @@ struct ConsultationPanel {
         }
         var shown = draft.values.merging(FormValues(initial: fresh).values) { $1 }
         shown = shown.filter { !$0.key.hasSuffix(".stamp") }
+        shown["writer"] = [draft["writer"] ?? "\(Identifier.random())"]
         let form = Form(
             "", action: action + "?patient=\(chart.patient.id)", fields: all,
             button: basket == nil ? localized("Review") : localized("Sign and save"))
@@ -131,6 +149,11 @@ struct ConsultationPanel {
             html.sidePanel(localized("Consultation"), id: "consultation") { html in
                 html.element("h2", line(localized("Consultation"), chart.patient.name))
                 html.paragraph(title, style: "quiet")
+                if !StatusChange.visit.applies(to: visit) {
+                    html.paragraph(
+                        localized("This draft is of a closed visit. Sign or empty it first."),
+                        style: "alert")
+                }
                 if basket != nil { stamping.write(&html) }
                 form.write(&html, draft: FormValues(shown), errors: errors) { html, write in
                     html.element("div", [("class", "entries")]) { entries(&$0, write) }
@@ -145,7 +168,9 @@ struct ConsultationPanel {
     }
 
     private func entries(_ html: inout HTML, _ write: (Field, inout HTML) -> Void) {
-        write(note, &html)
+        for field in [Field("writer", "", .hidden), Field("base", "", .hidden), note] {
+            write(field, &html)
+        }
         for kind in Kind.allCases {
             for prefix in kind.prefixes {
                 html.element("div", [("data-row", kind.rawValue), ("hidden", "")]) { html in
@@ -191,7 +216,8 @@ extension CareHandler {
                     records.index.current(record: draft.visit)?.reference),
                 visit.patientID.map(linked.ids.contains) == true
             else { continue }
-            return try await ConsultationPanel(visit, self).section(FormValues(draft.values))
+            return try await ConsultationPanel(visit, self).section(
+                FormValues(draft.values.merging(["base": [draft.version]]) { $1 }))
         }
         guard let visit = try await openVisit(of: patient) else { return nil }
         return try await ConsultationPanel(visit, self).section(FormValues([:]))

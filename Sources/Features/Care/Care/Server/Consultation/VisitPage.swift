@@ -45,11 +45,14 @@ extension CareHandler {
         try requireNoQuery()
         let visit = try await read("Encounter", call.resourceID(0))
         var parts = [(title: String, lines: [PageSection])]()
-        var list = [MedicationEntry]()
+        var (list, ids, local) = ([MedicationEntry](), [visit.patientID], CareRecord?.none)
+        var isSensitive = visit.isSensitive
         if let patient = try await patient(of: visit) {
             let all = try await MedicationList(
                 of: patient.stored.row.record, in: reader, withPast: true)
             list = all.current + all.past
+            ids = try reader.combined(patient.stored.row.record).ids
+            local = try await localPatient(for: patient)
         }
         for (type, title) in Self.visitParts {
             var found = try await search(type, [("encounter", visit.reference)])
@@ -60,40 +63,50 @@ extension CareHandler {
                 else { continue }
                 found.append(known)
             }
-            var lines = found.filter {
-                $0.reading.mistake == nil && $0.patientID == visit.patientID
-            }.map { entry($0, list) }
+            found.removeAll { $0.reading.mistake != nil || !ids.contains($0.patientID) }
+            if found.contains(where: \.isSensitive) { isSensitive = true }
+            var lines = found.map { entry($0, list) }
             if isCut {
                 lines.append { $0.paragraph(localized("The timeline has more."), style: "alert") }
             }
             if !lines.isEmpty { parts.append((title, lines)) }
         }
         let facts = [
-            (
-                localized("Date"),
-                line(
-                    LocalTime.words(visit.reading.time.start),
-                    LocalTime.words(visit.reading.time.end))
-            ),
+            (localized("Started"), LocalTime.words(visit.reading.time.start)),
+            (localized("Ended", context: "time"), LocalTime.words(visit.reading.time.end)),
             (localized("Responsible clinician"), visit.clinician?.display),
-            (localized("Reason"), try await reason(for: visit)),
         ]
+        let reason = try await reason(for: visit)
         let sheet = try await letter(localized("Visit summary"), about: visit, facts) { html in
+            html.facts(
+                [(localized("Reason"), reason)], style: isSensitive ? "facts sensitive" : "facts")
             for part in parts {
-                html.element("h3", part.title)
-                for write in part.lines { write(&html) }
+                html.element("section") { html in
+                    html.element("h3", part.title)
+                    for write in part.lines { write(&html) }
+                }
             }
         }
         return await page(title: visit.reading.shownTitle) { html in
-            html.element("div", [("class", "buttons")]) { html in
-                html.linkButton(localized("Next patient"), "/home", isPrimary: true)
-                html.printButton(localized("Print"))
-                guard !visit.isCopy, let patient = visit.patientID else { return }
-                for form in [EntryForm.sickNote, .appointment, .referral] where may(form.roles) {
-                    html.linkButton(localized(key: form.label), form.path(patient))
+            nextSteps(for: local, isSensitive: isSensitive, &html)
+            sheet(&html)
+        }
+    }
+
+    private func nextSteps(for patient: CareRecord?, isSensitive: Bool, _ html: inout HTML) {
+        html.element("div", [("class", "buttons")]) { html in
+            html.linkButton(localized("Next patient"), "/home", isPrimary: true)
+            for form in [EntryForm.sickNote, .appointment, .referral] where may(form.roles) {
+                if let patient {
+                    html.linkButton(localized(key: form.label), form.path(patient.id))
                 }
             }
-            sheet(&html)
+            html.printButton(localized("Print"))
+            guard isSensitive else { return }
+            html.element("label", [("class", "option")]) { html in
+                html.void("input", [("type", "checkbox"), ("id", "print-sensitive")])
+                html.text(localized("Also print the sensitive entries"))
+            }
         }
     }
 
@@ -123,11 +136,12 @@ extension CareHandler {
         default: break
         }
         return { html in
-            html.element("div", [("class", "entry")]) { html in
+            html.element("div", [("class", record.isSensitive ? "entry sensitive" : "entry")]) {
+                html in
                 html.link(title, path)
                 html.element("span", detail ?? "")
+                for note in record.notes { html.paragraph(note, style: "typed note") }
             }
-            for note in record.notes { html.paragraph(note, style: "typed note") }
         }
     }
 }

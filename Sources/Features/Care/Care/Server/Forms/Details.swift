@@ -6,7 +6,7 @@ extension EntryForm {
         name: "details", label: translatable("Add missing details"),
         title: translatable("Add missing details"),
         hint: translatable(
-            "To change a recorded value, correct the patient's details from the chart's menu."),
+            "To change a recorded value, choose Amend details on the chart."),
         roles: CareRoles.reception, fields: { try await $0.missingDetails() },
         entries: { chart, values in
             let (handler, old) = (chart.handler, chart.patient.json)

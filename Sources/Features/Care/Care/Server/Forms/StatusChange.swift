@@ -21,6 +21,12 @@ struct StatusChange: Sendable {
         states: RecordReader.openVisitStates,
         fields: { [.time(localized("Ended", context: "time"))] },
         members: { handler, visit, values in
+            guard
+                !visit.isStay || visit.json["location"] == nil || handler.may(CareRoles.clinicians)
+            else {
+                throw FormError(
+                    nil, localized("A doctor or nurse discharges a patient from a bed."))
+            }
             let end = try handler.end(of: visit, values)
             return JSONObject([
                 "status": "finished", "period": JSONObject(["end": end]),

@@ -24,9 +24,10 @@ extension CareHandler {
         let columns = try await columns(start, weekOf: person)
         let title =
             person == nil ? Self.dayTitle(start) : "The week of \(await clinicianName(person))"
-        let queue = try await queue()
+        let queue = try await day == today() && person == nil ? queue() : nil
         return await page(title: "Front desk", kind: "desk") { html in
-            queue(&html)
+            html.styleSheet("care.css")
+            queue?(&html)
             html.section(title, id: "appointments") { html in
                 Self.controls(start, weekOf: person, &html)
                 if columns.isEmpty {

@@ -108,8 +108,13 @@ extension CareHandler {
         }
         return [
             what,
-            .content {
-                $0.postButton(localized("Cancel appointment"), action: "\(call.path)/\(record.id)")
+            .content { html in
+                html.status(translatedTerm("booked"))
+                html.element("details") { html in
+                    html.element("summary", localized("Cancel"))
+                    html.postButton(
+                        localized("Cancel appointment"), action: "\(call.path)/\(record.id)")
+                }
             },
         ]
     }

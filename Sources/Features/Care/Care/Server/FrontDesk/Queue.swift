@@ -84,7 +84,8 @@ extension CareHandler {
                 "Observation", [.subject(anyOf: subjects)], sort: .lastUpdatedDescending, limit: 1)
         return (
             visits,
-            "\(Digest.sha256((visits + measured).flatMap { $0.row.record.bytes + $0.row.etag.utf8 }))"
+            Digest.sha256((visits + measured).flatMap { $0.row.record.bytes + $0.row.etag.utf8 })
+                .description
         )
     }
 

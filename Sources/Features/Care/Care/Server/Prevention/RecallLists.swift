@@ -70,10 +70,8 @@ extension CareHandler {
                 "code": JSONObject.concept(Self.recallSystem, "recall"), "name": values["name"],
                 "characteristic": characteristics,
             ])
-            return .saved(
-                next:
-                    "/care/recalls/\(try await save([.creating("Group", group)], values).first?.row?.fhirID ?? "")"
-            )
+            let saved = try await save([.creating("Group", group)], values).first?.row
+            return .saved(next: "/care/recalls/\(saved?.fhirID ?? "")")
         }
     }
 
@@ -116,15 +114,19 @@ extension CareHandler {
             try await save([list.changing(JSONObject(["active": false]))], FormValues(call))
             return .saved(next: "/care/recalls")
         }
-        let rows = try await recalled(
+        let (rows, matched) = try await recalled(
             query(texts[0], months: nil), without: query(texts[1], months: months))
         return await page(title: list.json["name"]?.string ?? "Recall list") { html in
             html.paragraph(
                 "Patients to contact, of those whose records you can read: \(rows.count)",
                 style: "lead")
+            if matched == 0 {
+                html.paragraph("The first search finds nobody. Check its spelling.", style: "alert")
+            }
             html.table(["Patient", "Because of", "Phone", "Next"], rows: rows)
             html.facts([
-                ("With", texts[0]), ("Without", "\(texts[1]), in the last \(months) months"),
+                ("With", "\(texts[0]) (registrations: \(matched))"),
+                ("Without", "\(texts[1]), in the last \(months) months"),
             ])
             html.element("div", [("class", "buttons")]) { html in
                 html.printButton("Print")
@@ -133,8 +135,9 @@ extension CareHandler {
         }
     }
 
-    private func recalled(_ wanted: SearchQuery, without done: SearchQuery) async throws -> [[Cell]]
-    {
+    private func recalled(_ wanted: SearchQuery, without done: SearchQuery) async throws -> (
+        rows: [[Cell]], matched: Int
+    ) {
         let causes = Dictionary(
             grouping: try await reader.list(matching: wanted), by: \.data.subject)
         guard causes.count <= SearchQuery.countMax else {
@@ -176,6 +179,6 @@ extension CareHandler {
                 .text(phone), .link("Book", EntryForm.appointment.path(patient.id)),
             ]
         }
-        return rows.sorted { $0.key < $1.key }.map(\.value)
+        return (rows.sorted { $0.key < $1.key }.map(\.value), causes.count)
     }
 }

@@ -86,7 +86,10 @@ extension CareHandler {
         return [
             .link(patient.nameAndBirth, stay.chartPath),
             .text(line(Local.minute(stay.startMs), stay.reading.finding)),
-            .status(score?.text ?? "No score", isUrgent: score?.isUrgent == true),
+            .content { html in
+                html.status(score?.text ?? "No score", isUrgent: score?.isUrgent == true)
+                if let score { html.paragraph(Local.minute(score.takenMs), style: "source") }
+            },
             .content {
                 $0.element("div", [("class", "buttons")]) {
                     for (label, path) in links { $0.linkButton(label, path) }

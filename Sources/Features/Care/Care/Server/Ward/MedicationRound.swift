@@ -6,6 +6,8 @@ private struct RoundLine {
     let order: MedicationEntry
     /// MedicationAdministrations of this medicine, the newest first.
     let doses: [CareRecord]
+    /// The severe ones.
+    var alerts: [String] = []
 
     /// Of its fields. It names the version, so that no dose is recorded against a changed order.
     var prefix: String { "order-\(order.stored.row.fhirID)-\(order.stored.row.version)." }
@@ -33,10 +35,9 @@ private struct RoundLine {
 
     var fields: [Field] {
         let history = doses.prefix(4).map { dose in
-            "\(dose.json["statusReason"]?.first?.concept ?? line("Given", dose.json["dosage"]?["text"]?.filled)), "
-                + ""
-                + ""
-                + "\(Local.minute(dose.startMs))"
+            let given = line("Given", dose.json["dosage"]?["text"]?.filled)
+            return line(
+                dose.json["statusReason"]?.first?.concept ?? given, Local.minute(dose.startMs))
         }
         let outcomes = [
             ("given", "Given"), ("Withheld", "Withheld"), ("Refused", "Refused"),
@@ -44,7 +45,8 @@ private struct RoundLine {
         ]
         return [
             Field(
-                "outcome", line(order.title, order.detail), .radio(outcomes),
+                "outcome", ([line(order.title, order.detail)] + alerts).joined(separator: " ⚠ "),
+                .radio(outcomes),
                 hint: history.isEmpty ? "No dose is recorded." : history.joined(separator: "; "),
                 initial: "none"),
             Field("dose", "Dose given", initial: doseText ?? ""),
@@ -58,11 +60,16 @@ private struct RoundLine {
         if let doseText, typed != doseText {
             warnings.append("\(typed) is not the prescribed \(doseText)")
         }
+        if ms < (order.startMs ?? ms) - LocalTime.toleranceMs {
+            warnings.append("it was not prescribed yet at that time")
+        }
+        let eighths: Int64 = step?.choice("asNeeded").map { $0.value.bool != false } == true ? 8 : 7
         let gaps = given.map { abs(ms - $0.startMs) }
-        // Rounds are not evenly spaced, and run early or late. Directions in words always ask.
+        // Rounds run early or late, but an interval for need is a limit. Directions in words always
+        // ask.
         let isSoon = rate.map { rate in
-            gaps.contains { $0 < rate.ms / Int64(rate.count) / 2 }
-                || gaps.count { $0 < rate.ms / 8 * 7 } >= rate.count
+            gaps.contains { $0 < rate.ms / Int64(rate.count) * 2 / 3 }
+                || gaps.count { $0 < rate.ms / 8 * eighths } >= rate.count
         }
         if isSoon ?? true, let last = given.min(by: { abs(ms - $0.startMs) < abs(ms - $1.startMs) })
         {
@@ -114,7 +121,7 @@ extension Chart {
                 ("patient", patient.id), ("status", "completed,not-done"),
                 ("_sort", "-effective-time"),
             ], atMost: SearchQuery.countMax)
-        return list.current.filter {
+        var lines = list.current.filter {
             $0.stored.row.type == "MedicationRequest" && $0.stored.sidecar.origin == nil
         }.map { order in
             // A changed prescription is a new record, and its predecessor's doses still count.
@@ -129,6 +136,13 @@ extension Chart {
                         || $0.reading.name?.lowercased() == order.name?.lowercased()
                 })
         }
+        for (place, order) in lines.map(\.order).enumerated() {
+            let report = try await SafetyHandler(handler.context).safetyCheck(
+                ProposedMedicine(resource: order.json), for: patient.stored,
+                except: [order.stored.row.record])
+            lines[place].alerts = report.alerts.filter { $0.severity == .severe }.map(\.text)
+        }
+        return lines
     }
 
     fileprivate func administration(_ line: RoundLine, _ values: FormValues, at time: String?)
@@ -139,18 +153,10 @@ extension Chart {
             guard let dose = values["dose"] else {
                 throw FormError("dose", "Enter the dose that was given.")
             }
-            let report = try await SafetyHandler(handler.context).safetyCheck(
-                ProposedMedicine(resource: order.json), for: patient.stored,
-                except: [order.stored.row.record])
             confirm(
-                line.warnings(atMs: LocalTime(time)?.ms ?? handler.nowMs, dose: dose)
-                    + report.alerts.filter { $0.severity == .severe }.map(\.text))
+                line.warnings(atMs: LocalTime(time)?.ms ?? handler.nowMs, dose: dose) + line.alerts)
         } else if values["outcome"] == "Withheld", values["reason"] == nil {
             throw FormError("reason", "Say why it was withheld.")
-        }
-        let labels = order.stored.sidecar.sensitivity.codes.map {
-            JSONObject.coding(
-                Systems.hl7($0 == "r" ? "v3-Confidentiality" : "v3-ActCode"), $0.uppercased())
         }
         let dose = values["dose"] == line.doseText ? line.dose.map { JSONObject(copying: $0) } : nil
         let parts = values["dose"]?.wholeMatch(of: /([0-9.,]+) ?(\D.*)/)
@@ -165,7 +171,7 @@ extension Chart {
         return .creating(
             "MedicationAdministration",
             JSONObject([
-                "meta": JSONObject(["security": labels]),
+                "meta": JSONObject.labels(order.stored.sidecar.sensitivity.codes),
                 "status": isGiven ? "completed" : "not-done",
                 "statusReason": isGiven
                     ? nil

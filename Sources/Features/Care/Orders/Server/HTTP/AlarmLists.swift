@@ -53,6 +53,7 @@ package struct TriageScore {
     /// In words; a child has no total.
     package let text: String
     package let isUrgent: Bool
+    package let takenMs: Int64
 
     /// `nil` without a set since that time which the caller may read whole. The read is audited.
     package init?(of subject: Identifier?, sinceMs: Int64, _ context: RouteContext) async throws {
@@ -70,7 +71,7 @@ package struct TriageScore {
         guard let set = urgent ?? sets.last,
             try set.records.allSatisfy({ try reader.note(.opening, $0) })
         else { return nil }
-        isUrgent = urgent != nil
+        (isUrgent, takenMs) = (urgent != nil, set.takenMs)
         text = try (isUrgent ? "Urgent: " : "") + (set.score(for: reader) ?? "Measured, no score")
     }
 }

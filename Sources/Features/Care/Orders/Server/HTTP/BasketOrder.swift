@@ -38,6 +38,9 @@ package struct BasketOrder {
     /// The test, as the catalogue names it.
     package var name: String { choice.test.name }
 
+    /// Its CodeableConcept.
+    package var code: JSONObject { choice.code }
+
     /// What its review adds to the form.
     package var signingFields: [Field] {
         repeats.isEmpty

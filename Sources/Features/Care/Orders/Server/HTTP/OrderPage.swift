@@ -84,7 +84,9 @@ extension OrderHandler {
         let id = "\(order.stored.row.record)"
         html.adhesiveLabel(
             [
-                label(patient), order.title, "Order \(id.suffix(8))",
+                label(patient),
+                patient.items("identifier").first { $0["type"]?.hasCode(["MR"]) == true }?["value"]?
+                    .string, order.title, "Order \(id.suffix(8))",
                 "Taken: ____________ by: ______",
             ], code: id)
     }

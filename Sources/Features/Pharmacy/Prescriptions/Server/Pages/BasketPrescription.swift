@@ -21,7 +21,8 @@ package struct BasketPrescription {
                 hint: localized("Such as 500 mg po tid for 7 days; with food")),
             Field("quantity", localized("Quantity")), Field("unit", localized("Unit")),
             Field(
-                "repeats", localized("Repeats"), .integer(0...Int(PrescriptionContract.repeatsMax))),
+                "repeats", localized("Repeats"),
+                .integer(0...Int(PrescriptionContract.repeatsMax))),
         ]
     }
 
@@ -46,8 +47,15 @@ package struct BasketPrescription {
             ?? handler.ledger.nowMs
         var all = values.values
         all["until"] = [FHIRTime.date(Int64(clamping: atMs) + PrescriptionHandler.validityMs)]
-        var draft = try handler.draft(
-            FormValues(all), Dosage(line: values["dosage"] ?? ""), patient, nil)
+        var draft: PrescriptionHandler.Draft
+        do {
+            draft = try handler.draft(
+                FormValues(all), Dosage(line: values["dosage"] ?? ""), patient, nil)
+        } catch is FormError where values["quantity"] == nil {
+            throw FormError(
+                "quantity",
+                localized("Enter it. It cannot be calculated from this name and these directions."))
+        }
         draft.more = elements
         resource = try await JSONDocument(parsing: handler.content(draft)).root
         report = try await SafetyHandler(context).safetyCheck(
@@ -76,10 +84,19 @@ package struct BasketPrescription {
         html.element("h3", draft.values["medication"] ?? "")
         html.facts([
             (localized("Directions"), DosageText.shown(resource)),
-            (localized("Each dose"), draft.usage.flatMap { Amount(text: $0.dose)?.shown($0.unit) }),
+            (localized("Each dose"), draft.eachDose),
             (localized("Quantity"), draft.quantity.shown(draft.unit)),
             (localized("Repeats"), draft.values["repeats"]),
+            (
+                localized("Ends"),
+                draft.dosage.endMs(startMs: Int64(clamping: draft.atMs)).map(Local.day)
+            ),
         ])
+        if let needed = draft.needed, needed.thousandths != draft.quantity.thousandths {
+            html.paragraph(
+                localized("The course needs") + ": " + needed.shown(draft.usage?.unit),
+                style: "alert")
+        }
         if draft.dosage.endMs(startMs: 0) == nil {
             html.paragraph(
                 localized(

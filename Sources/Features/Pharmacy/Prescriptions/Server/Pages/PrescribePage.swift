@@ -161,7 +161,7 @@ extension PrescriptionHandler {
                 (localized("Directions"), DosageText.shown(order.json)),
                 (
                     localized("Each dose"),
-                    draft.usage.flatMap { Amount(text: $0.dose)?.shown($0.unit) }
+                    draft.eachDose
                 ),
                 (localized("Quantity"), draft.quantity.shown(draft.unit)),
                 (localized("The course needs"), draft.needed?.shown(draft.usage?.unit)),

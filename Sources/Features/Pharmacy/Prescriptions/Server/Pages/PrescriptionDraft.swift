@@ -82,6 +82,14 @@ extension PrescriptionHandler {
 
         var key: String { "\(Digest.sha256(seed.bytes))" }
 
+        var eachDose: String? {
+            usage.flatMap {
+                Amount(text: $0.dose)?.shown(
+                    $0.dose == "1" && ["tablets", "capsules"].contains($0.unit)
+                        ? String($0.unit.dropLast()) : $0.unit)
+            }
+        }
+
         var unit: String? {
             if values["quantity"] == nil { return usage?.unit }
             let usual = PrescriptionHandler.usualUnit
