@@ -140,7 +140,7 @@ struct ConsoleProofTests {
         #expect(stored.status == 200, "\(stored)")
         try await browser.open(console.url + "/network")
         try await browser.open(console.page)
-        try await browser.wait("document.querySelector('\(link)')")
+        try await browser.showTimeline()
         #expect(try await browser.text(mark) == "mark half")
         try await browser.quit()
     }

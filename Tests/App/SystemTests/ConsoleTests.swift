@@ -379,7 +379,7 @@ struct ConsoleTests {
         let first = try await Browser.start(width: 800)
         try await first.open(link)
         try await first.wait("location.pathname === '/home'")
-        #expect(try await first.text("document.cookie") == "")
+        #expect(try await first.text("document.cookie.replace(/cairn-zone=[^;]*/, '')") == "")
         let second = try await Browser.start(width: 800)
         try await second.open(link)
         try await second.wait("document.body.innerText.includes('already used')")

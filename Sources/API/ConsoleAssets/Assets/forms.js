@@ -82,7 +82,8 @@ export const send = async (form, action = form.getAttribute("action")) =>
   });
 
 async function submit(form) {
-  await form.beforeSending?.();
+  // Other forms are read at once: a script may change them right after it has submitted them.
+  if (form.beforeSending) await form.beforeSending();
   const answer = await send(form);
   // A page about a patient may be the first of two steps.
   if (answer.status === 204 || (answer.ok && !document.querySelector(".banner"))) forget(form);

@@ -22,7 +22,7 @@ struct ConsultationTests {
         try await Clinic.with { clinic in
             let (doctor, visit) = (clinic.doctor, try await clinic.visit())
             var form = [
-                "form-key": "\(Identifier.random())", "note": markup,
+                "form-key": "\(Identifier.random())", "writer": "tab", "note": markup,
                 "diagnosis0.problem": "Asthma", "test0.test": "HbA1c",
             ]
             for (row, name) in ["Propranolol 40", "Simvastatin 40", "Clarithromycin 250"]
@@ -77,7 +77,8 @@ struct ConsultationTests {
             let (doctor, visit) = (clinic.doctor, try await clinic.visit())
             try await doctor.save(visit + "/draft", ["writer": "first", "note": "Unfinished"])
             let form = [
-                "writer": "second", "note": "Counselled", "diagnosis0.problem": "HIV disease",
+                "form-key": "\(Identifier.random())", "writer": "second", "note": "Counselled",
+                "diagnosis0.problem": "HIV disease",
             ]
             #expect(try await doctor.post(visit + "/draft", form: form).status == 409)
             try await doctor.save(

@@ -28,7 +28,6 @@ package struct RecordCheck {
     package mutating func reports(on medicine: ProposedMedicine, _ order: VersionRow) async throws
         -> [SafetyReport]
     {
-        resultsMax = 100
         try await read(for: [medicine])
         func report(_ isLeftOut: (Identifier) throws -> Bool) throws -> SafetyReport {
             var known = profile
@@ -50,6 +49,8 @@ package struct RecordCheck {
         }
         let today = try report { $0 == order.record }
         guard today.interrupts else { return [today] }
+        (resultsMax, profile.facts, profile.sought) = (100, [], [])
+        try await read(for: [medicine])
         func writtenMs(_ record: Identifier) throws -> Int64 {
             try reader.records.index.version(record: record, 1)?.lastUpdatedMs ?? 0
         }
