@@ -72,6 +72,13 @@ class Morning:
         if excess := self.browser.run("return consultation.scrollHeight - consultation.clientHeight"):
             self.faults.append(f"{name}: {excess} px too tall")
 
+    def prints(self, text):
+        """On paper, neither the banner nor the safety check may appear."""
+        self.browser.devtools("Emulation.setEmulatedMedia", {"media": "print"})
+        printed = self.browser.run("return document.body.innerText")
+        self.browser.devtools("Emulation.setEmulatedMedia", {"media": ""})
+        assert self.family in printed and text in printed and "Allergies" not in printed, printed
+
     def book(self):
         self.log_in("clerk")
         self.open("/care/register")
@@ -128,6 +135,7 @@ class Morning:
             self.see(text)
         self.click("Amoxicillin")
         self.look("prescription", "own key")
+        self.prints("Amoxicillin")
         return self.browser.run("return token.innerText")
 
     def keep_typing(self):
@@ -156,7 +164,7 @@ class Morning:
         self.type("product", "Amoxicillin 500 mg capsules" + TAB)
         self.click("Dispense")
         self.look("dispense", "Dispensed: 15")
-        self.find(".paper.label", "3 times a day")
+        self.prints("3 times a day")
 
     def pay(self):
         self.log_in("clerk")
@@ -166,9 +174,7 @@ class Morning:
         self.press(f"1{TAB}1{ENTER}")
         self.click("Paid by cash")
         self.look("receipt", "Total: 52.50 USD")
-        self.browser.devtools("Emulation.setEmulatedMedia", {"media": "print"})
-        printed = self.browser.run("return document.body.innerText")
-        assert self.family in printed and "Allergies" not in printed, printed
+        self.prints("52.50")
 
 
 def main():

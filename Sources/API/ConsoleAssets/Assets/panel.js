@@ -94,7 +94,7 @@ export class Panel {
     this.check = make("div");
     this.details = make("details", {}, make("summary", {}, localized("Details and proof")), details,
       make("h3", {}, localized("Proof")), ...this.proof(transaction, newest), this.history(versions), this.raw(resource));
-    this.root.replaceChildren(this.top(title), ...added.querySelectorAll(".note"), fields, this.files, added, stored, this.details);
+    this.root.replaceChildren(this.top(title), make("div", {}, ...added.querySelectorAll(".note")), fields, this.files, added, stored, this.details);
   }
 
   proof(transaction, newest) {
