@@ -2,7 +2,9 @@
 
 import { Unanswered, ask, bytes as bytesOf, sentence } from "./ask.js";
 import { isolated, locale, localized, localizedIn, localizedPlural, translatedTerm } from "./localized.js";
-import { names, titles, unchecked, verify, verifyFile } from "./verify.js";
+
+// The verifier loads with the first record that is opened.
+let names, titles, unchecked, verify, verifyFile;
 
 const make = (name, attributes = {}, ...children) => {
   const node = document.createElement(name);
@@ -42,6 +44,7 @@ export class Panel {
     this.root.replaceChildren(this.top(localized("Opening…")));
     try {
       const body = await (await ask(this.base)).json();
+      ({ names, titles, unchecked, verify, verifyFile } = await import("./verify.js"));
       if (this.reference !== reference) return;
       this.record = body;
       this.render();
