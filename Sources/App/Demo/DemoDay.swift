@@ -11,6 +11,9 @@ struct DemoDay: DemoSetup {
 
     func setUp() async throws {
         let (doctor, nurse) = (try DemoUser.named("doctor"), try DemoUser.named("nurse"))
+        // The recall list comes last.
+        let lists = try await layout.client(doctor).list("entry", at: "/fhir/Group?code=recall")
+        guard lists.isEmpty else { return }
         let actor = JSONObject(["identifier": doctor.identifier, "display": doctor.name])
         let sessions = (0..<7).map { day in
             JSONObject.putting(
