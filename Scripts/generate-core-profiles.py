@@ -1,13 +1,18 @@
 #!/usr/bin/env python3
-"""Writes the Profiles feature's table of the extensions and profiles that R4 itself defines.
+"""Writes the Profiles feature's table of R4's own extensions, profiles and code systems.
 
-Usage: generate-core-profiles.py FOLDER, with the bundles of the FHIR R4 (4.0.1) definitions.
+Usage: generate-core-profiles.py FOLDER PACKAGE, with the bundles of the FHIR R4 (4.0.1) definitions
+and the unpacked folder `package` of hl7.fhir.r4.core.
 """
 import json
 import pathlib
 import sys
 
 OUTPUT = "Sources/Features/FHIR/Profiles/Embedded/Generated/core-profiles.ndjson"
+VITAL_SIGNS = (
+    "vitalsigns vitalspanel bp bmi bodyheight bodytemp bodyweight headcircum heartrate oxygensat "
+    "resprate"
+).split()
 SIMPLE_QUANTITY = {
     "resourceType": "StructureDefinition",
     "url": "http://hl7.org/fhir/StructureDefinition/SimpleQuantity",
@@ -37,6 +42,9 @@ def rules(element):
         kept["type"] = types
     if element.get("binding", {}).get("strength") in ("required", "extensible"):
         kept["binding"] = pick(element["binding"], "strength", "valueSet")
+        # R4 binds every component of a vital sign to a few units. HL7's validator only warns.
+        if "ucum-vitals-common" in kept["binding"].get("valueSet", ""):
+            kept["binding"]["strength"] = "extensible"
     constraints = [
         pick(each, "key", "severity", "human", "expression")
         for each in element.get("constraint", [])
@@ -52,40 +60,50 @@ def resources(folder, name):
     return [entry["resource"] for entry in bundle["entry"]]
 
 
-def codes(value):
+def codes(value, *more):
     """A ValueSet or CodeSystem with only what decides membership."""
     if isinstance(value, list):
-        return [codes(item) for item in value]
+        return [codes(item, *more) for item in value]
     if not isinstance(value, dict):
         return value
     names = (
         "resourceType url version content compose include exclude system valueSet concept code "
         "filter property op value valueCode"
     ).split()
-    return {key: codes(item) for key, item in value.items() if key in names}
+    return {key: codes(item, *more) for key, item in value.items() if key in (*names, *more)}
 
 
-def main(folder):
+def packaged(package, pattern):
+    return [json.loads(path.read_bytes()) for path in sorted(package.glob(f"{pattern}.json"))]
+
+
+def main(folder, package):
     lines = {SIMPLE_QUANTITY["url"]: json.dumps(SIMPLE_QUANTITY, separators=(",", ":"))}
-    for name in ("extension-definitions", "profiles-vitalsigns"):
-        for profile in resources(folder, name):
-            kept = pick(profile, "resourceType", "url", "version", "type", "context")
-            kept["snapshot"] = {
-                "element": list(filter(None, map(rules, profile["snapshot"]["element"])))
-            }
-            lines[profile["url"]] = json.dumps(kept, separators=(",", ":"))
+    signs = [packaged(package, f"StructureDefinition-{name}")[0] for name in VITAL_SIGNS]
+    for profile in resources(folder, "extension-definitions") + signs:
+        kept = pick(profile, "resourceType", "url", "version", "type", "context")
+        elements = filter(None, map(rules, profile["snapshot"]["element"]))
+        kept["snapshot"] = {"element": list(elements)}
+        lines[profile["url"]] = json.dumps(kept, separators=(",", ":"))
     # The value sets that these bind, and then the code systems of those.
     for name in ("valuesets-required", "codesystems-required"):
         used = "".join(lines.values()).replace("|4.0.1", "")
         for each in resources(folder, name):
             if f'"{each["url"]}"' in used:
                 lines[each["url"]] = json.dumps(codes(each), separators=(",", ":"))
+    for each in packaged(package, "ValueSet-ucum-[bv]*") + packaged(package, "ValueSet-age-units"):
+        lines[each["url"]] = json.dumps(codes(each), separators=(",", ":"))
+    # The code systems that are fixed with R4. Those of terminology.hl7.org have grown since.
+    for each in packaged(package, "CodeSystem-*"):
+        is_own = each["url"].startswith("http://hl7.org/fhir/") and "/sid/" not in each["url"]
+        if is_own and each["content"] == "complete" and each.get("version") == "4.0.1":
+            lines[each["url"]] = json.dumps(codes(each, "display"), separators=(",", ":"))
     text = "\n".join(lines[url] for url in sorted(lines))
     output = pathlib.Path(__file__).resolve().parent.parent / OUTPUT
     output.write_text(text + "\n", encoding="utf-8")
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 2:
+    if len(sys.argv) != 3:
         sys.exit(__doc__)
-    main(pathlib.Path(sys.argv[1]))
+    main(*map(pathlib.Path, sys.argv[1:]))

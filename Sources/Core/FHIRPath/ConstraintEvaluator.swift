@@ -24,14 +24,27 @@ package struct ConstraintEvaluator {
 
     /// `nil` for an empty result.
     ///
-    /// - Parameter isTrusted: if not, patterns that may backtrack for long are refused.
-    package func holds(_ expression: FHIRPathExpression, on node: FHIRPathNode, isTrusted: Bool)
-        throws -> Bool?
-    {
-        let outer = evaluator.boundsPatterns
-        defer { evaluator.boundsPatterns = outer }
-        evaluator.boundsPatterns = !isTrusted
-        return try evaluator.boolean(evaluator.run(expression.syntax, on: node))
+    /// - Parameters:
+    ///   - isTrusted: if not, patterns that may backtrack for long are refused.
+    ///   - asElement: for a rule on the element that holds a resource, such as `contained`. Then
+    ///     `%resource` is the outer one.
+    package func holds(
+        _ expression: FHIRPathExpression, on node: FHIRPathNode, isTrusted: Bool,
+        asElement: Bool = false
+    ) throws -> Bool? {
+        try evaluator.boolean(
+            values(expression, on: node, isTrusted: isTrusted, asElement: asElement))
+    }
+
+    /// The whole result.
+    package func values(
+        _ expression: FHIRPathExpression, on node: FHIRPathNode, isTrusted: Bool,
+        asElement: Bool = false
+    ) throws -> [FHIRPathValue] {
+        let outer = (evaluator.boundsPatterns, evaluator.owner)
+        defer { (evaluator.boundsPatterns, evaluator.owner) = outer }
+        (evaluator.boundsPatterns, evaluator.owner) = (!isTrusted, asElement ? node.parent : nil)
+        return try evaluator.run(expression.syntax, on: node)
     }
 
     /// The contained resource or Bundle entry that a Reference names.

@@ -11,12 +11,15 @@ package struct FHIRPathExpression: Sendable {
 
     /// Checks the expression against the type of its input, such as `Patient`, without data: that
     /// its elements and types exist, and that functions get what they take.
-    package func check(contextType: String) throws(FHIRPathError) {
+    ///
+    /// - Parameter allowsChoiceNames: whether `valueQuantity` may stand for a type of `value`.
+    package func check(contextType: String, allowsChoiceNames: Bool = false) throws(FHIRPathError) {
         guard let type = TypeModel.shared[contextType] else {
             throw .semantic("the context is not a type of FHIR R4", at: 1)
         }
         let context = StaticType([.fhir(type)])
-        _ = try TypeChecker(context: context).type(of: syntax, this: context)
+        _ = try TypeChecker(context: context, allowsChoiceNames: allowsChoiceNames).type(
+            of: syntax, this: context)
     }
 
     /// The result for a resource. Throws `FHIRPathError`, or what `options.resolve` throws.

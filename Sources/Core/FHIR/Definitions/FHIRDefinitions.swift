@@ -57,6 +57,28 @@ package struct FHIRDefinitions: Sendable {
         }
     }
 
+    /// What R4 demands of an element, beyond its type.
+    package struct ElementRules: Sendable {
+        /// Whether it must be present.
+        package let isRequired: Bool
+        /// The value set of its required binding.
+        package let valueSet: String?
+        /// The types that a Reference may point to; `nil` for any.
+        package let targets: Set<String>?
+    }
+
+    /// For a JSON name, in a type such as `Period` or `Patient.contact`.
+    package func rules(of name: String, in typeName: String) -> ElementRules? {
+        guard let type = typeNumbers[typeName], let symbol = symbols.find(name),
+            let index = element(of: type, symbol: symbol)
+        else { return nil }
+        let found = elements[index]
+        return ElementRules(
+            isRequired: types[Int(type)].required.contains(found.group),
+            valueSet: found.valueSet.map { valueSets[Int($0)].url },
+            targets: found.targets.map { Set(targets[Int($0)]) })
+    }
+
     func resourceTypeNumber(_ name: String) -> UInt16? {
         guard let number = typeNumbers[name], types[Int(number)].isResource else { return nil }
         return number

@@ -21,6 +21,8 @@ final class Evaluator {
     weak var checker: (any ConformanceChecker)?
     /// Whether regular expressions must pass `PatternCost`.
     var boundsPatterns = false
+    /// What `%resource` and `%rootResource` start from, if not the context.
+    var owner: FHIRPathNode?
     /// The resources of the Bundle that was searched last, by `fullUrl` and by `Type/id`.
     var bundleIndex: (bundle: FHIRPathNode, resources: [String: [FHIRPathNode]])?
 
@@ -157,8 +159,8 @@ final class Evaluator {
         if let index = view.rowIndex, name == "rowIndex" { return [.integer(index)] }
         switch name {
         case "context": return [.node(context)]
-        case "resource": return [.node(context.resource)]
-        case "rootResource": return [.node(context.rootResource)]
+        case "resource": return [.node((owner ?? context).resource)]
+        case "rootResource": return [.node((owner ?? context).rootResource)]
         case "ucum": return [.string(UCUM.system)]
         case "sct": return [.string("http://snomed.info/sct")]
         case "loinc": return [.string("http://loinc.org")]

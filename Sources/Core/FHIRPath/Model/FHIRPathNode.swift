@@ -61,10 +61,10 @@ package final class FHIRPathNode: Sendable {
     var container: JSONView? { type.kind == .primitive ? extras : json }
 
     /// The resource that this is or is part of.
-    var resource: FHIRPathNode { type.kind == .resource ? self : parent?.resource ?? self }
+    package var resource: FHIRPathNode { type.kind == .resource ? self : parent?.resource ?? self }
 
     /// `resource`, or its container if it is contained.
-    var rootResource: FHIRPathNode {
+    package var rootResource: FHIRPathNode {
         let resource = resource
         return resource.isContained ? resource.parent?.rootResource ?? resource : resource
     }

@@ -95,7 +95,9 @@ struct ParameterDefinition: Sendable {
         guard !custom.expression.isEmpty else { return "it has no expression" }
         do {
             let expression = try FHIRPathExpression(custom.expression)
-            for base in custom.base { try expression.check(contextType: base) }
+            for base in custom.base {
+                try expression.check(contextType: base, allowsChoiceNames: true)
+            }
             return expression.unindexableFunction.map { "its expression must not call \($0)()" }
         } catch {
             return "its expression is invalid: \(error)"
