@@ -320,10 +320,10 @@ extension ConsoleHandler {
         var timeline = Timeline(try MemberNames(node))
         let waiting = records.state.pending
         timeline.pending = rows.filter { waiting.contains(record: $0.record) }.map(\.reference)
-        let held = try await reader.heldOrders(among: rows)
+        let held = try await reader.holds(among: rows)
         for var point in try await points(rows, reader, interpreting(for: stored)).joined() {
-            if held.contains(point.row.record), point.text == "active" {
-                point.text = translated("on hold")
+            if let hold = held[point.row.record], point.text == "active" {
+                point.text = translated(hold.caveat)
             }
             timeline.add(point)
         }

@@ -95,9 +95,7 @@ extension RecordReader {
                 })
     }
 
-    /// A survivor's accounts get the duplicate's future records. So they must not displace the
-    /// duplicate's own, or come with an empty chart. Otherwise it takes a clinician, who could
-    /// write into the survivor's chart anyway.
+    /// A survivor's accounts get the duplicate's future records, so a merge counts as a link.
     ///
     /// - Returns: the subjects of the linked Patients.
     private func requireFairMerges(_ subject: Identifier, _ resource: JSONView) throws
@@ -116,10 +114,7 @@ extension RecordReader {
                 ReplacedMark.isIn(try records.index.ask { try $0.entries(row.record) })
             }
             let (had, gets) = (try accounts(in: rows[0]), try accounts(in: rows[1]))
-            if !isMerged, !gets.isSubset(of: had), try hasRecords(duplicate),
-                try !had.isEmpty || !hasRecords(survivor)
-                    || ![.practitioner, .nurse].contains(where: request.caller.holds)
-            {
+            if !isMerged, !gets.isSubset(of: had), try hasRecords(duplicate) {
                 try requireSoleSigner()
             }
             return other

@@ -124,7 +124,7 @@ struct StateHeightTests {
         for round in 1...Soak.times(2, long: 3) {
             for _ in 0..<45 { try await story.write() }
             if round > 1 { try await story.restart() }
-            let absent = (0..<30).map { _ in
+            let absent = (0..<90).map { _ in
                 StateKey.record(Identifier(random.bytes(16)) ?? Identifier(using: &random)).bytes
             }
             var seen = StateStory.Seen()

@@ -110,9 +110,11 @@ package struct MedicationList: Sendable {
         async throws
     {
         try await self.init(asRecordedFor: patient, in: reader, withPast: withPast)
-        let held = try await reader.heldOrders(among: current.map(\.stored.row))
-        for place in current.indices where held.contains(current[place].stored.row.record) {
-            current[place].state = .onHold
+        let held = try await reader.holds(among: current.map(\.stored.row))
+        for place in current.indices {
+            if let hold = held[current[place].stored.row.record] {
+                current[place].state = .current(hold.caveat)
+            }
         }
     }
 

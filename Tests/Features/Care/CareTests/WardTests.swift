@@ -43,6 +43,12 @@ struct WardTests {
             #expect(try await record("given", minutes: -20).status == 204)
             #expect(try await record("given", minutes: 0).shows("another is due"))
             try await clinic.site.put(
+                "MedicationAdministration", "a",
+                #","status":"completed","subject":{"reference":"Patient/41"},"#
+                    + #""medicationCodeableConcept":{"text":"Amoxicillin"},"#
+                    + #""effectiveDateTime":"\#(moment(inMinutes: -5))""#)
+            #expect(try await nurse.get(chart + "round").text.ranges(of: "Given early").count == 1)
+            try await clinic.site.put(
                 "MedicationRequest", "m", order.replacing("active", with: "stopped"))
             #expect(try await record("given", minutes: 0).shows("changed or stopped"))
 
@@ -55,6 +61,12 @@ struct WardTests {
                     == 422)
             try await nurse.save("/care/stays/\(stay)", ["outcome": "home", "time": moment()])
             #expect(try await nurse.get("/care/ward").shows("Free beds: 1 of 2"))
+            try await clinic.site.put(
+                "Encounter", "e",
+                #","status":"in-progress","class":{"code":"IMP"},"#
+                    + #""subject":{"reference":"Patient/41"},"location":[{"location":"#
+                    + #"{"reference":"Location/\#(admission["bed"] ?? "")"}}]"#)
+            #expect(try await nurse.get("/care/ward").shows("Also in A1"))
         }
     }
 }

@@ -34,6 +34,15 @@ struct SharedHoldTests {
                     "override": "Tolerated",
                 ])
             try await other.wait("/fhir/MedicationRequest", for: #""active""#)
+
+            // The hospital has not yet asked about the second order when the clinic falls silent.
+            try await send("OMP^O09", "ORC|NW|P2", "RXO|^Ampicillin 500 mg|500||mg")
+            try await other.wait("/fhir/MedicationRequest?_summary=count", for: #""total":2"#)
+            try await net.stop(net[0])
+            #expect(
+                try await Set(other.find("MedicationRequest").map { $0.at("status") }) == [
+                    "active", "unknown",
+                ])
         }
     }
 }

@@ -91,8 +91,11 @@ struct SinglePowerTests {
 
             try await net[0].put("Patient", "42")
             try await net[0].put("Condition", "d", subject.replacing("41", with: "42"))
-            #expect(
-                try await put("Patient/42", merged.replacing("/7", with: "/41"), as: clerk) == 403)
+            for author in [clerk, nurse] {
+                #expect(
+                    try await put("Patient/42", merged.replacing("/7", with: "/41"), as: author)
+                        == 403)
+            }
             let page = try await nurse.save(
                 "/patients/42/accounts/patient", ["account": "\(stranger.id)"])
             #expect(try await nurse.post(page).status == 409)

@@ -44,7 +44,7 @@ extension CareHandler {
         }
     }
 
-    /// The current allergies and medicines at all members that are not sensitive.
+    /// The current allergies and medicines at all members that are not sensitive and may be exported.
     private func essentials(of request: CareRecord) async throws -> [CareRecord] {
         guard let patient = try await patient(of: request) else { return [] }
         let allergies = try await search("AllergyIntolerance", [("patient", patient.id)]).filter {
@@ -53,8 +53,9 @@ extension CareHandler {
         let medicines = try await MedicationList(of: patient.stored.row.record, in: reader).current
             .filter { $0.reportedStop == nil }.map { try CareRecord($0.stored) }
         // Only a referral with a summary has a note.
-        return (allergies + (request.json["note"] == nil ? [] : medicines)).filter {
-            !$0.isSensitive
+        return try (allergies + (request.json["note"] == nil ? [] : medicines)).filter {
+            try !$0.isSensitive
+                && records.index.found(record: $0.stored.row.record).map(reader.mayExport) == true
         }
     }
 
@@ -66,13 +67,13 @@ extension CareHandler {
             try await essentials(of: request).filter {
                 !attached.map(\.reference).contains($0.reference)
             } + attached
-        let held = try await reader.heldOrders(among: attached.map(\.stored.row))
+        let held = try await reader.holds(among: attached.map(\.stored.row))
         var lines = [(String, String?)]()
         for record in attached where record.reading.mistake == nil {
             let reading = try await Reading(
                 resource: reader.forPeople().opened(record.stored.row).parsed())
             let state =
-                held.contains(record.stored.row.record) ? "on hold" : reading.ending(nowMs: nowMs)
+                held[record.stored.row.record]?.caveat ?? reading.ending(nowMs: nowMs)
             let kind =
                 MedicationList.types.contains(record.type)
                 ? "Medicine"
@@ -80,7 +81,9 @@ extension CareHandler {
             let reactions = record.json.items("reaction").flatMap { $0.items("manifestation") }
                 .compactMap(\.concept)
             let parts = [
-                reading.diagnosisTitle, state, DosageText.shown(record.json) ?? reading.finding,
+                reading.diagnosisTitle, state,
+                record.json["criticality"]?.string == "high" ? "high risk" : nil,
+                DosageText.shown(record.json) ?? reading.finding,
                 kind == nil ? LocalTime.words(reading.time.start) : nil,
             ]
             lines.append(

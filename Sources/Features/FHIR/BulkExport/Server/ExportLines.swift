@@ -16,7 +16,7 @@ struct ExportLines {
         -> (bytes: [UInt8], urls: Int, references: [String])
     {
         let json = try ResourceResponse.json(
-            held.contains(stored.row.record) ? stored.onHold() : stored)
+            held.contains(stored.row.record) ? stored.showing(.held) : stored)
         let found = ReferenceFinder.references(in: try JSONDocument(parsing: json).root)
         var edits: [Edit] = []
         // References inside a stored Bundle point to its own entries.

@@ -101,10 +101,10 @@ struct RecordSet {
         try await reserve(reader)
         var writer = BundleWriter(
             .searchset, total: total, selfLink: own, nextLink: next, capacityBytes: sizeBytes)
-        let held = try await reader.heldOrders(among: records.map(\.row))
+        let held = try await reader.holds(among: records.map(\.row))
         for var record in records {
-            if held.contains(record.row.record) {
-                record = try await Record(reader.opened(record.row).onHold())
+            if let hold = held[record.row.record] {
+                record = try await Record(reader.opened(record.row).showing(hold))
             }
             writer.append(
                 BundleWriter.Entry(

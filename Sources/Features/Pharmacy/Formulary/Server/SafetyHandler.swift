@@ -125,14 +125,6 @@ extension SafetyCheck {
 }
 
 extension ProposedMedicine {
-    /// Whether its dose or quantity is too high for anybody of this age.
-    package func exceedsDose(born: String?, _ access: AccessControl) throws -> Bool {
-        var profile = MedicationProfile(nowMs: Int64(clamping: access.clock()))
-        profile.readAge(born: born)
-        return try SafetyCheck(self, profile, access.services).report(medicine: self).alerts
-            .contains { $0.kind == .dose && $0.severity == .severe }
-    }
-
     /// Whether an AllergyIntolerance raises a severe alert for this medicine.
     package func conflicts(with allergy: StoredVersion, _ services: FeatureServices) throws -> Bool
     {

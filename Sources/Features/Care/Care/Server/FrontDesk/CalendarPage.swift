@@ -89,7 +89,11 @@ extension CareHandler {
         {
             var column = Column(title: title, path: "/care/schedule?day=\(day)\(query)")
             for slot in slots where slot.clinician == clinician && slot.start.day == day {
-                column.slots.append(try await cell(slot))
+                let isDouble =
+                    agenda.overlapping(slot.start.ms, slot.endMs).count {
+                        $0.clinician == clinician
+                    } > 1
+                column.slots.append(try await cell(slot, isDouble: isDouble && clinician != nil))
             }
             return column
         }
@@ -111,7 +115,7 @@ extension CareHandler {
         return columns.sorted { $0.title < $1.title }
     }
 
-    private func cell(_ slot: Agenda.Slot) async throws -> PageSection {
+    private func cell(_ slot: Agenda.Slot, isDouble: Bool) async throws -> PageSection {
         let clock = slot.start.clock
         if slot.record.type == "Schedule", let clinician = slot.clinician {
             let path = "/care/book?slot=\(clinician).\(slot.start.ms).\(slot.minutes)"
@@ -138,6 +142,7 @@ extension CareHandler {
                 {
                     html.status(state)
                 }
+                if isOpen, isDouble { html.status("Double booked", isUrgent: true) }
                 if isOpen, isToday(record) {
                     html.postButton("Check in", action: change.path(record.id) + "/check-in")
                 }

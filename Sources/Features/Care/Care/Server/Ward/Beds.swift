@@ -59,7 +59,12 @@ extension CareHandler {
             rows.append([.text(bed.name)] + row)
         }
         for stay in others {
-            if let row = try await row(of: stay) { rows.append([.text("No bed")] + row) }
+            // Other systems report where a patient lies, and are not refused.
+            let shared = beds.first { stay.places.contains($0.location.reference) }
+            let place: Cell =
+                shared.map { bed in .content { $0.status("Also in \(bed.name)", isUrgent: true) } }
+                ?? .text("No bed")
+            if let row = try await row(of: stay) { rows.append([place] + row) }
         }
         return await page(title: "Ward", kind: "desk") { html in
             html.styleSheet("care.css")

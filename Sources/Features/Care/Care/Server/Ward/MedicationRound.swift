@@ -35,7 +35,10 @@ private struct RoundLine {
 
     var fields: [Field] {
         let history = doses.prefix(4).map { dose in
-            let given = line("Given", dose.json["dosage"]?["text"]?.filled)
+            let earlier = self.given.drop { $0.id != dose.id }.dropFirst()
+            let isEarly = isSoon(atMs: dose.startMs, after: Array(earlier)) == true
+            let given = line(
+                isEarly ? "⚠ Given early" : "Given", dose.json["dosage"]?["text"]?.filled)
             return line(
                 dose.json["statusReason"]?.first?.concept ?? given, Local.minute(dose.startMs))
         }
@@ -54,6 +57,17 @@ private struct RoundLine {
         ].map { $0.prefixed(prefix) }
     }
 
+    /// `nil` unless the directions are coded.
+    private func isSoon(atMs ms: Int64, after given: [CareRecord]) -> Bool? {
+        let eighths: Int64 = step?.choice("asNeeded").map { $0.value.bool != false } == true ? 8 : 7
+        let gaps = given.map { abs(ms - $0.startMs) }
+        // Rounds run early or late, but an interval for need is a limit.
+        return rate.map { rate in
+            gaps.contains { $0 < rate.ms / Int64(rate.count) * 2 / 3 }
+                || gaps.count { $0 < rate.ms / 8 * eighths } >= rate.count
+        }
+    }
+
     /// Why a dose should not be given at this time.
     func warnings(atMs ms: Int64, dose typed: String) -> [String] {
         var warnings = order.caveat.map { ["it is \($0)"] } ?? []
@@ -63,15 +77,9 @@ private struct RoundLine {
         if ms < (order.startMs ?? ms) - LocalTime.toleranceMs {
             warnings.append("it was not prescribed yet at that time")
         }
-        let eighths: Int64 = step?.choice("asNeeded").map { $0.value.bool != false } == true ? 8 : 7
-        let gaps = given.map { abs(ms - $0.startMs) }
-        // Rounds run early or late, but an interval for need is a limit. Directions in words always
-        // ask.
-        let isSoon = rate.map { rate in
-            gaps.contains { $0 < rate.ms / Int64(rate.count) * 2 / 3 }
-                || gaps.count { $0 < rate.ms / 8 * eighths } >= rate.count
-        }
-        if isSoon ?? true, let last = given.min(by: { abs(ms - $0.startMs) < abs(ms - $1.startMs) })
+        // Directions in words always ask.
+        if isSoon(atMs: ms, after: given) ?? true,
+            let last = given.min(by: { abs(ms - $0.startMs) < abs(ms - $1.startMs) })
         {
             warnings.append(
                 "a dose was given on \(Local.minute(last.startMs)); check that another is due")

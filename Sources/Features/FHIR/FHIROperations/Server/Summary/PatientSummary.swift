@@ -57,19 +57,21 @@ extension OperationHandler {
         }
         try await set.append(referenced.map(\.row), reader)
         try await set.reserve(reader)
-        let held = try await reader.heldOrders(among: set.records.map(\.row))
+        let held = try await reader.holds(among: set.records.map(\.row))
         var records = try set.records.map { try $0.referring(to: patient, for: person.ids) }
-        for place in records.indices where held.contains(records[place].row.record) {
+        for place in records.indices {
             // An extract's entries must match their proofs.
-            if only == nil {
-                records[place].resource = try records[place].resource.setting(["status": "on-hold"])
-                    .parsed()
+            if only == nil, let hold = held[records[place].row.record] {
+                records[place].resource = try records[place].resource.setting([
+                    "status": hold.rawValue
+                ])
+                .parsed()
             }
         }
         let gaps =
             gaps
             + (only == nil || held.isEmpty
-                ? [] : ["A listed prescription is on hold for a safety alert."])
+                ? [] : ["A listed prescription is or may be on hold for a safety alert."])
         let isPartial = SummarySection.all.flatMap(\.types).contains(where: reader.rolesHide)
         var document = SummaryDocument(
             patient: patient, records: records, base: url,

@@ -16,15 +16,17 @@ struct HoldQuestion: Codable, Sendable {
 final class CustodianHolds: Sendable {
     private struct State {
         /// At the last answer.
-        var held = Set<VersionRow>()
+        var isHeld = [VersionRow: Bool]()
         var silentUntil = [Identifier: ContinuousClock.Instant]()
     }
 
     /// A page waits this long, and then spares the next pages the wait.
     private static let (wait, silence) = (Duration.seconds(2), Duration.seconds(10))
+    /// Some megabytes.
+    private static let answersMax = 20_000
     private let state = Mutex(State())
 
-    /// Whether each copy is on hold. Without an answer, only those that last were are listed.
+    /// Whether each copy is on hold. Without an answer, the last one about that version counts.
     func answers(for rows: [VersionRow], _ access: AccessControl) async throws -> [Identifier: Bool]
     {
         var answers = [Identifier: Bool]()
@@ -32,11 +34,10 @@ final class CustodianHolds: Sendable {
         for case (let member?, let copies) in Dictionary(grouping: found, by: access.custodian) {
             let held = await ask(member, about: copies, access)
             state.withLock { state in
+                if held != nil, state.isHeld.count > Self.answersMax { state.isHeld.removeAll() }
                 for row in copies.map(\.row) {
-                    let isHeld =
-                        held?.contains(row.record) ?? (state.held.contains(row) ? true : nil)
-                    if isHeld == true { state.held.insert(row) } else { state.held.remove(row) }
-                    answers[row.record] = isHeld
+                    if let held { state.isHeld[row] = held.contains(row.record) }
+                    answers[row.record] = state.isHeld[row]
                 }
             }
         }

@@ -17,8 +17,10 @@ extension MedicationOrder {
 /// A hold is computed when the prescription is read, so a write costs nothing and stays as it was
 /// sent.
 extension Issuer: MedicationGate {
-    func held(_ orders: [VersionRow], _ reader: RecordReader) async throws -> Set<Identifier> {
-        var (held, checks) = (Set<Identifier>(), [Identifier: RecordCheck]())
+    func holds(_ orders: [VersionRow], _ reader: RecordReader) async throws -> [Identifier:
+        PrescriptionHold]
+    {
+        var (held, checks) = ([Identifier: PrescriptionHold](), [Identifier: RecordCheck]())
         var copies = [VersionRow]()
         let (active, start) = (["active", "unknown"], ContinuousClock.now)
         for row in orders {
@@ -37,7 +39,7 @@ extension Issuer: MedicationGate {
                     copies.append(row)
                     continue
                 }
-                if try await isHeld(source, &checks) { held.insert(row.record) }
+                if try await isHeld(source, &checks) { held[row.record] = .held }
             } catch let error as NodeError where error.isOfOne(since: start) {
                 // Lists say themselves that a record cannot be read.
                 FailureLog.note("checking a prescription", error)
@@ -45,13 +47,11 @@ extension Issuer: MedicationGate {
         }
         let answers = try await custodianHolds.answers(for: copies, access)
         for row in copies {
-            let isOpen =
-                if let answer = answers[row.record] { answer } else {
-                    await FailureLog.attempt("checking a prescription") {
-                        try await isHeld(copy: row, reader)
-                    } == true
-                }
-            if isOpen { held.insert(row.record) }
+            if let isHeld = answers[row.record] {
+                held[row.record] = isHeld ? .held : nil
+            } else {
+                held[row.record] = .unknown
+            }
         }
         return held
     }
@@ -91,25 +91,6 @@ extension Issuer: MedicationGate {
             AlertOverride(try $0.parsed())
         }
         return reports.allSatisfy { !OpenAlerts($0, overridden: known).isEmpty }
-    }
-
-    /// For a custodian that does not answer. Only the dose itself counts: an override that quotes
-    /// other records may not have been shared.
-    private func isHeld(copy row: VersionRow, _ reader: RecordReader) async throws -> Bool {
-        let issues = IndexQuery(
-            type: AlertOverride.type,
-            clauses: [
-                .reference(
-                    parameter: "implicated", anyOf: [ReferenceMatch(type: row.type, id: row.fhirID)]
-                )
-            ], limit: 1)
-        guard let subject = try records.index.subject(of: row.record),
-            let patient = try records.index.records(ofSubject: subject, type: "Patient").first(
-                where: { !$0.deleted }),
-            try records.index.rows(issues, in: .whole).isEmpty
-        else { return false }
-        return try await ProposedMedicine(resource: reader.forPeople().opened(row).parsed())
-            .exceedsDose(born: reader.opened(patient).parsed()["birthDate"]?.string, access)
     }
 
     private func lastChange(of source: Source) async throws -> StoredVersion {
