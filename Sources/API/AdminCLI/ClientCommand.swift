@@ -49,6 +49,7 @@ struct ClientAddCommand: AsyncParsableCommand {
 
     @Option(help: "The URL from which the node fetches the JWKS, instead of --keys.")
     var keysURL: String?
+    @Flag(help: "Make a new client secret, for HTTP Basic, and print it once.") var secret = false
     @OptionGroup var file: ClientFileOptions
 
     func validate() throws {
@@ -73,6 +74,9 @@ struct ClientAddCommand: AsyncParsableCommand {
                 "--keys-url must be an https URL and cannot be combined with --keys")
         }
         let hasKeys = keys != nil || keysURL != nil
+        guard !secret || !hasKeys else {
+            throw ValidationError("--secret cannot be combined with --keys or --keys-url")
+        }
         guard person == nil || hasKeys else {
             throw ValidationError(
                 "--person requires client keys: add --keys-url URL or --keys FILE")
@@ -85,17 +89,24 @@ struct ClientAddCommand: AsyncParsableCommand {
 
     func run() async throws {
         let keys = try keys.map(Self.publicKeys) ?? []
+        var made: String?
         try file.change { registry in
             // Replacing a client keeps its grants; removing and re-adding it does not.
             let known = registry.client(id)
             let registration = known == nil ? "\(Fresh.identifier())" : known?.registration
             registry.clients.removeAll { $0.id == id }
-            registry.clients.append(
-                OAuthClient(
-                    id: id, name: name ?? id, redirects: redirect, launch: launch, person: person,
-                    keys: keys, keysURL: keysURL, registration: registration))
+            var client = OAuthClient(
+                id: id, name: name ?? id, redirects: redirect, launch: launch, person: person,
+                keys: keys, keysURL: keysURL, registration: registration)
+            // A new name or address must not turn it into a public client.
+            if !client.isConfidential { client.secretDigest = known?.secretDigest }
+            if secret { made = client.makeSecret() }
+            registry.clients.append(client)
         }
-        file.tell(id, "registered")
+        guard let made else { return file.tell(id, "registered") }
+        file.output.tell(
+            "\(id): registered\nclient secret, shown only now: \(made)",
+            [("client", id), ("done", "registered"), ("secret", made)])
     }
 
     private static func publicKeys(_ path: String) throws -> [JWK] {

@@ -11,7 +11,12 @@ import RecordStore
 extension FHIRHandler {
     func capabilities() async throws -> Response {
         try call.body.requireNone()
-        let profiles = try await services.all((any ProfileSource).self).first?.supportedProfiles()
+        let source = services.all((any ProfileSource).self).first
+        let profiles = try await source?.supportedProfiles()
+        var statements = try await source?.instantiatedStatements() ?? []
+        if handlers.routes.routes.contains(where: { $0.pattern == "/fhir/$export" }) {
+            statements.append("http://hl7.org/fhir/uv/bulkdata/CapabilityStatement/bulk-data")
+        }
         return try handlers.capabilityResponse(call) {
             CapabilityStatement.json(
                 baseURL: call.fhirBase, softwareVersion: handlers.configuration.version,
@@ -21,7 +26,7 @@ extension FHIRHandler {
                 formats: ["json", "xml"],
                 signIn: handlers.authenticator.address.base(call.head).map { "\($0)/oauth" },
                 topics: node.features.all((any TopicProvider.Type).self).flatMap { $0.topics },
-                profiles: profiles ?? [:])
+                profiles: profiles ?? [:], instantiates: statements)
         }
     }
 
@@ -55,4 +60,11 @@ package protocol TopicProvider: Feature {
 package protocol ProfileSource: Sendable {
     /// Their canonicals, by resource type.
     func supportedProfiles() async throws -> [String: [String]]
+    /// The canonicals of the installed packages' CapabilityStatements for servers.
+    func instantiatedStatements() async throws -> [String]
+}
+
+extension ProfileSource {
+    /// None.
+    package func instantiatedStatements() async throws -> [String] { [] }
 }

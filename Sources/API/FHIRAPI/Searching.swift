@@ -1,3 +1,4 @@
+import Identity
 import AccessPolicy
 import FHIR
 import FHIRSearch
@@ -19,6 +20,7 @@ extension FHIRHandler {
     func searchType() async throws -> Response {
         try await services.awaitAddenda(to: call.argument(0))
         return try await withQuery { query in
+            if call.caller?.scope != nil { try reader.requireScope(.search, call.resourceType()) }
             if let response = try await computed?.search(context, query: query) { return response }
             return try await handlers.search(call, query: query)
         }

@@ -65,7 +65,8 @@ package struct GatewayServer: Service {
             tokens: node.secrets.verifier,
             replays: node.replays, sessions: sessions, cookie: cookie, audience: audience,
             address: PublicURL(said: configuration.publicURL, host: configuration.host),
-            applications: AuthorizationServer(store: GrantFiles(node)), passkeys: node.passkeys)
+            applications: AuthorizationServer(store: GrantFiles(node)), passkeys: node.passkeys,
+            idTokens: IDTokenSigner(store: GrantFiles(keyOf: node)))
         NodeGauges.install(
             in: metrics, node: node, budget: budget, authenticator: authenticator,
             connections: connections, clock: clock)

@@ -65,7 +65,7 @@ extension APIOperation {
     static var answerApplication: APIOperation {
         APIOperation(
             summary: "Approves or denies an application; needs a session or a signed request.",
-            query: asked, body: [(json, APISchema.object([("answer", APISchema.string)]))],
+            query: asked, body: [(json, APISchema.of(ConsentAnswer.self))],
             answers: [(200, [(json, APISchema.object([("location", APISchema.string)]))])],
             problems: [404, 410, 413, 429, 503])
     }

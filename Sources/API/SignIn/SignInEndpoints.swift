@@ -27,6 +27,19 @@ package enum SignInEndpoints: EndpointProvider {
             documentation: .signingKeys
         ) { try SignInHandler($0).signingKeys() },
         Endpoint(
+            .get, "/oauth/style", name: "smartStyle", permission: .open, traits: [.anyOrigin],
+            documentation: .one(
+                "The console's colours and fonts, for applications.", APIOperation.json,
+                APISchema.standard("SMART App Launch", "https://hl7.org/fhir/smart-app-launch/"))
+        ) { try SignInHandler($0).style() },
+        Endpoint(
+            .get, "/oauth/launch/{client}/{id}", name: "launchApplication", permission: .everyone,
+            traits: [.page],
+            documentation: APIOperation(
+                summary: "Opens an application with a patient.", answers: [(302, [])],
+                problems: [404, 410, 503], form: .page)
+        ) { try await SignInHandler($0).launch() }.translated,
+        Endpoint(
             .get, "/oauth/authorize", name: "authorize", permission: .open, traits: [.page],
             documentation: .question(
                 "The authorization endpoint; continues to the approval page.", problems: [404, 503])

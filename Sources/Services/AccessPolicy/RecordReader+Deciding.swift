@@ -48,9 +48,10 @@ extension RecordReader {
             if decision?.isPermitted != true { return (decision ?? .shareOver, found.data.subject) }
         }
         guard found.row.type == "Binary" else {
+            let data = filed(found.data)
             let own =
-                try mayHide && found.isUnfiled
-                ? decide(unfiled: found, operation) : decide(found.data, operation)
+                try mayHide && data.subject == nil && found.isUnfiled
+                ? decide(unfiled: found, operation) : decide(data, operation)
             return (
                 try sourceRefusal(of: found, operation, despite: own) ?? own, found.data.subject
             )

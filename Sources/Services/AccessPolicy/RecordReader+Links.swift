@@ -46,7 +46,7 @@ struct ResolvedLink: Sendable {
     var record: Identifier { rank.record }
 }
 
-/// The links that one reader has looked up. Nothing in it depends on who reads.
+/// The links that one reader has looked up.
 final class LinkCache: Sendable {
     struct State {
         /// The link sources that have any links; `nil` until first asked.
@@ -54,6 +54,8 @@ final class LinkCache: Sendable {
         var links: [Identifier: [ResolvedLink]] = [:]
         /// By subject, the subjects of this member's other Patients of the same person.
         var localSubjects: [Identifier: [Identifier]] = [:]
+        /// By record, the subject that it supports; `nil` before `findSupporting`.
+        var supported: [Identifier: Identifier]?
     }
 
     /// A few MB. An export passes through all patients.

@@ -34,7 +34,7 @@ extension RecordReader {
 
     /// Whether records of one patient, type and label may be decided differently.
     private func tellsRecordsApart(like data: AccessedData) throws -> Bool {
-        if try mayFollowSources(data) { return true }
+        if try maySupport(data) || mayFollowSources(data) { return true }
         if access.rules.mayForbid, JointRecord.parameters[data.type] != nil { return true }
         if isLimitedByRole, !RoleLimits.isAlwaysWithin(data, caller) { return true }
         if request.caller.scope?.grants.contains(where: { $0.query != nil }) == true { return true }

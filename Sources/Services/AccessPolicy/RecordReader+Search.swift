@@ -24,6 +24,7 @@ extension RecordReader {
     /// A page of one search across several types.
     package func search(_ queries: [SearchQuery]) async throws -> SearchPage {
         guard let query = queries.first else { throw NodeError(.badRequest, "no type to search") }
+        let warnings = try await prepare(queries)
         let audit = SearchAudit(reader: doing(.search))
         let scope = audit.reader.scope
         var plan = try SearchPlan(try await resolved(queries), self)
@@ -62,7 +63,8 @@ extension RecordReader {
                 plan.people = try patient.map { [try combined($0.record)] } ?? []
             }
         }
-        let withheld = warningOfUpgrade(plans, after: try await withheld(from: plan, query, shown))
+        let withheld = adding(
+            warnings + upgradeWarnings(plans), to: try await withheld(from: plan, query, shown))
         let matches = Set(shown.map { $0.row.locator })
         var result = SearchPage(
             versions: versions.filter { matches.contains($0.row.locator) }, total: page.total,
@@ -73,15 +75,20 @@ extension RecordReader {
         return result
     }
 
-    /// Adds a warning where a chain runs on entries that an earlier release wrote.
-    private func warningOfUpgrade(_ queries: [IndexQuery], after other: NodeError?) -> NodeError? {
+    /// A warning where a chain runs on entries that an earlier release wrote.
+    private func upgradeWarnings(_ queries: [IndexQuery]) -> [Issue] {
         guard queries.contains(where: { $0.clauses.contains(where: \.followsReferences) }),
             records.index.reindexing.state.upgrade != nil
-        else { return other }
+        else { return [] }
         let text = "until reindexing ends, chains may miss contained resources and Bundle entries"
+        return [Issue(.transient, severity: .warning, text)]
+    }
+
+    private func adding(_ warnings: [Issue], to other: NodeError?) -> NodeError? {
+        guard let first = warnings.first else { return other }
         return NodeError(
-            .unavailable, other?.message ?? text, hint: other?.hint,
-            issues: (other?.issues ?? []) + [Issue(.transient, severity: .warning, text)])
+            .unavailable, other?.message ?? first.diagnostics, hint: other?.hint,
+            issues: (other?.issues ?? []) + warnings)
     }
 
     /// The queries with the codes of the value sets and hierarchies that they name.
@@ -182,6 +189,7 @@ extension RecordReader {
     /// A page of the versions of all resources of a type, or of all types, newest first. It is
     /// decided and audited as a search is, and each earlier version as when it is read.
     package func history(type: String?, _ asked: HistoryQuery) async throws -> HistoryPage {
+        if let type { try requireScope(.search, type) }
         let finding = doing(.search)
         var query = IndexHistoryQuery(
             type: type, sinceMs: asked.sinceMs, limit: asked.count, cursor: asked.cursor)

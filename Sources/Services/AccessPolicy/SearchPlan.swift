@@ -154,7 +154,9 @@ private struct SearchWidening {
     /// wards' records, to avoid scanning everything.
     mutating func query(_ search: SearchQuery) throws -> IndexQuery {
         var query = search.indexQuery
-        let isOwn = reader.isPatientOrGuardian && !query.clauses.contains(where: \.isOfFew)
+        let isOwn =
+            reader.isPatientOrGuardian && !query.clauses.contains(where: \.isOfFew)
+            && !RecordReader.supportingTypes.contains(search.type)
         for (place, criterion) in search.criteria.enumerated()
         where search.type != "Patient" && SearchPlan.personParameters.contains(criterion.code) {
             if reader.linkSource != nil { query.clauses[place] = try widened(criterion.clause) }

@@ -6,15 +6,17 @@ package import Proofs
 package struct FeatureStores: Sendable {
     /// Sorted by path.
     package let folders: [StoreFolder]
-    /// The store of OAuth grants, which belongs to no feature.
-    let grants: StoreFolder
+    /// The stores of OAuth, which belong to no feature.
+    let grants, idTokenKey: StoreFolder
 
     /// Nothing is read or created yet.
     package init(
         _ features: [any Feature.Type], _ directory: DataDirectory, _ identity: NodeIdentity
     ) {
         grants = StoreFolder(GrantFiles.declaration, in: directory, identity)
-        folders = ([grants] + features.stores.map { StoreFolder($0, in: directory, identity) })
+        idTokenKey = StoreFolder(GrantFiles.keyDeclaration, in: directory, identity)
+        folders =
+            ([grants, idTokenKey] + features.stores.map { StoreFolder($0, in: directory, identity) })
             .sorted { $0.path < $1.path }
         precondition(Set(folders.map(\.path)).count == folders.count, "two stores share a folder")
     }

@@ -7,11 +7,18 @@ package struct GrantFiles: GrantStore {
     /// Never backed up or replicated, because a restore would revive revoked grants.
     static let declaration = StoreDeclaration("grants", .local)
 
+    /// The key of ID tokens. If it is lost, clients fetch the next one.
+    static let keyDeclaration = StoreDeclaration("id-token-key", .local)
     private let store: FeatureStore<[UInt8]>
 
     /// Opens a node's grants.
     package init(_ node: CairnNode) {
         store = FeatureStore(node.services[FeatureStores.self].grants, encode: { $0 }) { $0 }
+    }
+
+    /// Opens the folder of a node's key for ID tokens.
+    package init(keyOf node: CairnNode) {
+        store = FeatureStore(node.services[FeatureStores.self].idTokenKey, encode: { $0 }) { $0 }
     }
 
     /// All readable grants. A damaged one is skipped and reported at `/readyz`.

@@ -112,7 +112,7 @@ import Testing
         }
     }
 
-    private static func form(_ fields: [String: String]) -> String {
+    static func form(_ fields: [String: String]) -> String {
         fields.map { name, value in
             "\(name)=\(value.addingPercentEncoding(withAllowedCharacters: .alphanumerics) ?? "")"
         }.joined(separator: "&")

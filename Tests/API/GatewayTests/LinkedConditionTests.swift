@@ -90,7 +90,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("h", "POST Patient"), ("i", "PUT Patient/i"), ("j", "PUT Patient?identifier=j"),
+        ("h", "POST Patient"), ("j", "PUT Patient?identifier=j"),
     ])
     func aConditionFindsALaterEntry(_ number: String, _ request: String) async throws {
         let entries = try [
@@ -108,6 +108,19 @@ import Testing
         #expect(stored[0].source == stored[2].source)
         #expect(stored[1]["subject"]?["reference"]?.string == stored[2].reference)
         #expect(try await SharedServer.server.total("Patient?identifier=" + number) == 1)
+    }
+
+    @Test(arguments: ["before", "after"]) func aCreateComesBeforeAnUpdate(_ id: String) async throws
+    {
+        let entries = try [
+            entry("POST Patient", patient(id), unless: "identifier=" + id),
+            entry("PUT Patient/" + id, #"{"id":"\#(id)","# + patient(id).dropFirst()),
+        ]
+        #expect(
+            try await transact(id == "before" ? entries : entries.reversed()).entryStatuses == [
+                201, 201,
+            ])
+        #expect(try await SharedServer.server.total("Patient?identifier=" + id) == 2)
     }
 
     @Test(arguments: ["family=OST", "name:exact=Öster", "death-date=1960-03-01", "death-date=1960"])

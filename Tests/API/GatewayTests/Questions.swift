@@ -90,6 +90,7 @@ struct Question: Sendable {
         "Patient/child/$everything?_type=Condition", "Patient/parent/$summary",
         "Patient/child/$summary", "Observation/$lastn?patient=parent",
         "Observation/$lastn?patient=child,parent", "\(sugar)/$validate",
+        "DocumentReference/$docref?patient=child", "Subscription/$status",
     ].flatMap { [Question("GET", "/fhir/\($0)"), Question("POST", "/fhir/\($0)")] }
 
     /// Tables of all Conditions that there are, and of one patient's.
@@ -299,7 +300,7 @@ struct Question: Sendable {
     private static let listedApart: Set<String> = [
         // A node, its keys, its people, and how they sign in.
         "livez", "readyz", "metrics", "discovery", "memberDocument", "capabilities", "openAPI",
-        "asset", "samplePeople", "logInAsSamplePerson",
+        "asset", "samplePeople", "logInAsSamplePerson", "smartStyle", "launchApplication",
         "home", "people", "person", "oneself", "ownKeys", "issueToken", "makeLink", "openSession",
         "closeSession", "logInChallenge", "logInByPasskey", "leaveToSignIn", "returnFromSignIn",
         "smartConfiguration", "fhirSmartConfiguration", "openIDConfiguration", "signingKeys",

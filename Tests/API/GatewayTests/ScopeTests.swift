@@ -58,26 +58,13 @@ extension ApplicationTests {
                     "GET", "/fhir/AuditEvent?patient=\(patient)", as: .token(token))
                 // To see it is a read, which stands there, too.
                 let isSeen = found.json["total"] as? Int ?? 0 > 0
-                #expect(found.status == 200 && isSeen == seen.contains(patient), "\(found.text)")
+                #expect(
+                    found.status == (seen.isEmpty ? 403 : 200) && isSeen == seen.contains(patient),
+                    "\(found.text)")
             }
             // What clients stored.
-            #expect(try await stage.get("/fhir/AuditEvent", token) == 200)
+            #expect(try await stage.get("/fhir/AuditEvent", token) == (seen.isEmpty ? 403 : 200))
         }
-    }
-
-    /// SMART's launch from a health record: the page names the node, and the patient who is open.
-    @Test func aPatientsPageOpensApplications() async throws {
-        let stage = try await Stage.make()
-        let launched = OAuthClient(
-            id: "app", name: "Charts", redirects: [Self.redirect],
-            launch: "https://app.example/launch?lang=en", person: nil, keys: [])
-        try stage.register([launched])
-        let browser = try await SessionTests.browser(stage.server, as: .wallet(stage.nurse))
-        let page = try await browser.send("GET", "/patients/\(stage.patient)")
-        let issuer = "http%3A%2F%2F127.0.0.1%3A\(stage.server.port)%2Ffhir"
-        let address =
-            "https://app.example/launch?lang=en&amp;iss=\(issuer)&amp;launch=\(stage.patient)"
-        #expect(page.text.contains("href=\"\(address)\""), "\(page.text)")
     }
 
     @Test func eachLetterOfAScopeCountsByItself() async throws {
@@ -100,12 +87,12 @@ extension ApplicationTests {
             #"{"resourceType":"Observation","status":"final","code":{"text":"x"}}"#)
         let id = try #require(made.json["id"] as? String, "\(made.text)")
         #expect(try await count("Observation?_id=\(id)") == 1)
-        #expect(try await stage.get("/fhir/Observation/\(id)", token) == 404)
+        #expect(try await stage.get("/fhir/Observation/\(id)", token) == 403)
 
         // An update may create, as SMART has it.
         let note = #"{"resourceType":"Basic","id":"lettered","code":{"text":"x"}}"#
         #expect(try await send("PUT", "/Basic/lettered", note).status == 201)
-        #expect(try await count("Basic?_id=lettered") == 0)
+        #expect(try await stage.get("/fhir/Basic?_id=lettered", token) == 403)
         let asked = [("POST", "Basic"), ("GET", "Basic/lettered"), ("DELETE", "Basic/lettered")]
         let entries = asked.map { method, url in
             #"{"request":{"method":"\#(method)","url":"\#(url)"}"#

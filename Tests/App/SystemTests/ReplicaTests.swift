@@ -1,3 +1,4 @@
+import TestSupport
 import Foundation
 import Testing
 
@@ -26,7 +27,11 @@ struct ReplicaTests {
 
     @Test func aReplicaReadsForwardsTakesOverAndErases() async throws {
         var paths: [String] = []
-        let member = try await ReplicatedMember.start { node in
+        let receiver = try NoticeReceiver()
+        defer { receiver.stop() }
+        let member = try await ReplicatedMember.start(arguments: [
+            "--notice-host", "127.0.0.1:\(receiver.port)",
+        ]) { node in
             paths.append(try await create("Before", at: try await node.client()))
         }
         let (first, second) = (member.first, member.second)
@@ -56,8 +61,7 @@ struct ReplicaTests {
         let doomed = try await create("Doomed", at: one)
         try await ReplicatedMember.rename("Adalind", to: "Berengar", at: two)
         let answer = try await member.answerSurvey(two)
-        try await first.kill()
-        paths.append(try await create("After", at: two))
+        paths.append(try await failOver(first, to: two, receiver))
         try await member.expect(second, "role: primary; 0 of 1")
         try await ReplicatedMember.rename("Berengar", to: "Cunigunde", at: two)
         #expect(try await member.output(answer, at: second).hasPrefix("already used"))
@@ -83,6 +87,16 @@ struct ReplicaTests {
         try await end(share, in: member)
         try await expect(404, shared, at: one)
 
+        try await pause(member, one, two, &paths)
+        try await missedKeysBarTheTakeover(member, one, two)
+        try await member.filesThatOnlyTheReplicaHas()
+        try await stopAndVerify([second, first])
+    }
+
+    private func pause(
+        _ member: ReplicatedMember, _ one: HTTPClient, _ two: HTTPClient, _ paths: inout [String]
+    ) async throws {
+        let (first, second) = (member.first, member.second)
         // A primary that wakes after a takeover becomes a replica.
         try second.server().signal(SIGSTOP)
         try await member.expect(first, "role: primary")
@@ -90,9 +104,32 @@ struct ReplicaTests {
         try second.server().signal(SIGCONT)
         try await member.expect(second, "role: replica; in sync")
         for path in paths { #expect(try await two.get(path).status == 200) }
-        try await missedKeysBarTheTakeover(member, one, two)
-        try await member.filesThatOnlyTheReplicaHas()
-        try await stopAndVerify([second, first])
+    }
+
+    /// Returns the first Patient written afterwards, of whom a subscriber is told.
+    private func failOver(_ first: MemberNode, to two: HTTPClient, _ receiver: NoticeReceiver)
+        async throws -> String
+    {
+        let url = "http://127.0.0.1:\(receiver.port)/hook"
+        let body =
+            #"{"resourceType":"Subscription","status":"requested","reason":"news","#
+            + #""criteria":"Patient?family=After","channel":{"type":"rest-hook","#
+            + #""endpoint":"\#(url)","payload":"application/fhir+json"}}"#
+        let made = try await first.client().send("POST", "/fhir/Subscription", Data(body.utf8))
+        #expect(made.status == 201, "\(made)")
+        try await first.kill()
+        let path = try await create("After", at: two)
+        try await Network.eventually("the new primary delivers") {
+            (receiver.requests.contains { $0.contains("After") }, "\(receiver.requests)")
+        }
+        for (query, total) in [
+            ("?url=\(url)", 1), ("?url=\(url)s", 0), ("/$status", 1), ("/$status?status=off", 0),
+        ] {
+            #expect(
+                try await two.get("/fhir/Subscription" + query).object["total"] as? Int == total,
+                "\(query)")
+        }
+        return path
     }
 
     private func end(_ share: String, in member: ReplicatedMember) async throws {

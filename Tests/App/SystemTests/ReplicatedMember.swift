@@ -15,8 +15,11 @@ struct ReplicatedMember {
     var wallet: String { first.settings.data + "/wallets/administrator.wallet" }
 
     /// - Parameter before: runs while the hospital has one node, on the shared storage.
-    static func start(before: (MemberNode) async throws -> Void) async throws -> ReplicatedMember {
+    static func start(arguments: [String] = [], before: (MemberNode) async throws -> Void)
+        async throws -> ReplicatedMember
+    {
         let network = try await EtcdNetwork(members: 2, etcdCount: 1) { index, settings, _ in
+            settings.arguments += arguments
             if index == 1 { settings.arguments += ["--host-fragments", "256MiB"] }
         }
         let (first, clinic) = (network.members[0], network.members[1])

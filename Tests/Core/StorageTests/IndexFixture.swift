@@ -188,15 +188,7 @@ struct IndexFixture {
             return negated
                 != values(parameter).contains { value in
                     guard case .token(let system, let code) = value else { return false }
-                    return matches.contains {
-                        switch $0 {
-                        case .exact(let wanted, let text): system == wanted && code == text
-                        case .anySystem(let text): code == text
-                        case .noSystem(let text): system == nil && code == text
-                        case .system(let wanted): system == wanted
-                        case .prefix(let start): code.hasPrefix(start)
-                        }
-                    }
+                    return IndexFixture.holds(matches, system, code)
                 }
         case .string(let parameter, let matches):
             return values(parameter).contains { value in
@@ -212,6 +204,11 @@ struct IndexFixture {
             return values(parameter).contains { value in
                 guard case .reference(let type, let id) = value else { return false }
                 return matches.contains { ($0.type == nil || $0.type == type) && $0.id == id }
+            }
+        case .otherToken(let parameter, let matches):
+            return values(parameter).contains { value in
+                guard case .token(let system, let code) = value else { return false }
+                return !IndexFixture.holds(matches, system, code)
             }
         case .missing(let parameter, let isMissing): return values(parameter).isEmpty == isMissing
         case .fhirId(let ids): return ids.contains(version.fhirId)
@@ -255,5 +252,21 @@ extension Index {
 
     static func copy(of folder: TestFolder) throws -> IndexCopy {
         try Index.open(readOnlyCopy: folder.path, storageRootKey: testKey)
+    }
+}
+
+extension IndexFixture {
+    fileprivate static func holds(_ matches: [TokenMatch], _ system: String?, _ code: String)
+        -> Bool
+    {
+        matches.contains {
+            switch $0 {
+            case .exact(let wanted, let text): system == wanted && code == text
+            case .anySystem(let text): code == text
+            case .noSystem(let text): system == nil && code == text
+            case .system(let wanted): system == wanted
+            case .prefix(let start): code.hasPrefix(start)
+            }
+        }
     }
 }

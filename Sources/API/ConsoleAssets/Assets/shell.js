@@ -129,7 +129,7 @@ async function answerApplication(answer) {
     const told = await ask(`/oauth/request${location.search}`, {
       method: "POST",
       headers: { "content-type": "application/json", "x-cairn-guard": guard },
-      body: JSON.stringify({ answer }),
+      body: JSON.stringify({ answer, without: [...document.querySelectorAll(".scopes input:not(:checked)")].map((box) => box.value) }),
     });
     location.replace((await told.json()).location);
   } catch (error) {

@@ -33,13 +33,16 @@ package final class Authenticator: Sendable {
     /// The published keys by which applications authenticate.
     package let publishedKeys = PublishedKeys()
     /// Signs OpenID Connect ID tokens for applications.
-    package let idTokens = IDTokenSigner()
+    package let idTokens: IDTokenSigner
+    /// The EHR launches that wait for their application.
+    package let launches = LaunchTable()
 
     package init(
         routes: RouteTable, people: PeopleDirectory, home: Identifier, tokens: TokenVerifier,
         replays: ReplayGuard,
         sessions: Sessions, cookie: SessionCookie, audience: String, address: PublicURL,
-        applications: AuthorizationServer = AuthorizationServer(), passkeys: PasskeyTable? = nil
+        applications: AuthorizationServer = AuthorizationServer(), passkeys: PasskeyTable? = nil,
+        idTokens: IDTokenSigner = IDTokenSigner()
     ) {
         self.routes = routes
         self.people = people
@@ -52,6 +55,7 @@ package final class Authenticator: Sendable {
         self.address = address
         self.applications = applications
         self.passkeys = passkeys
+        self.idTokens = idTokens
     }
 
     /// A caller, and the signature whose content digest the body must have.

@@ -14,7 +14,7 @@ struct ApplicationRequest {
     let scopes: String
     /// The OpenID Connect nonce, echoed in the ID token.
     let nonce: String?
-    /// The patient from whose page the application was opened, by FHIR id.
+    /// A handle of `LaunchTable`, or the FHIR id of a patient whom the user has chosen.
     let launch: String?
 
     /// Reads a query.

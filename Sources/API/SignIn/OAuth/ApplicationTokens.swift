@@ -32,6 +32,11 @@ extension SignInHandler {
             let body = JSONObject([
                 "error": error.code.rawValue, "error_description": error.message,
             ])
+            if error.code == .invalidClient, basicCredentials != nil {
+                return Response.json(
+                    body.bytes, status: .unauthorized, isFHIR: false,
+                    headers: [.wwwAuthenticate: #"Basic realm="cairn""#])
+            }
             return Response.json(
                 body.bytes, status: error.code == .busy ? .tooManyRequests : .badRequest,
                 isFHIR: false)
@@ -79,11 +84,16 @@ extension SignInHandler {
                 "the user or key that authorised this grant is no longer active, or the "
                     + "client was registered again")
         }
+        let isLaunched = grant.scope.patient != nil
         return JSONObject([
             "access_token": issued.access, "token_type": grant.key == nil ? "Bearer" : "DPoP",
             "expires_in": (grant.endsMs - min(nowMs, grant.endsMs)) / 1_000,
             "scope": JSONValue.keeping(grant.words.joined(separator: " ")),
             "refresh_token": issued.refresh, "patient": grant.scope.patient,
+            "encounter": grant.encounter,
+            // Applications open in a page of their own.
+            "need_patient_banner": isLaunched ? true : nil,
+            "smart_style_url": isLaunched ? "\(try handlers.publicBase(call))/oauth/style" : nil,
             "id_token": form["grant_type"] == "authorization_code" ? try idToken(grant) : nil,
         ]).bytes
     }
@@ -137,6 +147,7 @@ extension SignInHandler {
             "cnf": grant.key.map { JSONObject(["jkt": Base64.encodeURL($0.bytes)]) },
             "scope": JSONValue.keeping(grant.words.joined(separator: " ")),
             "sub": "\(grant.person)", "exp": grant.endsMs / 1_000, "patient": grant.scope.patient,
+            "encounter": grant.encounter,
         ])
         if let introduction = grant.introduction {
             let base = try handlers.publicBase(call)
@@ -151,7 +162,7 @@ extension SignInHandler {
     private func introspectingClient(_ form: OAuthForm) async throws -> OAuthClient {
         let clients = try handlers.clients()
         let isPublic = form["client_id"].flatMap(clients.client)?.isConfidential == false
-        guard !isPublic, form["client_assertion"] == nil,
+        guard !isPublic, basicCredentials == nil, form["client_assertion"] == nil,
             let token = call.header(.authorization)?.split(separator: " ").last
         else { return try await client(form) }
         let nowMs = clock()
@@ -176,16 +187,18 @@ extension SignInHandler {
         return Array("{}".utf8)
     }
 
-    /// The calling client. A confidential one authenticates with an assertion; a public one is
+    /// The calling client. A confidential one authenticates with a secret or an assertion; a public one is
     /// unauthenticated, and gets tokens only for a code or refresh token that it holds.
     private func client(_ form: OAuthForm) async throws -> OAuthClient {
         let clients = try handlers.clients()
         let refusal = OAuthError(
             .invalidClient, "unknown client, or client authentication failed")
         guard let text = form["client_assertion"] else {
-            guard let client = clients.client(try clientID(form)), !client.isConfidential else {
-                throw refusal
-            }
+            let (id, secret) = try basicCredentials ?? (clientID(form), form["client_secret"] ?? "")
+            // Some libraries send a placeholder secret for a public client.
+            guard let client = clients.client(id), form["client_id"] ?? id == id,
+                !client.isConfidential || client.has(secret: secret)
+            else { throw refusal }
             return client
         }
         guard form["client_assertion_type"] == ClientAssertion.type else {
@@ -199,6 +212,18 @@ extension SignInHandler {
         try await handlers.admit(
             assertion, of: client, audience: "\(try handlers.publicBase(call))/oauth/token")
         return client
+    }
+
+    /// The client's id and secret by HTTP Basic (RFC 6749 section 2.3.1).
+    private var basicCredentials: (String, String)? {
+        let words = call.header(.authorization)?.split(separator: " ") ?? []
+        guard words.count == 2, words[0].lowercased() == "basic",
+            let bytes = Base64.decode(String(words[1]))
+        else { return nil }
+        let parts = String(decoding: bytes, as: UTF8.self).split(separator: ":", maxSplits: 1).map {
+            (try? QueryString.decode($0.utf8)) ?? ""
+        }
+        return (parts.first ?? "", parts.dropFirst().first ?? "")
     }
 
     /// A public client's id. A refresh request may omit it (RFC 6749 section 6).

@@ -1,3 +1,4 @@
+import FoundationEssentials
 import AccessPolicy
 import ConsoleKit
 import FHIR
@@ -98,9 +99,7 @@ extension SignInHandler {
                     html.element("h1", localized("Allow access for \(request.client.name)?"))
                     html.element(
                         "p", localized("This application asks to do the following on your behalf:"))
-                    html.element("ul") { html in
-                        for permission in asked.permissions { html.element("li", permission) }
-                    }
+                    ScopeChoices(asked.scopes).write(&html, patient: asked.name)
                     html.element(
                         "p",
                         localized(
@@ -125,9 +124,8 @@ extension SignInHandler {
 
     /// POST /oauth/request: takes the person's decision, and returns the redirect location.
     private func answerApplication() async throws -> Response {
-        let (request, asked) = try await requested()
-        let isAllowed = try await call.body.collect(limitBytes: GatewayLimits.tokenBodyBytesMax) {
-            try AskedOfPerson.isAllowed(body: $0)
+        let decision = try await call.body.collect(limitBytes: GatewayLimits.formBodyBytesMax) {
+            try ConsentAnswer(body: $0)
         }
         let caller = try caller
         guard call.session != nil || caller.tier == .ownKey else {
@@ -135,8 +133,9 @@ extension SignInHandler {
                 .forbidden, "a bearer token cannot authorise an application",
                 hint: "approve it in the browser, or sign the request with a wallet key")
         }
+        let (request, asked) = try await requested(decision)
         var location = request.location("error", "access_denied")
-        if isAllowed {
+        if decision.answer == "allow", !asked.scopes.grants.isEmpty || asked.scopes.isIdentified {
             let grant = ApplicationGrant(
                 person: caller.person,
                 scope: TokenScope(
@@ -147,7 +146,7 @@ extension SignInHandler {
                         nonce: request.nonce,
                         profile: asked.scopes.isProfiled ? asked.profile : nil) : nil,
                 admittedBy: caller.key, registration: request.client.registration,
-                isOffline: asked.scopes.isOffline)
+                isOffline: asked.scopes.isOffline, encounter: try await encounter(for: asked))
             do throws(OAuthError) {
                 location = request.location(
                     "code",
@@ -170,7 +169,9 @@ extension SignInHandler {
             call.query ?? "", try handlers.clients(), base: try handlers.publicBase(call))
     }
 
-    private func requested() async throws -> (ApplicationRequest, AskedOfPerson) {
+    private func requested(_ decision: ConsentAnswer? = nil) async throws -> (
+        ApplicationRequest, AskedOfPerson
+    ) {
         let request = try applicationQuestion()
         let caller = try caller
         guard caller.member == node.identity.member else {
@@ -178,7 +179,7 @@ extension SignInHandler {
                 .forbidden, translatable("your records and roles are at another member"),
                 hint: translatable("open the application with that member's address"))
         }
-        var patient = request.launch
+        var patient = try patient(of: request, usingUp: decision != nil)
         if patient == nil, caller.holds(.patient) {
             patient = try records.patients(ofPerson: caller.person).first?.fhirID
         }
@@ -194,9 +195,12 @@ extension SignInHandler {
         let wanted =
             caller.key == nil
             ? request.scopes.replacing("offline_access", with: "online_access") : request.scopes
-        let scopes = AskedScopes(
-            wanted, for: .person(patient: patient, profile: profile),
-            isSearch: records.index.limits)
+        func parse(_ text: String) -> AskedScopes {
+            AskedScopes(
+                text, for: .person(patient: patient, profile: profile),
+                isSearch: records.index.limits)
+        }
+        let scopes = parse(wanted)
         guard !scopes.grants.isEmpty || scopes.isIdentified else {
             throw request.sentBack(
                 OAuthError(.invalidScope, "this user cannot grant any of the requested scopes"))
@@ -204,7 +208,8 @@ extension SignInHandler {
         return (
             request,
             AskedOfPerson(
-                scopes: scopes, patient: patient, name: name ?? localized("No name"),
+                scopes: parse(try ScopeChoices(scopes).text(without: Set(decision?.without ?? []))),
+                patient: patient, name: name ?? localized("No name"),
                 profile: profile)
         )
     }
@@ -217,23 +222,6 @@ extension SignInHandler {
             }
         }
         return nil
-    }
-}
-
-extension Handlers {
-    /// The names and launch URLs of the applications that a patient's page offers.
-    package func launches(_ call: Call, patient: String) throws -> [(name: String, address: String)]
-    {
-        guard call.session != nil, let base = authenticator.address.base(call.head) else {
-            return []
-        }
-        return try clients().clients.compactMap { client in
-            client.launch.map { launch in
-                let mark = launch.contains("?") ? "&" : "?"
-                let issuer = SearchLinks.encoded("\(base)/fhir")
-                return (client.name, "\(launch)\(mark)iss=\(issuer)&launch=\(patient)")
-            }
-        }
     }
 }
 
@@ -256,13 +244,6 @@ struct AskedOfPerson {
         return scopes.grants + [own]
     }
 
-    /// What the page lists.
-    var permissions: [String] {
-        (scopes.isIdentified ? [localized("See your identity")] : [])
-            + scopes.grants.map { Self.words($0, name) }
-            + (scopes.isOffline ? [localized("Keep access while you are logged out")] : [])
-    }
-
     /// The sentence that tells the user when the access ends.
     var end: String {
         scopes.isOffline
@@ -273,40 +254,23 @@ struct AskedOfPerson {
             : localized("Its access ends after eight hours at the latest.")
     }
 
-    /// A grant as a sentence.
-    static func words(_ grant: TokenScope.Grant, _ name: String) -> String {
-        var acts =
-            grant.interactions.isDisjoint(with: .reading)
-            ? [] : [localized("read", context: "permission")]
-        let writing: [(TokenScope.Interactions, String)] = [
-            (.create, localized("add", context: "permission")),
-            (.update, localized("change", context: "permission")),
-            (.delete, localized("delete", context: "permission")),
-        ]
-        acts += writing.filter { grant.interactions.contains($0.0) }.map(\.1)
-        let all = Local.list(acts)
-        let type = translatedTerm(Reading.words(grant.type))
-        var what = grant.type == "*" ? localized("any records") : localized("\(type) records")
-        if let query = grant.query, let pairs = try? QueryString.pairs(query) {
-            let filters = Local.list(pairs.map { "\($0.name) \($0.value)" })
-            what = localized("\(what) with \(filters)", context: "records, filter")
-        }
-        let sentence =
-            grant.context == "patient"
-            ? localized("\(all) \(what) of \(name)", context: "verbs, records, patient")
-            : localized("\(all) \(what) that you may see")
-        return sentence.prefix(1).uppercased() + sentence.dropFirst()
-    }
+}
 
-    /// Reads `{"answer": "allow"}`, or `deny`.
-    static func isAllowed(body: [UInt8]) throws -> Bool {
-        guard let answer = try? JSONDocument(input: body).root["answer"]?.string,
-            ["allow", "deny"].contains(answer)
+/// The body of a decision.
+struct ConsentAnswer: Codable {
+    /// `allow` or `deny`.
+    let answer: String
+    /// The keys of the `ScopeChoices` that were unticked.
+    let without: [String]?
+
+    init(body: [UInt8]) throws {
+        guard let read = try? JSONDecoder().decode(Self.self, from: Data(body)),
+            ["allow", "deny"].contains(read.answer)
         else {
             throw NodeError(
                 .badRequest, "the body has no valid answer field",
                 hint: #"send {"answer": "allow"} or {"answer": "deny"}"#)
         }
-        return answer == "allow"
+        self = read
     }
 }

@@ -25,11 +25,26 @@ extension SignInHandler {
         return Response.json(try handlers.authenticator.idTokens.keys(), isFHIR: false)
     }
 
+    /// GET /oauth/style: the console's look, for `smart_style_url`.
+    func style() throws -> Response {
+        try call.body.requireNone()
+        let style = JSONObject([
+            "color_background": "#fbfaf7", "color_text": "#1c2024", "color_error": "#a3211d",
+            "color_highlight": "#0b6e6e", "color_success": "#0b6e6e",
+            "dim_font_size": "16px", "font_family_body": "system-ui, sans-serif",
+            "font_family_heading": "Palatino, Georgia, serif",
+        ])
+        return Response.json(style.bytes, isFHIR: false)
+    }
+
     private static let smartLists = [
         ("grant_types_supported", ["authorization_code", "refresh_token", "client_credentials"]),
         ("response_types_supported", ["code"]),
         ("code_challenge_methods_supported", ["S256"]),
-        ("token_endpoint_auth_methods_supported", ["private_key_jwt", "none"]),
+        (
+            "token_endpoint_auth_methods_supported",
+            ["private_key_jwt", "client_secret_basic", "client_secret_post", "none"]
+        ),
         ("token_endpoint_auth_signing_alg_values_supported", ["ES384", "RS384"]),
         ("dpop_signing_alg_values_supported", ["ES256"]),
         ("id_token_signing_alg_values_supported", ["RS256"]),
@@ -37,7 +52,8 @@ extension SignInHandler {
         (
             "scopes_supported",
             [
-                "openid", "fhirUser", "launch", "launch/patient", "online_access",
+                "openid", "fhirUser", "launch", "launch/patient", "launch/encounter",
+                "online_access",
                 "offline_access", "patient/*.rs", "patient/*.cruds", "user/*.rs", "user/*.cruds",
                 "system/*.rs", "system/*.cruds",
             ]
@@ -49,7 +65,9 @@ extension SignInHandler {
                 "client-confidential-asymmetric", "context-ehr-patient",
                 "context-standalone-patient", "permission-patient", "permission-user",
                 "permission-online", "permission-offline", "permission-v1", "permission-v2",
-                "sso-openid-connect", "authorize-post",
+                "sso-openid-connect", "authorize-post", "client-confidential-symmetric",
+                "context-ehr-encounter", "context-standalone-encounter", "context-banner",
+                "context-style",
             ]
         ),
     ]

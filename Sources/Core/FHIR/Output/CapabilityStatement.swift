@@ -8,14 +8,17 @@ package enum CapabilityStatement {
     ///   - signIn: the base URL of the OAuth endpoints, if any.
     ///   - topics: the subscription topics.
     ///   - profiles: the canonicals of the supported profiles, by type.
+    ///   - instantiates: the canonicals of the guides' statements that the server follows.
     package static func json(
         baseURL: String, softwareVersion: String, dateMs: Int64, routes: RESTRoutes,
         search: SearchCapabilities = SearchCapabilities(), formats: [String] = ["json"],
-        signIn: String? = nil, topics: [String] = [], profiles: [String: [String]] = [:]
+        signIn: String? = nil, topics: [String] = [], profiles: [String: [String]] = [:],
+        instantiates: [String] = []
     ) -> [UInt8] {
         document(
             baseURL, softwareVersion, dateMs, formats, patches: routes.has("PATCH *", on: "*"),
-            rest: rest(routes, search, signIn: signIn, topics, profiles))
+            rest: rest(routes, search, signIn: signIn, topics, profiles), instantiates: instantiates
+        )
     }
 
     /// The CapabilityStatement of a directory at `baseURL` that only reads and searches `types`.
@@ -38,13 +41,13 @@ package enum CapabilityStatement {
 
     private static func document(
         _ baseURL: String, _ softwareVersion: String, _ dateMs: Int64, _ formats: [String],
-        patches: Bool, rest: JSONObject
+        patches: Bool, rest: JSONObject, instantiates: [String] = []
     ) -> [UInt8] {
         let mediaTypes = formats.map { "application/fhir+" + $0 }
         let patchFormats = [JSONPatch.mediaType, JSONMergePatch.mediaType] + mediaTypes
         return JSONObject([
             "resourceType": "CapabilityStatement", "status": "active",
-            "date": Instant.format(dateMs), "kind": "instance",
+            "date": Instant.format(dateMs), "kind": "instance", "instantiates": instantiates,
             "software": JSONObject(["name": "Cairn", "version": softwareVersion]),
             "implementation": JSONObject([
                 "description": "A node of a verifiable shared health record", "url": baseURL,
@@ -111,6 +114,11 @@ package enum CapabilityStatement {
         "A body that is not a Binary resource is stored as a file, as it is; in a Bundle it comes "
         + "without its data, tagged SUBSETTED. If-None-Exist applies only to a Binary in FHIR JSON."
 
+    private static let subscriptionParameters: KeyValuePairs<String, String> = [
+        "criteria": "string", "payload": "token", "status": "token", "topic": "uri",
+        "type": "token", "url": "uri",
+    ]
+
     /// The Subscription resource with its topics, as the R5 Backport guide specifies.
     private static func subscription(_ routes: RESTRoutes, _ topics: [String]) -> JSONObject {
         let type = "Subscription"
@@ -125,6 +133,9 @@ package enum CapabilityStatement {
                 + "stored as records, with $status and $events. Each person sees their own.",
             "interaction": codes(routes.interactions(on: type)),
         ])
+        resource.add(
+            "searchParam",
+            subscriptionParameters.map { JSONObject(["name": $0.key, "type": $0.value]) })
         resource.add(contentsOf: conditions(of: type, routes))
         return resource.adding(["operation": operations(routes, on: type)])
     }

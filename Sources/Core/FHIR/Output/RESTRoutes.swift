@@ -74,6 +74,7 @@ package struct RESTRoutes: Sendable {
         case (_, "extract"): return guides + "sdc/OperationDefinition/QuestionnaireResponse-extract"
         case (_, "export"):
             return guides + "bulkdata/OperationDefinition/\(owner.lowercased())-export"
+        case (_, "docref"): return "http://hl7.org/fhir/us/core/OperationDefinition/docref"
         case (_, "summary"): return guides + "ips/OperationDefinition/summary"
         case ("Subscription", _):
             return guides + "subscriptions-backport/OperationDefinition/backport-subscription-"

@@ -68,6 +68,9 @@ extension CriterionReader {
         case (_, .ne), (.token, .ni):
             let opposite = try clause(
                 parameter, of: type, comparison == .ne ? .eq : .in, value, name: name)
+            if comparison == .ne, case .token(let entry, let matches, false) = opposite {
+                return .otherToken(parameter: entry, than: matches)
+            }
             return .all([try plain("missing", "false"), opposite.negated])
         case (_, .eq), (.reference, .re): return try plain(nil, term)
         case (.token, .in): return try plain("in", term)

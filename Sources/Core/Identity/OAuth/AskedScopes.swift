@@ -3,7 +3,7 @@
 /// Unknown scopes are not granted, and the response lists the granted ones.
 package struct AskedScopes: Hashable, Sendable {
     /// The most scopes per token, since each access decision checks all of them.
-    package static let grantsMax = 64
+    package static let grantsMax = 128
 
     /// On whose behalf the scopes are requested.
     package enum Context: Hashable, Sendable {
@@ -51,7 +51,7 @@ package struct AskedScopes: Hashable, Sendable {
             return add(grant, of: ["system"])
         }
         switch word {
-        case "launch", "launch/patient": return patient != nil
+        case "launch", "launch/patient", "launch/encounter": return patient != nil
         case "openid": return true
         case "fhirUser":
             isProfiled = isIdentified && profile != nil
@@ -113,6 +113,11 @@ extension TokenScope.Interactions {
     private static let letters: [(letter: Character, interaction: Self)] = [
         ("c", .create), ("r", .read), ("u", .update), ("d", .delete), ("s", .search),
     ]
+
+    /// As a scope of version 2 writes them.
+    package var text: String {
+        String(Self.letters.filter { contains($0.interaction) }.map(\.letter))
+    }
 
     /// Reads letters of `cruds`: at least one, each once, in this order.
     fileprivate init?(letters text: Substring) {

@@ -18,6 +18,8 @@ package struct ApplicationGrant: Hashable, Sendable {
     package let isOffline: Bool
     /// The thumbprint of the DPoP key that its tokens are bound to; `nil` for bearer tokens.
     package var key: Digest?
+    /// The FHIR id of the launch's Encounter.
+    package let encounter: String?
     /// When the access token ends, in ms since 1970.
     package internal(set) var endsMs: UInt64 = 0
 
@@ -37,7 +39,7 @@ package struct ApplicationGrant: Hashable, Sendable {
     package init(
         person: Identifier, scope: TokenScope, words: [String], introduction: Introduction? = nil,
         admittedBy: Digest? = nil, key: Digest? = nil, registration: String? = nil,
-        isOffline: Bool = false
+        isOffline: Bool = false, encounter: String? = nil
     ) {
         self.person = person
         self.scope = scope
@@ -47,6 +49,7 @@ package struct ApplicationGrant: Hashable, Sendable {
         self.key = key
         self.registration = registration
         self.isOffline = isOffline
+        self.encounter = encounter
     }
 }
 

@@ -1,3 +1,4 @@
+import LedgerCore
 import FoundationEssentials
 
 /// An application that may ask for tokens.
@@ -17,6 +18,8 @@ package struct OAuthClient: Codable, Hashable, Sendable {
     package let keysURL: String?
     /// A random id, so that grants to an earlier client with the same `id` do not apply.
     package let registration: String?
+    /// The SHA-256 of its secret, which is random and so needs no slow hash.
+    package var secretDigest: String?
 
     package init(
         id: String, name: String, redirects: [String], launch: String?, person: String?,
@@ -33,7 +36,20 @@ package struct OAuthClient: Codable, Hashable, Sendable {
     }
 
     /// Whether the client authenticates; a public client is identified only by its redirect URIs.
-    package var isConfidential: Bool { !keys.isEmpty || keysURL != nil }
+    package var isConfidential: Bool { !keys.isEmpty || keysURL != nil || secretDigest != nil }
+
+    /// Replaces the client's secret, and returns the new one.
+    package mutating func makeSecret() -> String {
+        var random = SystemRandomNumberGenerator()
+        let secret = "\(Identifier(using: &random))\(Identifier(using: &random))"
+        secretDigest = "\(Digest.sha256(Array(secret.utf8)))"
+        return secret
+    }
+
+    /// Compares digests, so the time reveals nothing of the secret.
+    package func has(secret: String) -> Bool {
+        secretDigest == "\(Digest.sha256(Array(secret.utf8)))"
+    }
 
     /// Whether a redirect URI is registered. Loopback URIs match with any port (RFC 8252 section
     /// 7.3).

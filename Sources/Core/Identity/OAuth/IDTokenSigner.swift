@@ -6,8 +6,7 @@ import Synchronization
 
 /// Signs ID tokens (OpenID Connect Core 1.0) with RS256, as SMART App Launch requires.
 ///
-/// The key is generated on first use and not stored, because a client verifies an ID token only on
-/// receipt.
+/// The key is generated on first use, and stored, because clients cache it.
 package final class IDTokenSigner: Sendable {
     private struct Key {
         let signing: _RSA.Signing.PrivateKey
@@ -16,8 +15,8 @@ package final class IDTokenSigner: Sendable {
         let exponent: String
         let id: String
 
-        init() throws {
-            signing = try _RSA.Signing.PrivateKey(keySize: .bits2048)
+        init(der: [UInt8]?) throws {
+            signing = try der.map { try .init(derRepresentation: $0) } ?? .init(keySize: .bits2048)
             let numbers = try signing.publicKey.getKeyPrimitives()
             modulus = Base64.encodeURL([UInt8](numbers.modulus))
             exponent = Base64.encodeURL([UInt8](numbers.publicExponent))
@@ -26,13 +25,19 @@ package final class IDTokenSigner: Sendable {
     }
     private let made = Mutex<Key?>(nil)
 
-    /// Has no key yet.
-    package init() {}
+    private let store: (any GrantStore)?
+
+    /// - Parameter store: holds the key and nothing else; without one, a restart changes the key.
+    package init(store: (any GrantStore)? = nil) { self.store = store }
 
     private func key() throws -> Key {
         try made.withLock { made in
             if let made { return made }
-            let key = try Key()
+            let stored = try store?.all().values.first
+            let key = try Key(der: stored)
+            if stored == nil, let name = Identifier([UInt8](repeating: 0, count: Identifier.size)) {
+                try store?.keep([UInt8](key.signing.derRepresentation), as: name)
+            }
             made = key
             return key
         }

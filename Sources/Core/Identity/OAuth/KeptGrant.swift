@@ -30,7 +30,7 @@ struct KeptGrant: Codable {
     private let person: String
     private let client: String
     private let registration: String?
-    private let patient: String?
+    private let patient, encounter: String?
     private let grants: [TokenScope.Grant]
     private let words: [String]
     private let isIntroduced: Bool
@@ -48,6 +48,7 @@ struct KeptGrant: Codable {
         client = grant.scope.client
         registration = grant.registration
         patient = grant.scope.patient
+        encounter = grant.encounter
         grants = grant.scope.grants
         words = grant.words
         isIntroduced = grant.introduction != nil
@@ -81,7 +82,8 @@ struct KeptGrant: Codable {
                 introduction: isIntroduced
                     ? ApplicationGrant.Introduction(nonce: nil, profile: profile) : nil,
                 admittedBy: admittedBy.flatMap { Digest(hex: $0) },
-                key: key.flatMap { Digest(hex: $0) }, registration: registration, isOffline: true),
+                key: key.flatMap { Digest(hex: $0) }, registration: registration, isOffline: true,
+                encounter: encounter),
             code: nil, isRefreshable: true, accessMs: AuthorizationServer.accessLifetimeMs,
             sinceMs: sinceMs, hardEndMs: endsMs, access: access.flatMap { Digest(hex: $0) },
             refresh: refresh.flatMap { Digest(hex: $0) })

@@ -124,7 +124,7 @@ struct ClauseSeek {
                 groups.sorted { $0.key < $1.key }.map { Condition(targets: $0.value) }
                 + targets.filter(\.isPrefix).map { Condition("target", prefix: $0.id) }
             self.init("refs", type, parameter, conditions)
-        case .exists, .text, .group: return nil
+        case .exists, .text, .group, .otherToken: return nil
         }
     }
 

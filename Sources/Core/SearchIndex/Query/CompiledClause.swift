@@ -20,6 +20,7 @@ enum CompiledClause {
     enum Test {
         case exists
         case token([Token])
+        case otherToken([Token])
         case string([Text])
         case date([DateMatch])
         case reference([Target])
@@ -66,6 +67,8 @@ enum CompiledClause {
         case .token(let code, let matches, let negated):
             let found = try entry(code, .token(matches.compactMap { try Token($0, names, db) }))
             self = negated ? found.negated : found
+        case .otherToken(let code, let matches):
+            self = try entry(code, .otherToken(matches.compactMap { try Token($0, names, db) }))
         case .string(let code, let matches): self = try entry(code, .string(matches.map(Text.init)))
         case .date(let code, let matches): self = try entry(code, .date(matches))
         case .reference(let code, let matches):
@@ -136,7 +139,7 @@ extension CompiledClause.Test {
         case .date(let dates): dates.isEmpty
         case .reference(let targets): targets.isEmpty
         case .text(let texts): texts.isEmpty
-        case .exists, .group: false
+        case .exists, .group, .otherToken: false
         }
     }
 
@@ -148,6 +151,7 @@ extension CompiledClause.Test {
         }
         return switch (self, value) {
         case (.exists, _): true
+        case (.otherToken(let tokens), .token): try !Self.token(tokens).passes(value)
         case (.token(let tokens), .token(let system, let code)):
             tokens.contains { token in
                 (token.system ?? system) == system

@@ -12,6 +12,11 @@ extension IndexClause {
         return switch self {
         case .token(let parameter, let matches, let negated):
             any(parameter) { value in matches.contains { $0.matches(value) } } != negated
+        case .otherToken(let parameter, let matches):
+            any(parameter) { value in
+                guard case .token = value else { return false }
+                return !matches.contains { $0.matches(value) }
+            }
         case .string(let parameter, let matches):
             any(parameter) { value in
                 guard case .string(let text) = value else { return false }

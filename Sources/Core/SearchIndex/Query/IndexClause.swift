@@ -5,6 +5,8 @@ package import LedgerCore
 package enum IndexClause: Sendable, Hashable {
     /// Negated: no entry of the resource matches any alternative.
     case token(parameter: String, anyOf: [TokenMatch], negated: Bool = false)
+    /// Some token of the resource matches none of these.
+    case otherToken(parameter: String, than: [TokenMatch])
     case string(parameter: String, anyOf: [StringMatch])
     case date(parameter: String, anyOf: [DateMatch])
     case reference(parameter: String, anyOf: [ReferenceMatch])
@@ -39,7 +41,7 @@ package enum IndexClause: Sendable, Hashable {
     /// How many values it compares with.
     var values: Int {
         switch self {
-        case .token(_, let matches, _): matches.count
+        case .token(_, let matches, _), .otherToken(_, let matches): matches.count
         case .string(_, let matches): matches.count
         case .date(_, let matches), .lastUpdated(let matches): matches.count
         case .reference(_, let matches): matches.count

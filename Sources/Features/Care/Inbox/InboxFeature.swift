@@ -37,11 +37,12 @@ package enum InboxFeature: NodeFeature {
 
 extension InboxFeature: StoreOwner, BackupParticipant {
     package static let stores = [
-        Subscriptions.declaration, BreakGlassMailQueue.declaration, PeoplePlace.declaration,
+        SubscriptionFiles.own, SubscriptionFiles.shared, BreakGlassMailQueue.declaration,
+        PeoplePlace.declaration,
     ]
     /// The files of earlier releases, until they are migrated.
     package static let backupFolders = [
-        BackupFolder(Subscriptions.declaration.path, precedesChain: true, filesMayVanish: true) {
+        BackupFolder(SubscriptionFiles.own.path, precedesChain: true, filesMayVanish: true) {
             [PeoplePlace.formerFileName, BreakGlassMailQueue.formerFileName].contains($0)
         }
     ]

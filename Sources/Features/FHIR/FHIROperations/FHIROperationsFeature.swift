@@ -1,6 +1,6 @@
 package import CairnKit
 
-/// FHIR operations on records: `$everything`, `$summary`, `$lastn` and `$document`.
+/// FHIR operations on records: `$everything`, `$summary`, `$lastn`, `$docref` and `$document`.
 package enum FHIROperationsFeature: EndpointProvider {
     package static let extensionPoints: [Any.Type] = [(any EndpointProvider.Type).self]
 
@@ -17,6 +17,10 @@ package enum FHIROperationsFeature: EndpointProvider {
             "/fhir/Observation/$lastn", name: "lastObservations",
             summary: "A subject's most recent observations of each code."
         ) { try await OperationHandler(RouteContext($0, $1)).lastObservations($2) },
+        Endpoint.fhirOperation(
+            "/fhir/DocumentReference/$docref", name: "documentReferences",
+            summary: "A patient's documents, as US Core defines it."
+        ) { try await OperationHandler(RouteContext($0, $1)).documentReferences($2) },
         Endpoint.fhirOperation(
             "/fhir/Composition/{id}/$document", name: "compositionDocument",
             summary: "A Composition with the resources that it refers to, as a document."

@@ -165,6 +165,10 @@ struct BundlePlan {
         guard let claim = step.target.held.first, step.target.satisfiedBy == nil else { return }
         var found = try resolver.entries(meeting: claim.criteria, of: step.target.type)
         guard step.target.conditional || found.isEmpty else { throw overlap(step.entry) }
+        // Creates come before updates, so only an update of this very resource takes its place.
+        found = try found.filter { [step] in
+            try $0.isCreate || resolver.finds($0.target, step.entry, as: step.target)
+        }
         if found.count(where: { !$0.isReplaced }) == 1 { found.removeAll(where: \.isReplaced) }
         guard found.count < 2 else { throw NodeError.severalMatches(step.target.type) }
         step.target.satisfiedBy = found.first.map { row(of: $0.target) }

@@ -15,6 +15,8 @@ final class PendingResources {
         let entries: [SearchEntry]?
         /// Whether it is a Patient replaced by another.
         let isReplaced: Bool
+        /// Whether its entry is a POST.
+        let isCreate: Bool
     }
 
     /// The changes to resources of one type.
@@ -141,7 +143,8 @@ final class PendingResources {
             let resource = try sent.map { try resolve(entry, $0) }
             let change = Change(
                 target: target, entries: resource.map { entries(of: $0, target) },
-                isReplaced: resource.map { !ReplacedMark.entries(of: $0).isEmpty } ?? false)
+                isReplaced: resource.map { !ReplacedMark.entries(of: $0).isEmpty } ?? false,
+                isCreate: entry.request?.method == .post)
             changed[type, default: Changes()].add(change)
         }
         return changed[type] ?? Changes()

@@ -197,6 +197,17 @@ final class ReferenceResolver {
         return try pending.found(by: search, resolved)
     }
 
+    /// Whether a conditional update would find what an entry creates.
+    func finds(_ update: Planner.Target, _ entry: BundleEntry, as target: Planner.Target) throws
+        -> Bool
+    {
+        guard update.previous == 0, let claim = update.held.first, let resource = entry.resource
+        else { return false }
+        let search = try index.writeCondition(
+            type: update.type, QueryString.pairs(claim.criteria), base: nil)
+        return try pending.matches(resolved(entry, resource), as: target, search)
+    }
+
     /// A resource with its references to the entries so far resolved.
     private func resolved(_ entry: BundleEntry, _ resource: JSONView) throws -> JSONView {
         guard resource["resourceType"]?.isString("Bundle") == false else { return resource }

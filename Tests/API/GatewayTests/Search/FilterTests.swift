@@ -17,7 +17,7 @@ import Testing
                 {"resourceType":"Patient","id":"c","birthDate":"1957"}
 
                 {"resourceType":"Observation","id":"x","status":"final",
-                "code":{"coding":[{"system":"http://loinc.org","code":"1-1"}]},
+                "code":{"coding":[{"system":"http://loinc.org","code":"1-1"},{"code":"k"}]},
                 "subject":{"reference":"Patient/a"},"effectivePeriod":{"start":"2020","end":"2022"},
                 "valueQuantity":{"value":105,"system":"http://unitsofmeasure.org","code":"kg"}}
 
@@ -38,6 +38,7 @@ import Testing
         try await loaded().expectResults([
             "Patient?_filter=family eq ost": "a", "Patient?_filter=family ne ost": "b",
             "Patient?_filter=name ne ost": "a b",
+            "Observation?_filter=code ne loinc|1-1": "x y", "Observation?_filter=code ne leaf": "x",
             "Patient?_filter=given sw ANN": "a b", "Patient?_filter=given ew nn": "a",
             "Patient?_filter=name co ter": "b", #"Patient?_filter=family eq "oster, (jr)""#: "b",
             "Patient?_filter=given gt ann": "b", "Patient?_filter=given le ann": "a",

@@ -37,7 +37,7 @@ extension SubscriptionTests {
         var test = try await TestNode(folder.path)
         let ids = try (0..<2).map { _ in try Self.subscribeByMail(test.caller, to: nil, test) }
         try await test.stop()
-        let path = "\(test.directory.notices)/\(ids[0])"
+        let path = "\(test.directory.path)/subscriptions/\(ids[0])"
         let good = try FileSystem.read(path, limitBytes: 1_000)
         try FileSystem.write(good.dropLast() + [~good[good.count - 1]], to: path, mode: 0o600)
         let report = try await DataVerifier(test.directory, features: StandardFeatures.all).run()
@@ -48,7 +48,8 @@ extension SubscriptionTests {
         let error = #expect(throws: NodeError.self) {
             try subscriptions.one("\(ids[0])", of: person)
         }
-        #expect(error?.code == .damaged && error?.message.contains("notices/\(ids[0])") == true)
+        #expect(
+            error?.code == .damaged && error?.message.contains("subscriptions/\(ids[0])") == true)
         #expect(test.node.services[FeatureStores.self].healthWarnings.count == 1)
         #expect(try subscriptions.one("\(ids[1])", of: person).problem == nil)
         // It may be about the erased patient.
@@ -106,7 +107,8 @@ extension SubscriptionTests {
         }
         try await test.stop()
         let left = try FileSystem.names(in: directory.notices)
-        #expect(left.contains("\(id)") && left.allSatisfy { Identifier(hex: $0) != nil })
+        #expect(try FileSystem.names(in: directory.path + "/subscriptions") == ["\(id)"])
+        #expect(!left.contains("\(id)") && left.allSatisfy { Identifier(hex: $0) != nil })
     }
 
     /// A backup that is away during the erasure gets no receipt; the new keys alone tell of it.
@@ -145,7 +147,9 @@ extension SubscriptionTests {
         _ = try Restore(from: old, keys: keys, to: directory).run(passphrase: "long")
         test = try await TestNode(directory.path)
         #expect(test.node.subscriptions.ids == others.sorted())
-        #expect(try FileSystem.names(in: directory.notices) == others.map { "\($0)" }.sorted())
+        #expect(
+            try FileSystem.names(in: directory.path + "/subscriptions")
+                == others.map { "\($0)" }.sorted())
         try await test.stop()
     }
 }

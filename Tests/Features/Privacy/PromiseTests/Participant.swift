@@ -135,7 +135,10 @@ struct Participant: Sendable {
         .init(SurveysFeature.self, stores: ["surveys"]) { try await $0.getSurveyToken() },
         .init(BreakGlassFeature.self) { try await $0.breakGlass() },
         .init(ReleasesFeature.self) { try await $0.askForRelease() },
-        .init(InboxFeature.self, stores: ["notices", "notice-mail", "notice-progress"]) {
+        .init(
+            InboxFeature.self,
+            stores: ["notices", "subscriptions", "notice-mail", "notice-progress"]
+        ) {
             try await $0.subscribe()
         },
 
@@ -187,6 +190,7 @@ struct Participant: Sendable {
                 "/fhir/Patient/\($0.ada)/$everything?_count=500",
                 "/fhir/Patient/\($0.ada)/$summary",
                 "/fhir/Observation/$lastn?patient=\($0.ada)&category=laboratory",
+                "/fhir/DocumentReference/$docref?patient=\($0.ada)",
             ]
         },
         .init(ConsoleEndpoints.self, idleRoutes: ["/", "/assets/{name}"]) {

@@ -307,6 +307,7 @@ extension Story {
             draft, about: try hospital.node.subject(ofPatient: ada),
             by: AccessRequest(try doctor.caller, purpose: .treat, workstation: ""))
         let id = try #require(try await doctor.find("Subscription").first?.at("id"))
+        paths.append("/fhir/Subscription/$status")
         paths += ["", "/$status", "/$events"].map { "/fhir/Subscription/\(id)\($0)" }
         paths.append("/api/v1/inbox/events?seconds=0")
         // Paused, so that its matches wait in the store through every step.

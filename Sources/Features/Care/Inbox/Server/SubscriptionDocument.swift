@@ -318,7 +318,7 @@ extension SubscriptionDocument {
         return bundle.finish()
     }
 
-    private static func parameters(
+    static func parameters(
         _ kind: Message, _ known: Subscriptions.Known, _ events: [Event], isEmpty: Bool
     ) -> [UInt8] {
         let subscription = JSONObject.reference("Subscription/\(Hex.encode(known.kept.id))")

@@ -52,16 +52,20 @@ struct SubscriptionOptions: Codable, Equatable, Sendable {
 struct StoredSubscription {
     var kept: WireSubscription
     var options = SubscriptionOptions()
+    /// The node that wrote it, if replicas get it.
+    var node: Identifier?
 
     private struct Envelope: Codable {
         let wire: Data
         let options: SubscriptionOptions
+        var node: Identifier?
     }
 
     func encoded() throws -> [UInt8] {
         let wire = Wire.encode(kept)
-        guard options != SubscriptionOptions() else { return wire }
-        return Array(try JSONEncoder().encode(Envelope(wire: Data(wire), options: options)))
+        guard options != SubscriptionOptions() || node != nil else { return wire }
+        return Array(
+            try JSONEncoder().encode(Envelope(wire: Data(wire), options: options, node: node)))
     }
 
     static func decode(_ bytes: [UInt8]) throws -> StoredSubscription {
@@ -73,6 +77,6 @@ struct StoredSubscription {
         let kept = try Wire.decode(
             WireSubscription.self, from: [UInt8](envelope.wire), what: "subscription",
             limitBytes: StoreFolder.valueBytesMax)
-        return StoredSubscription(kept: kept, options: envelope.options)
+        return StoredSubscription(kept: kept, options: envelope.options, node: envelope.node)
     }
 }

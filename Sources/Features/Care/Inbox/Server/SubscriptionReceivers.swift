@@ -53,7 +53,10 @@ final class SubscriptionReceivers: ReceiverSource, BackgroundWorker {
 
     func receivers() throws -> [Receiver] {
         try subscriptions.load()
-        return try entries.map(subscriptions.receiver)
+        let others = try subscriptions.store.elsewhere().map {
+            Subscriptions.Entry(kept: $0.kept, savedHeight: 0, options: $0.options)
+        }
+        return try (entries + others).map(subscriptions.receiver)
             + (transport.withLock { $0?.mail == nil } ? [] : [.mailServer])
     }
 

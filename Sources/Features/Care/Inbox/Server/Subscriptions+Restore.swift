@@ -10,7 +10,7 @@ extension Subscriptions {
 
     /// Has the subscriptions of this folder begin again at the next start.
     static func noteRestore(_ folder: String) throws {
-        guard FileSystem.exists(folder) else { return }
+        if !FileSystem.exists(folder) { try FileSystem.makeDirectory(folder, mode: 0o700) }
         try FileSystem.write([], to: restored(folder), mode: 0o600)
     }
 

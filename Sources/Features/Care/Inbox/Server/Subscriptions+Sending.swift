@@ -31,6 +31,9 @@ extension Subscriptions {
                     return false
                 }
             }
+            group.addTask { [self] in
+                if await store.role?.waitUntilPrimary() == true { work.step() }
+            }
             var people = PeopleProgress()
             while !Task.isCancelled {
                 let seen = work.height

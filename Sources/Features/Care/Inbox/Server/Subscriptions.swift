@@ -9,7 +9,7 @@ package import CairnKit
 ///   out. The built-in topics say only that there is something; a search's matches are audited.
 package final class Subscriptions: Sendable {
     let access: AccessControl
-    private let store: FeatureStore<StoredSubscription>
+    let store: SubscriptionFiles
     let peoplePlace: PeoplePlace
     let retries: RetryQueue<String>
     let breakGlassMail: BreakGlassMailQueue
@@ -51,12 +51,13 @@ package final class Subscriptions: Sendable {
     private let unread: Mutex<Set<Identifier>>
     /// Whether all stored state is in memory.
     private let isLoaded = Mutex(false)
+    /// Whether the primary's files were listed.
+    private let leads: Mutex<Bool>
     /// Moves when an idle sender has something to do.
     let work = HeadSignal(height: 0)
     /// Whether every block must wake the sender.
     let followsBlocks = Atomic(false)
 
-    static let declaration = StoreDeclaration("notices", .perNode)
     /// Of all people, at some kilobytes each.
     private static let allMax = 4_096
     /// Of one person.
@@ -67,15 +68,16 @@ package final class Subscriptions: Sendable {
     /// Reads what there is. Damage does not stop the node: whatever needs `load` reports it.
     init(_ context: NodeContext) async throws {
         access = context.access
-        store = try FeatureStore(Self.declaration, context) {
-            try $0.encoded()
-        } decode: {
-            try StoredSubscription.decode($0)
-        }
-        unread = Mutex(Set(try store.names()))
+        store = try SubscriptionFiles(context)
+        leads = Mutex(store.isPrimary)
+        unread = Mutex(try store.names())
         (peoplePlace, breakGlassMail) = (try PeoplePlace(context), try BreakGlassMailQueue(context))
         retries = RetryQueue("notifications", context.services)
         await retries.attempt("load", load)
+        try resumeAfterRestore()
+    }
+
+    private func resumeAfterRestore() throws {
         let marker = Subscriptions.restored(access.directory.notices)
         guard FileSystem.exists(marker) else { return }
         let isPartial = try hasLostRecords()
@@ -84,13 +86,26 @@ package final class Subscriptions: Sendable {
             try change(id, saves: true) { $0.kept.beginAgain() }
         }
         if isPartial { try removeFromSearches(nil) }
-        try FileSystem.remove(marker)
+        if leads.withLock({ $0 }) { try FileSystem.remove(marker) }
     }
 
     /// Reads what is stored and not yet in memory, such as a file that was repaired.
     ///
     /// - Throws: `NodeError.damaged`, after it has read all the rest.
     func load() throws {
+        let hasTakenOver = try leads.withLock { leads in
+            guard !leads, store.isPrimary else { return false }
+            let names = try store.names().subtracting(ids)
+            unread.withLock { $0.formUnion(names) }
+            isLoaded.withLock { $0 = false }
+            leads = true
+            return true
+        }
+        try loadUnread()
+        if hasTakenOver { try resumeAfterRestore() }
+    }
+
+    private func loadUnread() throws {
         try isLoaded.withLock { isLoaded in
             guard !isLoaded else { return }
             var results = unread.withLock { $0 }.map { id in Result { try load(id) } }
@@ -105,7 +120,7 @@ package final class Subscriptions: Sendable {
     private func load(_ id: Identifier) throws {
         try unread.withLock { unread in
             guard unread.contains(id) else { return }
-            if let stored = try store.read(id) {
+            if let stored = try store.take(id) {
                 let entry = Entry(
                     kept: stored.kept, savedHeight: stored.kept.height, options: stored.options)
                 entries.withLock { $0[id] = entry }
@@ -265,6 +280,7 @@ package final class Subscriptions: Sendable {
     ///
     /// - Throws: `NodeError.notFound`, also for another person's.
     package func one(_ id: String, of person: Identifier) throws -> Known {
+        if !leads.withLock({ $0 }) { try load() }
         if let id = Identifier(hex: id) { try load(id) }
         guard let id = Identifier(hex: id), let entry = entries.withLock({ $0[id] }),
             Identifier(entry.kept.person) == person

@@ -57,3 +57,26 @@ struct CarePeriod {
             && resource.has(type == "Goal" ? "lifecycleStatus" : "status", in: Self.openStatuses)
     }
 }
+
+extension CarePeriod {
+    /// From the parameters `start` and `end`.
+    init(_ input: OperationInput) throws {
+        self.init(
+            fromMs: try input.time("start")?.lowMs ?? .min,
+            toMs: try input.time("end")?.highMs ?? .max)
+        guard fromMs <= toMs else {
+            throw OperationInput.malformed("start", expected: "no later than end")
+        }
+    }
+}
+
+extension OperationInput {
+    func time(_ name: String) throws -> (lowMs: Int64, highMs: Int64)? {
+        guard let text = try text(name) else { return nil }
+        // The plus of a time zone arrives as a blank where a client did not encode it.
+        guard let range = FHIRTime.range(String(text.map { $0 == " " ? "+" : $0 })) else {
+            throw OperationInput.malformed(name, expected: "a FHIR date or instant")
+        }
+        return range
+    }
+}

@@ -47,14 +47,6 @@ struct Everything {
     init(_ input: OperationInput, _ context: RouteContext) throws {
         reader = try context.reader
         try input.allow(["start", "end", "_since", "_count", "_cursor"], repeated: ["_type"])
-        func time(_ name: String) throws -> (lowMs: Int64, highMs: Int64)? {
-            guard let text = try input.text(name) else { return nil }
-            // The plus of a time zone arrives as a blank where a client did not encode it.
-            guard let range = FHIRTime.range(String(text.map { $0 == " " ? "+" : $0 })) else {
-                throw OperationInput.malformed(name, expected: "a FHIR date or instant")
-            }
-            return range
-        }
         let call = context.call
         (patientID, fhirBase, serverBase) = (try call.resourceID(0), call.fhirBase, call.serverBase)
         links = try SearchLinks(base: "\(fhirBase)/Patient/\(patientID)/$everything", input)
@@ -63,13 +55,10 @@ struct Everything {
         if let unknown = named.first(where: { !definitions.isResourceType($0) }) {
             throw NodeError(.badRequest, definitions.unknownTypeMessage(unknown))
         }
+        for type in named { try reader.requireScope(.reading, type) }
         types = Set(named.isEmpty ? definitions.resourceTypes : named)
-        sinceMs = try time("_since")?.lowMs ?? .min
-        period = CarePeriod(
-            fromMs: try time("start")?.lowMs ?? .min, toMs: try time("end")?.highMs ?? .max)
-        guard period.fromMs <= period.toMs else {
-            throw OperationInput.malformed("start", expected: "no later than end")
-        }
+        sinceMs = try input.time("_since")?.lowMs ?? .min
+        period = try CarePeriod(input)
         count = min(try input.integer("_count", atLeast: 1) ?? .max, SearchQuery.countMax)
         cursor = try input.text("_cursor") ?? ""
         guard cursor.isEmpty || Part(rawValue: String(cursor.prefix { $0 != "-" })) != nil else {
@@ -106,7 +95,8 @@ struct Everything {
             base: fhirBase,
             total: cursor.isEmpty && !page.hasMore ? page.set.records.count : nil, own: links.own,
             next: page.hasMore ? links.next(page.last) : nil,
-            missing: try await reader.missing.members(asking: patient.row.record), reader)
+            missing: try await reader.missing.members(asking: patient.row.record), types: types,
+            reader)
     }
 
     private func isDue(_ row: VersionRow, _ part: Part) -> Bool {

@@ -38,6 +38,7 @@ struct Record {
         _ references: Set<String>, except known: Set<String>, base: ServerBase?,
         _ reader: RecordReader, where isWanted: (FoundRecord) throws -> Bool
     ) async throws -> [FoundRecord] {
+        try await reader.findSupporting()
         var reached: [FoundRecord] = []
         var seen = known
         var pending = references.subtracting(seen)
@@ -96,7 +97,7 @@ struct RecordSet {
     /// The records as a searchset Bundle.
     func searchset(
         base: String, total: Int?, own: String, next: String? = nil, missing: [MissingMember],
-        _ reader: RecordReader
+        types: Set<String>, _ reader: RecordReader
     ) async throws -> [UInt8] {
         try await reserve(reader)
         var writer = BundleWriter(
@@ -111,7 +112,7 @@ struct RecordSet {
                     fullUrl: "\(base)/\(record.row.reference)", resource: record.json,
                     searchMode: .match))
         }
-        let issues = reader.omissions(missing)
+        let issues = reader.omissions(missing) + reader.scopeWarnings(types)
         if !issues.isEmpty {
             writer.append(
                 BundleWriter.Entry(resource: OperationOutcome.json(issues), searchMode: .outcome))

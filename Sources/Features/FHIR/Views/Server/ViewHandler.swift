@@ -14,7 +14,11 @@ struct ViewHandler: RouteHandler {
             var headers = HTTPFields()
             if request.resources.isEmpty {
                 try await run.addRecords(reader)
-                if reader.withheldCopies != nil, let name = HTTPField.Name("Warning") {
+                if !reader.scopeWarnings([request.view.resourceType]).isEmpty,
+                    let name = HTTPField.Name("Warning")
+                {
+                    headers[name] = #"199 - "records outside the token's scopes are withheld""#
+                } else if reader.withheldCopies != nil, let name = HTTPField.Name("Warning") {
                     headers[name] = #"199 - "some copies of other members' records are omitted""#
                 }
             } else {
@@ -61,6 +65,7 @@ private struct ViewRun {
 
     private func records(_ reader: RecordReader) async throws -> [FoundRecord] {
         let type = request.view.resourceType
+        try reader.requireScope(.search, type)
         guard !request.patients.isEmpty else {
             let search = try reader.records.index.parsing {
                 try SearchQuery(type: type, parameters: [], known: $0)

@@ -1,7 +1,8 @@
 package import CairnKit
 
 extension InboxFeature: EndpointProvider {
-    package static let endpoints = inbox + subscriptions + statusOperations + eventOperations
+    package static let endpoints =
+        inbox + subscriptions + statusOperations + statusLists + eventOperations
 
     private static let everybody = Permissions.Rule.roles(Set(Role.allCases))
     private static let fhir = "application/fhir+json"
@@ -80,6 +81,15 @@ extension InboxFeature: EndpointProvider {
             name: isPost ? "subscriptionStatusByPost" : "subscriptionStatus", permission: everybody,
             documentation: operation("The subscription's delivery status and event count.", isPost)
         ) { try await SubscriptionHandler($0).status() }
+    }
+
+    private static let statusLists = [false, true].map { isPost in
+        Endpoint(
+            isPost ? .post : .get, "/fhir/Subscription/$status",
+            name: isPost ? "subscriptionStatusesByPost" : "subscriptionStatuses",
+            permission: everybody,
+            documentation: operation("The delivery status of the caller's subscriptions.", isPost)
+        ) { try await SubscriptionHandler($0).statuses() }
     }
 
     private static let eventOperations = [false, true].map { isPost in

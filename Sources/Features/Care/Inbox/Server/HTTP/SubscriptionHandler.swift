@@ -11,16 +11,58 @@ struct SubscriptionHandler: RouteHandler {
     }
 
     func list() async throws -> Response {
-        try await input().requireOnly([])
-        try node.subscriptions.load()
-        let all = try node.subscriptions.all(of: caller.person)
+        let parameters = try await input()
+        try parameters.requireOnly(["_id", "criteria", "payload", "status", "topic", "type", "url"])
+        let all = try matching(parameters.rest)
         var bundle = BundleWriter(
-            .searchset, total: all.count, selfLink: "\(call.fhirBase)/Subscription")
+            .searchset, total: all.count,
+            selfLink: SearchLinks(base: "\(call.fhirBase)/Subscription", query: call.query ?? "")
+                .own)
         for known in all {
             let json = SubscriptionDocument.json(known)
             bundle.append(.init(fullUrl: url(known), resource: json, searchMode: .match))
         }
         return Response.json(bundle.finish(), isFHIR: true)
+    }
+
+    /// `Subscription/$status`, whose repeated parameters are alternatives.
+    func statuses() async throws -> Response {
+        let parameters = try await input()
+        try parameters.requireOnly(["id", "status"])
+        let all = try matching(
+            Dictionary(grouping: parameters.rest, by: \.name).map {
+                ($0, $1.map(\.value).joined(separator: ","))
+            })
+        var bundle = BundleWriter(.searchset, total: all.count)
+        for known in all {
+            bundle.append(
+                .init(
+                    fullUrl: RandomUUID.urn(),
+                    resource: SubscriptionDocument.parameters(.status, known, [], isEmpty: false),
+                    searchMode: .match))
+        }
+        return Response.json(bundle.finish(), isFHIR: true)
+    }
+
+    /// The caller's subscriptions that meet all criteria.
+    private func matching(_ criteria: [(name: String, value: String)]) throws -> [Subscriptions
+        .Known]
+    {
+        try node.subscriptions.load()
+        let elements = ["_id": "id", "topic": "criteria", "url": "endpoint"]
+        return try node.subscriptions.all(of: caller.person).filter { known in
+            let json = try JSONDocument(parsing: SubscriptionDocument.json(known)).root
+            return criteria.allSatisfy { name, wanted in
+                let element = elements[name] ?? name
+                let value = (json[element] ?? json["channel"]?[element])?.string ?? ""
+                return wanted.isEmpty || wanted == value
+                    || wanted.split(separator: ",").contains {
+                        name == "criteria"
+                            ? value.lowercased().hasPrefix($0.lowercased())
+                            : $0 == value || $0.hasSuffix("|" + value)
+                    }
+            }
+        }
     }
 
     func read() async throws -> Response {

@@ -21,7 +21,8 @@ extension OperationHandler {
             gaps.append("Some records shared by other members were unavailable.")
         }
         return try await Self.summary(
-            of: stored, reader, base: (call.serverBase, call.fhirBase), gaps: gaps, only: nil
+            of: stored, reader.forPeople(), base: (call.serverBase, call.fhirBase), gaps: gaps,
+            only: nil
         ) { hasCopies in
             guard hasCopies || !missing.isEmpty else { return [:] }
             return try node.peers.members().reduce(into: [:]) { names, member in
@@ -81,7 +82,8 @@ extension OperationHandler {
         document.sources = try sources(records.contains { $0.custodian != nil })
         document.reportedStopped = try reportedStopped(records, reader, isExtract: only != nil)
         for (section, rows) in zip(SummarySection.all, listed) {
-            document.add(section, rows, conflicts: conflicts)
+            document.add(
+                section, rows, conflicts: conflicts, isLimited: section.isLimited(for: reader))
         }
         return document
     }
@@ -213,7 +215,9 @@ extension OperationHandler {
         // Receivers act on the codes, so "none known" must not stand for an incomplete list.
         denials.formUnion(allergies.denials)
         for (index, section) in sections.enumerated()
-        where hasGaps || section.types.contains(where: reader.rolesHide) {
+        where hasGaps || section.isLimited(for: reader)
+            || section.types.contains(where: reader.rolesHide)
+        {
             if rows[index].allSatisfy(denials.contains) { rows[index] = [] }
             if only != nil { rows[index].removeAll(where: denials.contains) }
         }

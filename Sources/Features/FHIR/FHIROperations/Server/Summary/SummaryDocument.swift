@@ -9,6 +9,8 @@ struct SummaryDocument {
     static let compositionProfile = guide + "/StructureDefinition/Composition-uv-ips"
     private static let emptyReasons = "http://terminology.hl7.org/CodeSystem/list-empty-reason"
 
+    private static let withheld = "Records that this application may not read are withheld."
+
     private let patient: Record
     let records: [Record]
     private let byReference: [String: Record]
@@ -21,6 +23,8 @@ struct SummaryDocument {
     /// Medicines that a clinician has reported as stopped.
     var reportedStopped: Set<Identifier> = []
     private var sections: [JSONObject] = []
+    /// IPS 1.1 does not allow them, so the Bundle then claims no profile.
+    private var hasEmptySections = false
     /// The cells of each section's narrative.
     private(set) var tables: [(title: String, rows: [SummaryRow])] = []
     /// Records that another one contradicts.
@@ -38,7 +42,10 @@ struct SummaryDocument {
         time = Instant.format(timeMs)
     }
 
-    mutating func add(_ section: SummarySection, _ rows: [VersionRow], conflicts: [[VersionRow]]) {
+    /// - Parameter isLimited: whether an application's scopes may leave out some of its records.
+    mutating func add(
+        _ section: SummarySection, _ rows: [VersionRow], conflicts: [[VersionRow]], isLimited: Bool
+    ) {
         var listed = rows.compactMap { byReference[$0.reference] }
         let used = Set(listed.compactMap { $0.resource.reference("device")?.literal })
         listed.removeAll { used.contains($0.row.reference) }
@@ -52,8 +59,13 @@ struct SummaryDocument {
         }
         let cells = items.map { SummaryNarrative.cells(of: $0) { byReference[$0]?.resource } }
         var text = SummaryNarrative.table(
-            cells, hasSources: items.contains { $0.source != nil }, notes: missing)
-        if listed.isEmpty {
+            cells, hasSources: items.contains { $0.source != nil },
+            notes: missing + (isLimited ? [Self.withheld] : []))
+        var reason: JSONObject?
+        if listed.isEmpty, isLimited {
+            (text, hasEmptySections) = (SummaryNarrative.paragraph(Self.withheld), true)
+            reason = Self.concept(Self.emptyReasons, "withheld", "Information Withheld")
+        } else if listed.isEmpty {
             guard let absence = section.absence else { return }
             let gap = missing.isEmpty ? nil : "Unavailable. " + missing.joined(separator: " ")
             entries = [compose(statement(of: absence, gap: gap))]
@@ -63,7 +75,7 @@ struct SummaryDocument {
         sections.append(
             JSONObject([
                 "title": section.title, "code": Self.concept("http://loinc.org", section.loinc),
-                "text": text, "entry": entries,
+                "text": text, "entry": entries, "emptyReason": reason,
             ]))
     }
 
@@ -86,7 +98,7 @@ struct SummaryDocument {
         }
         let meta = JSONObject(["profile": [Self.guide + "/StructureDefinition/Bundle-uv-ips"]])
         return JSONObject([
-            "resourceType": "Bundle", "meta": meta,
+            "resourceType": "Bundle", "meta": hasEmptySections ? nil : meta,
             "identifier": JSONObject.identifier("urn:ietf:rfc:3986", RandomUUID.urn()),
             "type": "document", "timestamp": time, "entry": [first] + stored + composed,
         ]).bytes

@@ -87,6 +87,9 @@ struct SummarySection: Sendable {
             || entry.json.stoppedMedicines.contains(where: listed.contains)
     }
 
+    /// Whether an application's scopes may leave out some of its records.
+    func isLimited(for reader: RecordReader) -> Bool { !reader.scopeWarnings(Set(types)).isEmpty }
+
     func lists(_ resource: JSONView, nowMs: Int64) -> Bool {
         includes(resource) && state.map { $0 == ClinicalState(resource, nowMs: nowMs) } != false
     }

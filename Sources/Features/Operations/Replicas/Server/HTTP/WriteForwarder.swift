@@ -17,14 +17,17 @@ final class WriteForwarder: RequestForwarder, ClosableService {
         "connection", "keep-alive", "transfer-encoding", "content-length", "expect", "host",
         "upgrade", "te", "date", "cairn-forwarded", "cairn-primary-height",
     ]
-    /// What each node keeps for itself: sign-in, subscriptions, exports, invitations and guests.
+    /// What each node keeps for itself: sign-in, exports, invitations and guests.
     private static let localPaths = [
         "/oauth/", "/console/", "/api/v1/tokens", "/api/v1/people/", "/api/v1/witness/",
-        "/api/v1/network/invitations", "/fhir/Subscription", "/fhir/_export", "/api/v1/guests",
+        "/api/v1/network/invitations", "/fhir/_export", "/api/v1/guests",
         "/guests",
     ]
     /// Reads of what only the primary knows.
-    private static let primaryPaths = ["/api/v1/uploads", "/api/v1/erasures", "/api/v1/storage"]
+    private static let primaryPaths = [
+        "/api/v1/uploads", "/api/v1/erasures", "/api/v1/storage", subscriptionPath,
+    ]
+    private static let subscriptionPath = "/fhir/Subscription"
     /// Break-glass access, which waits for no other node.
     private static let emergencyPath = "/api/v1/emergencies"
     /// A write without credentials, forwarded without the client's address.
@@ -65,6 +68,12 @@ final class WriteForwarder: RequestForwarder, ClosableService {
         while !group.isPrimary {
             let isEmergency = call.endpoint.pattern == WriteForwarder.emergencyPath
             if let response = try await relay(call, head) {
+                // Releases up to 0.6.0 kept a subscription at the replica that took it.
+                if response.status == .notFound, !call.body.isAnnounced,
+                    call.endpoint.pattern.hasPrefix(Self.subscriptionPath)
+                {
+                    return nil
+                }
                 if isEmergency, response.status.kind == .successful {
                     emergencies.expect(caller.person)
                 }

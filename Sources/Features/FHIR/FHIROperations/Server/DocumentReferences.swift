@@ -1,0 +1,77 @@
+import CairnKit
+
+extension OperationHandler {
+    /// US Core's `DocumentReference/$docref`, for stored documents.
+    func documentReferences(_ input: OperationInput) async throws -> [UInt8] {
+        try input.allow(["patient", "start", "end", "on-demand"], repeated: ["type", "profile"])
+        guard let patient = try input.text("patient") else {
+            throw NodeError(.badRequest, "$docref requires the parameter patient")
+        }
+        guard try input.flag("on-demand") != true, try input.texts("profile").isEmpty else {
+            let text = "this node makes no document on demand, and selects none by profile"
+            throw NodeError(
+                .badRequest, text, hint: "use Patient/ID/$summary",
+                issues: [Issue(.notSupported, text)])
+        }
+        let (reader, period, types) = (try reader, try CarePeriod(input), try Self.types(input))
+        let pairs =
+            [("patient", patient), ("status", "current")]
+            + (types.isEmpty ? [] : [("type", types.joined(separator: ","))])
+        let search = try reader.records.index.parsing {
+            try SearchQuery(
+                type: "DocumentReference", parameters: pairs, base: call.serverBase, known: $0)
+        }
+        let documents = try await reader.opening(reader.list(matching: search)) { stored in
+            try DatedDocument(stored)
+        }
+        var seen = Set<[String]>()
+        let chosen = documents.sorted {
+            ($0.care.highMs, $0.row.lastUpdatedMs) > ($1.care.highMs, $1.row.lastUpdatedMs)
+        }.filter {
+            period.isUnbounded
+                ? seen.insert($0.type).inserted
+                : $0.care.lowMs <= period.toMs && period.fromMs <= $0.care.highMs
+        }
+        var set = RecordSet()
+        try await set.append(chosen.map(\.row), reader)
+        return try await set.searchset(
+            base: call.fhirBase, total: chosen.count,
+            own: SearchLinks(
+                base: "\(call.fhirBase)/DocumentReference/$docref", query: call.query ?? ""
+            ).own,
+            missing: reader.missing.members(of: reader.people(in: search)),
+            types: ["DocumentReference"], reader)
+    }
+
+    /// As search tokens. Versions of US Core send a Coding or a CodeableConcept.
+    private static func types(_ input: OperationInput) throws -> [String] {
+        if let tokens = try? input.texts("type") { return tokens }
+        return try input.structures("type").flatMap {
+            $0["coding"] == nil ? [$0] : $0.items("coding")
+        }.map {
+            guard let code = $0["code"]?.string else {
+                throw OperationInput.malformed("type", expected: "a Coding with a code")
+            }
+            return ($0.strings("system") + [code]).joined(separator: "|")
+        }
+    }
+}
+
+private struct DatedDocument {
+    let row: VersionRow
+    let type: [String]
+    /// The care that it describes, or else its own date.
+    let care: (lowMs: Int64, highMs: Int64)
+
+    init(_ stored: StoredVersion) throws {
+        let json = try stored.parsed()
+        let period = json["context"]?.period("period")
+        let dateMs = json["date"]?.string.flatMap(FHIRTime.range)?.lowMs ?? stored.row.lastUpdatedMs
+        row = stored.row
+        type =
+            json.codes("type").isEmpty ? [json["type"]?.concept ?? ""] : json.codes("type").sorted()
+        care = (
+            period?.startMs ?? period?.endMs ?? dateMs, period?.endMs ?? period?.startMs ?? dateMs
+        )
+    }
+}

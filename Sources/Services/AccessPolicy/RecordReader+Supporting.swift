@@ -1,0 +1,105 @@
+import AccessAudit
+import Contracts
+import FHIR
+import LedgerCore
+import NodeSupport
+import RecordStore
+import Synchronization
+
+/// Patients and guardians read the resources about nobody that their readable records reference,
+/// directly or through each other. Such a resource is decided as one of that patient's records.
+extension RecordReader {
+    static let supportingTypes: Set<String> = [
+        "Device", "HealthcareService", "Location", "Medication", "Organization", "Practitioner",
+        "PractitionerRole", "Substance",
+    ]
+
+    /// Finds those resources for this reader and its copies, which refuse them until then. The index
+    /// lacks many references, so it opens the caller's records, whatever resource is wanted.
+    package func findSupporting() async throws {
+        guard !caller.isStaff, !request.own.isEmpty,
+            linkCache.state.withLock({ $0.supported == nil })
+        else { return }
+        var supported = [Identifier: Identifier]()
+        for subject in request.own.sorted() {
+            let rows = try records.index.found(ofSubject: subject).filter {
+                // A copy's references use another member's ids.
+                try $0.data.share == nil && !$0.row.deleted
+                    && !["Binary", "Bundle"].contains($0.row.type) && doing(.reading).mayRead($0)
+            }.map(\.row)
+            var (pending, seen) = (Set<[String]>(), Set<[String]>())
+            await records.bring(rows)
+            for row in rows { pending.formUnion(try await content(of: row)?.targets ?? []) }
+            while let target = pending.popFirst() {
+                guard Self.supportingTypes.contains(target[0]), seen.insert(target).inserted,
+                    let found = try records.index.found(type: target[0], fhirID: target[1]),
+                    let resource = try await supporting(found, for: subject)
+                else { continue }
+                supported[found.row.record] = subject
+                pending.formUnion(resource.targets)
+            }
+        }
+        linkCache.state.withLock { [supported] in $0.supported = supported }
+    }
+
+    /// A record's access data, filed under the patient whose records it supports, if any.
+    func filed(_ data: AccessedData) -> AccessedData {
+        guard maySupport(data) else { return data }
+        var filed = data
+        filed.subject = linkCache.state.withLock { $0.supported?[data.record] }
+        return filed
+    }
+
+    func maySupport(_ data: AccessedData) -> Bool {
+        data.subject == nil && !request.own.isEmpty && Self.supportingTypes.contains(data.type)
+    }
+
+    /// `nil` if the resource may tell of another patient, or of a class hidden from a guardian.
+    private func supporting(_ found: FoundRecord, for subject: Identifier) async throws -> JSONView?
+    {
+        guard found.isSupporting, found.data.share == nil, !found.row.deleted,
+            let resource = try await content(of: found.row)
+        else { return nil }
+        var data = found.data
+        data.subject = subject
+        if found.row.type == "Medication", request.unseen[subject] != nil {
+            data.sensitivity.bits |= try await records.medicine(found.row.fhirID)?.classes.bits ?? 0
+        }
+        return try request.isOwn(data) && isImpersonal(resource, but: subject) ? resource : nil
+    }
+
+    /// Whether a resource neither references nor contains a record of any other patient.
+    func isImpersonal(_ resource: JSONView, but subject: Identifier) throws -> Bool {
+        try resource["patient"] == nil
+            && resource.items("contained").allSatisfy {
+                Self.supportingTypes.contains($0.resourceType ?? "")
+            }
+            && resource.targets.allSatisfy {
+                let other = try records.index.found(type: $0[0], fhirID: $0[1])?.data.subject
+                return other == subject || other == nil && $0[0] != "Patient"
+            }
+    }
+
+    /// `nil` for a record that cannot be read now, which lists report themselves.
+    private func content(of row: VersionRow) async throws -> JSONView? {
+        let start = ContinuousClock.now
+        do {
+            let stored = try await records.open(row)
+            return stored.sidecar.form == .fhirJSON ? try stored.parsed() : nil
+        } catch let error as NodeError where error.isOfOne(since: start) {
+            return nil
+        }
+    }
+}
+
+extension JSONView {
+    /// The type and id of each relative reference.
+    fileprivate var targets: [[String]] {
+        ReferenceFinder.references(in: self).compactMap {
+            guard $0.kind == .reference, case .relative(let type, let id, _) = $0.target else {
+                return nil
+            }
+            return [type, id]
+        }
+    }
+}

@@ -1,0 +1,73 @@
+import CairnKit
+import Testing
+
+@testable import NodeTestSupport
+
+struct SupportingResourceTests {
+    private let subject = #","subject":{"reference":"Patient/41"}"#
+
+    @Test func aPatientReadsWhatHerRecordsNameAndNothingOfOthers() async throws {
+        try await TestNetwork.with(["Clinic"]) { net in
+            let site = net[0]
+            let (ada, ben) = try await (site.enrolPatient("41"), site.enrolPatient("7"))
+            try await site.put(
+                "Medication", "w",
+                #","code":{"text":"Warfarin"},"manufacturer":{"reference":"Organization/o"}"#)
+            try await site.put("Medication", "unused", #","code":{"text":"Unused"}"#)
+            try await site.put("Organization", "o", #","name":"Maker""#)
+            try await site.put("Practitioner", "p")
+            try await site.put(
+                "Location", "bed",
+                #","extension":[{"url":"urn:occupant","valueReference":{"reference":"Patient/7"}}]"#
+            )
+            try await site.put(
+                "MedicationRequest", "m",
+                subject + #","status":"active","intent":"order","#
+                    + #""medicationReference":{"reference":"Medication/w"},"#
+                    + #""recorder":{"reference":"Practitioner/p"},"#
+                    + #""supportingInformation":[{"reference":"Location/bed"}]"#)
+            for path in [
+                "Medication/w", "Medication/w/_history/1", "Organization/o", "Practitioner/p",
+            ] {
+                #expect(
+                    try await [ada.get("/fhir/" + path).status, ben.get("/fhir/" + path).status]
+                        == [200, 404], "\(path)")
+            }
+            #expect(try await ada.get("/fhir/Location/bed").status == 404)
+            for path in [
+                "/fhir/Medication", "/fhir/MedicationRequest?_include=MedicationRequest:medication",
+                "/fhir/Patient/41/$everything", "/fhir/Patient/41/$summary",
+                "/patients/41/download",
+            ] {
+                let reply = try await ada.get(path)
+                #expect(
+                    reply.shows("Warfarin") && !reply.shows("Unused") && !reply.shows("occupant"),
+                    "\(path)")
+            }
+            try await documents(site, ada)
+
+            let keys = try await ada.get("/oauth/keys").text
+            try await net.restart(site)
+            #expect(try await site.administrator.get("/oauth/keys").text == keys)
+        }
+    }
+
+    private func documents(_ site: TestMember, _ ada: TestPerson) async throws {
+        for (year, type) in [("2021", "ccd"), ("2019", "ccd"), ("2020", "note")] {
+            try await site.put(
+                "DocumentReference", year,
+                subject + #","status":"current","type":{"coding":[{"code":"\#(type)"}]},"#
+                    + #""context":{"period":{"start":"\#(year)","end":"\#(year)"}},"#
+                    + #""content":[{"attachment":{"title":"Letter"}}]"#)
+        }
+        for (query, ids) in [
+            ("41", ["2021", "2020"]), ("41&type=ccd", ["2021"]),
+            ("41&end=2020-02-01", ["2020", "2019"]), ("7", []),
+        ] {
+            #expect(
+                try await ada.find("DocumentReference/$docref?patient=" + query).compactMap {
+                    $0.at("id")
+                } == ids)
+        }
+    }
+}
