@@ -38,6 +38,7 @@ struct DemoStory {
         try await layout.step("questionnaire", askQuestionnaire)
         try await layout.step("message", writeToCareTeam)
         try await layout.step("clinic-day", DemoDay(layout: layout, start: .now).setUp)
+        try await layout.step("application", registerApplication)
         try await layout.step("proposal", propose)
         guard layout.isFinished("clinic-account") else { return }
         try await layout.step("consent") { try await giveConsent(to: "\(hospital)") }
@@ -99,6 +100,19 @@ struct DemoStory {
             return
         }
         try await layout.run(["share", id, "--with", DemoMember.hospital.name], as: doctor)
+    }
+
+    /// Lets a SMART application on this machine sign in at the hospital.
+    private func registerApplication() throws {
+        let path = DataDirectory(layout.data(.hospital)).clientsFile
+        guard !FileSystem.exists(path) else { return }
+        var registry = ClientRegistry()
+        registry.clients = [
+            OAuthClient(
+                id: "demo", name: "Health diary", redirects: ["http://localhost/callback"],
+                launch: nil, person: nil, keys: [])
+        ]
+        try FileSystem.write(registry.json(), to: path, mode: 0o600)
     }
 
     /// Opens a patient's records in an emergency, and reads them.

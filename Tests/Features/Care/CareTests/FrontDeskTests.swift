@@ -39,6 +39,13 @@ struct FrontDeskTests {
             let week = try await clerk.get(day + "&week=\(clinic.doctor.id)")
             #expect(week.shows("Reed") && !week.shows("Rash"))
             try await clerk.save("/care/patients/7/appointment", booking)
+            #expect(try await !clerk.get(day).shows("Double booked"))
+            let copy = try await clinic.doctor.get("/fhir/Appointment/\(id)").text.replacing(
+                id, with: "twice"
+            ).replacing("Patient/41", with: "Patient/7")
+            #expect(
+                try await clinic.doctor.put("/fhir/Appointment/twice", json: copy).status == 201)
+            #expect(try await clerk.get(day).shows("Double booked"))
             try await patient.save("\(own)/\(id)")
             #expect(try await clinic.doctor.id(of: "Appointment?status=cancelled") == id)
             #expect(try await !patient.get("/inbox").shows("begins within a day"))

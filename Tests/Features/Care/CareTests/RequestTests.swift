@@ -21,6 +21,7 @@ import Testing
             try await opinions(
                 page, doctor, heart, lung, colleague: try await hospital.enrol(.practitioner))
             try await referral(page, doctor, to: clinic, lung)
+            try await letter(doctor, at: hospital, to: clinic)
         }
     }
 
@@ -112,5 +113,20 @@ import Testing
         let mistaken = try await doctor.save("/care\(page)/referral", fields: values)
         try await doctor.save(mistaken + "/close")
         #expect(try await doctor.find("ServiceRequest?status=revoked").count == 1)
+    }
+
+    private func letter(_ doctor: TestPerson, at hospital: TestMember, to clinic: TestMember)
+        async throws
+    {
+        let ada = try await hospital.enrolPatient("41")
+        let sent = try await doctor.save(
+            "/care/patients/41/referral",
+            fields: [("to", "\(clinic.id)"), ("topic", "Rash"), ("question", "Cause?")])
+        try await hospital.put(
+            "AllergyIntolerance", "a",
+            #","patient":{"reference":"Patient/41"},"criticality":"high","code":{"text":"Latex"}"#)
+        #expect(try await doctor.get(sent).shows("Latex · high risk"))
+        try await ada.forbidExports(of: "41")
+        #expect(try await !doctor.get(sent).shows("Latex · high risk"))
     }
 }

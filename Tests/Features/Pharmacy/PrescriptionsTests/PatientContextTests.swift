@@ -340,4 +340,29 @@ struct PatientContextTests {
             }
         }
     }
+
+    @Test func noViewShowsAVoidResult() async throws {
+        try await PrescriptionStage.with([]) { stage in
+            for (place, status) in ["final", "entered-in-error", "cancelled"].enumerated() {
+                try await stage.net[0].put(
+                    "Observation", status,
+                    #","subject":{"reference":"Patient/41"},"status":"\#(status)","#
+                        + #""category":[{"coding":[{"code":"laboratory"}]}],"#
+                        + #""code":{"coding":[{"system":"http://loinc.org","code":"2823-3"}]},"#
+                        + #""effectiveDateTime":"\#(Instant.format(Int64(stage.net.nowMs)))","#
+                        + #""valueQuantity":{"value":6.9\#(place)7,"unit":"mmol/L"}"#)
+            }
+            for (reader, path) in [
+                (stage.doctor, "/patients/41"), (stage.doctor, "/prescribe/41"),
+                (stage.doctor, "/fhir/Patient/41/$summary"),
+                (stage.doctor, "/fhir/Observation/$lastn?patient=41"),
+                (stage.patient, "/patients/41/summary"),
+            ] {
+                let values = try await reader.page(path).matches(of: /\b6\.9\d7/).map {
+                    String($0.0)
+                }
+                #expect(Set(values) == ["6.907"], "\(path)")
+            }
+        }
+    }
 }
