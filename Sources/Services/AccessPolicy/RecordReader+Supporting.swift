@@ -1,3 +1,4 @@
+import Identity
 import AccessAudit
 import Contracts
 import FHIR

@@ -1,3 +1,4 @@
+import Contracts
 import AccessAudit
 package import FHIR
 import FHIRSearch
@@ -22,7 +23,7 @@ extension RecordReader {
     /// A warning if the token's scopes leave out all or some records of any of these types.
     package func scopeWarnings(_ types: Set<String>) -> [Issue] {
         guard let scope = request.caller.scope else { return [] }
-        let limited = types.filter { !scope.allows($0, .search) }.sorted()
+        let limited = types.filter { !scope.allows($0, .search, matches: { _ in false }) }.sorted()
         guard !limited.isEmpty else { return [] }
         let rest = types.subtracting(limited).sorted()
         let named =
