@@ -4,7 +4,7 @@ import ConsoleKit
 import FHIR
 import FHIRAPI
 import FeatureKit
-package import HTTPKit
+import HTTPKit
 import HTTPTypes
 import Hummingbird
 import Identity

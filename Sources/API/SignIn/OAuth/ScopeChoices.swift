@@ -95,7 +95,8 @@ struct ScopeChoices {
             }
         }
         guard !types.isEmpty else { return }
-        html.paragraph(
+        html.element(
+            "p",
             localized(
                 "Untick what it should not get. It then gets only the ticked kinds of record."))
     }
