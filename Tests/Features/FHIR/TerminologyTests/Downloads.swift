@@ -26,6 +26,14 @@ struct Downloads {
                 #""1-8","","DEPRECATED","Potassium, old""#, "718-7,,ACTIVE,Hemoglobin in Blood",
             ])
         try write("Loinc_2.80/AccessoryFiles/PanelsAndForms/Loinc.csv", [Self.loincHeader])
+        let answers = [
+            "AnswerListId,AnswerListName,AnswerStringId,DisplayText",
+            "LL1-1,Result,LA6576-8,Positive",
+            "LL2-2,Screen,LA6576-8,Pos", "LL3-3,External,,",
+        ]
+        for folder in ["AnswerFile", "PanelsAndForms"] {
+            try write("Loinc_2.80/AccessoryFiles/\(folder)/AnswerList.csv", answers)
+        }
     }
 
     func remove() { try? FileManager.default.removeItem(atPath: root) }

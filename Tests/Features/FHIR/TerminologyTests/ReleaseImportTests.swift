@@ -53,7 +53,17 @@ import Testing
             "Condition", "c",
             #","subject":{"reference":"Patient/p"},"#
                 + #""code":{"coding":[{"system":"\#(sct)","code":"44054006"}]}"#)
+        let (check, edition) = ("CodeSystem/$validate-code?url=", sct + "/900000000000207008")
         for (query, part) in [
+            "\(check)http://loinc.org&code=LA6576-8&display=Pos": ":true",
+            "\(check)http://loinc.org&code=LA1-1": ":false",
+            "\(check)http://loinc.org&code=LP1-1": "there is no CodeSystem",
+            "\(check)\(sct)&code=73211009&display=Diabetes%20mellitus%20(disorder)": ":true",
+            "\(check)\(sct)&code=73211009&version=\(edition)/version/20260101": ":true",
+            "\(check)\(sct)&code=73211009&version=\(edition)/version/20250101": "there is no",
+            "\(check)\(sct)&code=73211009&version=\(sct)/731000124108": "there is no",
+            "ValueSet/$expand?url=\(edition)?fhir_vs=isa/73211009": #""total":2"#,
+            "ValueSet/$validate-code?url=\(sct)?fhir_vs&system=\(sct)&code=100002": ":true",
             "CodeSystem/$lookup?system=http://loinc.org&code=2823-3": #"K, \"ion\""#,
             "CodeSystem/$lookup?system=\(sct)&code=100001": #""valueBoolean":true"#,
             "CodeSystem/$lookup?system=\(sct)&code=100001&version=1": "there is no CodeSystem",
@@ -65,7 +75,15 @@ import Testing
             "ValueSet/v/$validate-code?system=\(sct)&code=100002": ":false",
             "Condition?code:below=\(sct)%7C73211009": "Condition/c",
         ] {
-            #expect(try await site.administrator.get("/fhir/" + query).text.contains(part))
+            #expect(
+                try await site.administrator.get("/fhir/" + query).text.contains(part), "\(query)")
+        }
+        for (code, isValid) in ["2823-3": true, "LA6576-8": true, "LP1-1": true, "9-9": false] {
+            let coding = #"{"system":"http://loinc.org","code":"\#(code)"}"#
+            let reply = try await site.administrator.post(
+                "/fhir/Basic/$validate",
+                json: #"{"resourceType":"Basic","code":{"coding":[\#(coding)]}}"#)
+            #expect(reply.shows("not in code system") != isValid, "\(code)")
         }
         let inactive = try DiagnosisCheck(code: "100001", text: "Withdrawn", site.node.terms)
         #expect("\(inactive.verdict)".contains("is inactive"))

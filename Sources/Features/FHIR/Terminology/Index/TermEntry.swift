@@ -8,6 +8,8 @@ struct TermEntry {
     var parents: [String] = []
     /// The display, then synonyms.
     var names: [String]
+    /// Valid displays that are not searched, such as "Fever (finding)".
+    var fullNames: [String] = []
 
     var display: String { names.first ?? code }
 
@@ -17,6 +19,7 @@ struct TermEntry {
 }
 
 /// The form in which entries are uploaded and stored: the properties in order, separated by tabs.
+/// An empty cell precedes `fullNames`.
 extension TermEntry {
     /// Far above a SNOMED CT concept with all its translations.
     private static let lineBytesMax = 256 * 1_024
@@ -31,7 +34,9 @@ extension TermEntry {
         self.init(
             code: cells[0], isActive: cells[1] == "1",
             kinds: cells[2].split(separator: " ").compactMap { TermKind(rawValue: String($0)) },
-            parents: cells[3].split(separator: " ").map(String.init), names: Array(cells[4...]))
+            parents: cells[3].split(separator: " ").map(String.init),
+            names: Array(cells[4...].prefix { !$0.isEmpty }),
+            fullNames: Array(cells[4...].drop { !$0.isEmpty }.dropFirst()))
     }
 
     var line: [UInt8] {
@@ -41,6 +46,7 @@ extension TermEntry {
                 code, isActive ? "1" : "0", kinds.map(\.rawValue).joined(separator: " "),
                 parents.joined(separator: " "),
             ] + names.filter { seen.insert($0).inserted }
+            + (fullNames.isEmpty ? [] : [""] + fullNames)
         var line: [UInt8] = []
         for cell in cells {
             line.append(contentsOf: cell.utf8.lazy.map { max($0, 0x20) })

@@ -31,6 +31,15 @@ final class TermIndex: Sendable {
 
     func entry(_ code: String) throws -> TermEntry? { try entries("code = ?", [.text(code)]).first }
 
+    /// Whether it is a LOINC code of a kind, such as answers, whose file was not imported.
+    func lacksTable(for code: String) throws -> Bool {
+        guard system == .loinc, let kind = LOINC.prefix(of: code), !kind.isEmpty else {
+            return false
+        }
+        return try entries("code > ? AND code < ? LIMIT 1", [.text(kind), .text(kind + "~")])
+            .isEmpty
+    }
+
     /// The RxNorm concepts with exactly this name.
     func drugs(named name: String) throws -> [TermEntry] {
         try entries("code IN (SELECT code FROM drug WHERE name = ?)", [.text(Self.key(name))])

@@ -3,7 +3,7 @@ import CairnKit
 /// Reads the concepts, descriptions and is-a relationships of SNOMED CT in RF2. An edition may be
 /// in several packages, such as the International Edition and a national extension.
 struct SNOMED {
-    private static let fullySpecifiedName = "900000000000003001"
+    static let fullySpecifiedName = "900000000000003001"
     private static let isA = "116680003"
     /// By semantic tag.
     private static let kinds: [Substring: [TermKind]] = [
@@ -41,6 +41,9 @@ struct SNOMED {
     ) throws -> [(isActive: Bool, value: Value)] {
         var found: [Int: (time: Int, isActive: Bool, value: Value)] = [:]
         for file in tables(component) {
+            // A release may be later than its last change.
+            let date = file.name.firstMatch(of: /_([0-9]{8})\.txt$/).flatMap { Int($0.1) }
+            newest = max(newest, date ?? 0)
             try file.rows(separator: "\t", columns: columns) { row in
                 guard !row[0].equals("id"), let value = try value(row) else { return }
                 let (id, time) = try (row[0].number(), row[1].number())
@@ -93,6 +96,7 @@ struct SNOMED {
         for case (true, let (id, isFull, term, _)) in descriptions where !term.isEmpty {
             if isFull, term.hasSuffix(")"), let open = term.lastIndex(of: "(") {
                 entries[id]?.names.insert(String(term[..<open]).trimmed, at: 0)
+                entries[id]?.fullNames.append(term)
                 if let kinds = Self.kinds[term[open...].dropFirst().dropLast()] {
                     entries[id]?.kinds = kinds
                 }

@@ -65,7 +65,12 @@ struct TermRelease {
         let drugs = try named("rxnconso.rrf", subset: "prescribe").map {
             try RxNorm.read($0, named(RxNorm.relationsName, subset: "prescribe"))
         }
-        return try [tabular.map(ICD10CM.read), drugs, table.map(LOINC.read), SNOMED.read(files)]
+        let loinc = try table.map {
+            try LOINC.read(
+                $0, answers: named("answerlist.csv", subset: "panelsandforms"),
+                parts: named("part.csv", subset: "panelsandforms"))
+        }
+        return try [tabular.map(ICD10CM.read), drugs, loinc, SNOMED.read(files)]
             .compactMap { $0 }
     }
 

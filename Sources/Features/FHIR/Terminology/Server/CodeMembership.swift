@@ -9,10 +9,14 @@ package struct CodeMembership: Sendable {
     /// Whether a code is a member; `nil` if that is unknown. Without a system, any system counts.
     package let contains: @Sendable (_ system: String?, _ code: String) -> Bool?
 
-    /// - Parameter terms: asked about code systems that have no complete resource.
-    package static func of(_ valueSet: String, terms: TermStore?, find: @escaping Lookup) -> Self {
+    /// - Parameters:
+    ///   - container: where `#id` is looked for.
+    ///   - terms: asked about code systems that have no complete resource.
+    package static func of(
+        _ valueSet: String, in container: JSONView? = nil, terms: TermStore?, find: @escaping Lookup
+    ) -> Self {
         var compiler = Compiler(terms: terms, find: find)
-        return compiler.named(valueSet, in: nil, depth: 0)
+        return compiler.named(valueSet, in: container, depth: 0)
     }
 
     private static let unknown = Self { _, _ in nil }
@@ -52,7 +56,8 @@ package struct CodeMembership: Sendable {
                 ? FHIRDefinitions.shared.codes(ofValueSet: wanted.url) : nil
             if let core { return .listing(core) }
             let inner = container?.items("contained").first { "#\($0["id"]?.string ?? "")" == name }
-            guard let valueSet = inner ?? find("ValueSet", wanted) else { return .unknown }
+            guard let valueSet = try? inner ?? find("ValueSet", wanted) ?? wanted.implicitValueSet()
+            else { return .unknown }
             let expansion = Expander.completeExpansion(of: valueSet).map { concepts in
                 CodeMembership.listing(
                     Dictionary(grouping: concepts) { $0.view["system"]?.string ?? "" }
@@ -89,12 +94,14 @@ package struct CodeMembership: Sendable {
                     if selected.contains(system[code]?.code ?? code) { return true }
                     if system.isComplete { return false }
                 }
-                guard let imported = TermSystem(rawValue: wanted.url),
+                guard let index = TermSystem(rawValue: wanted.url).flatMap({ terms?.index($0) }),
                     filters.allSatisfy({ ["is-a", "descendent-of"].contains($0["op"]?.string) })
                 else { return nil }
                 let roots = filters.compactMap { $0["value"]?.string }
-                return try? terms?.index(imported)?.excerpt(around: roots + [code], below: [])
-                    .codes(passing: filters).contains(code)
+                return try? index.lacksTable(for: code)
+                    ? nil
+                    : index.excerpt(around: roots + [code], below: [])
+                        .codes(passing: filters).contains(code)
             }
         }
     }

@@ -27,7 +27,7 @@ final class TerminologyLibrary {
         for source in reader.access.services.all((any CanonicalSource).self) {
             if let found = try await source.resource(type, wanted) { return found }
         }
-        return nil
+        return type == "ValueSet" ? try wanted.implicitValueSet() : nil
     }
 
     /// The resource with an id; `nil` alike where it is unknown, deleted or hidden.
@@ -48,10 +48,11 @@ final class TerminologyLibrary {
     {
         guard let wanted, let system = TermSystem(rawValue: wanted.url),
             let index = reader.access.services[TermStore.self].index(system),
-            Canonical(wanted.url, version: index.summary.version).satisfies(wanted),
+            try index.isVersion(wanted.version),
+            try codes.isEmpty || !codes.allSatisfy(index.lacksTable),
             try await codeSystem(wanted)?.isComplete != true
         else { return nil }
-        return try index.excerpt(around: codes, below: roots)
+        return try index.excerpt(around: codes, below: roots, version: wanted.version)
     }
 
     /// Visits the resources of a type; of each canonical URL only the highest version.
