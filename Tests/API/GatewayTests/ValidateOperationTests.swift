@@ -70,10 +70,8 @@ import Testing
 
     /// Cases on which `$validate` and HL7's validator disagree, and why.
     private static let exceptions: [String: String] = [
-        "bundle-id-collection.json": "a wrong display: codes are not checked against terminology",
-        "uk-msg.json": "unknown SNOMED CT codes: codes are not checked against terminology",
-        "obs-temp-bad.json": "breaks the body temperature profile, which is not installed",
-        "maiden-name.json": "one of R4's extensions in the wrong place is only a warning",
+        "bundle-id-collection.json": "a wrong display in CVX, which is not installed",
+        "uk-msg.json": "unknown codes of SNOMED CT, which is not imported",
         "pat-security-bad-string.json": "invalid only with that validator's option security-checks",
         "message.xml": "that validator refuses narrative links to URNs",
         "bad-bundle-reference-type.xml": "that validator matches Type/id with a urn:uuid entry",

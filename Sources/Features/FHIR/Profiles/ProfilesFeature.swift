@@ -57,7 +57,11 @@ extension ProfilesFeature: EndpointProvider {
         .json(
             ProfileRoutes.uninstall, name: "uninstallPackage", permission: .roles([.administrator]),
             summary: "Removes a FHIR package.", problems: [404, 409, 503]
-        ) { try await $0.node.profiles.uninstall($1.package) },
+        ) { context, name in
+            let settings = try await context.node.profiles.uninstall(name.package)
+            try await context.node.profiles.storeSearchParameters(as: context.caller)
+            return settings
+        },
         Endpoint(
             ProfileRoutes.install, name: "installPackage", permission: .roles([.administrator]),
             documentation: APIOperation(
@@ -67,7 +71,9 @@ extension ProfilesFeature: EndpointProvider {
         ) { context in
             try context.parameters.requireOnly([])
             return try await context.call.body.collect(limitBytes: FHIRPackage.bytesMax) {
-                try Response.json(encoding: await context.node.profiles.install(archive: $0))
+                let result = try await context.node.profiles.install(archive: $0)
+                try await context.node.profiles.storeSearchParameters(as: context.caller)
+                return try Response.json(encoding: result)
             }
         },
     ]

@@ -184,6 +184,41 @@ import Testing
             ])
     }
 
+    @Test func resourceVariablesFollowTheElementOfTheRule() throws {
+        let rules = ["contained": "Patient", "contained.name": "Organization"].map {
+            """
+            {id:'Patient.\($0)',constraint:[{key:'a',human:'No',
+            expression:'%resource.is(\($1)) and %rootResource.is(Patient)'}]}
+            """
+        }
+        try expect(
+            rules.joined(separator: ","),
+            ["managingOrganization:{reference:'#o'},\(Self.organization)}]": nil])
+    }
+
+    @Test func rulesInExtensionsAndDurations() throws {
+        let core = ProfileLibrary.corePrefix
+        func text(_ inner: String) -> String {
+            "text:{status:'generated',div:'<div xmlns=`http://www.w3.org/1999/xhtml`>\(inner)</div>'}"
+        }
+        try expect(
+            """
+            {id:'Patient.name.family',extension:[{url:'\(core)minLength',valueInteger:2},{valueBoolean:true,
+            url:'http://hl7.org/fhir/5.0/StructureDefinition/extension-ElementDefinition.mustHaveValue'}]},
+            {id:'Patient.birthDate',minValueQuantity:{value:10,code:'a'}},
+            {id:'Patient.text',extension:[{url:'\(core)narrative-language-control',valueCode:'de'},
+            {url:'\(core)narrative-source-control',valueCode:'error'}]}
+            """,
+            [
+                "name:[{family:'Ab'}],birthDate:'1961'": nil, "birthDate:'1958'": "at least",
+                "name:[{family:'A'}]": "2 characters",
+                "name:[{_family:{extension:[{url:'http://x/n.1',valueCode:'a'}]}}]": "be present",
+                text("<div lang=`de-CH` class=`generated`>a</div>"): nil,
+                text("<div lang=`fr` class=`generated`>a</div>"): "section in de",
+                text("<div lang=`de`>a</div>"): "source",
+            ])
+    }
+
     @Test func extensions() throws {
         let one = "{url:'http://x/e',valueCode:'a'}"
         try expect(

@@ -41,6 +41,7 @@ import Vault
             // The node's own writes are exempt.
             _ = try await network[0].put("Patient", "own")
             try await remove(network[0].administrator)
+            try await search(network)
             try await store(network[0].administrator)
         }
     }
@@ -172,6 +173,27 @@ import Vault
         try await admin.expect(uninstall, "{package:'x#1'}", 200)
         try await admin.expect(uninstall, "{package:'x'}", 200)
         try await admin.expect("GET /fhir/Patient/a/$validate?profile=p", nil, 400)
+    }
+
+    private func search(_ network: TestNetwork) async throws {
+        let (doctor, admin) = (network[0].administrator, try await network[0].enrol(.administrator))
+        let package = try archive(
+            """
+            {resourceType:'SearchParameter',url:'a:twin',name:'T',status:'draft',description:'T',
+            code:'twin',base:['Patient'],type:'token',expression:'multipleBirthBoolean'}
+            """,
+            "{resourceType:'CapabilityStatement',url:'a:s',kind:'requirements',rest:[{mode:'server'}]}",
+            "{resourceType:'CapabilityStatement',url:'a:c',kind:'requirements',rest:[{mode:'client'}]}"
+        )
+        try await doctor.expect(
+            "POST /fhir/Patient", "{resourceType:'Patient',multipleBirthBoolean:true}", 201)
+        let reply = try await admin.send(
+            "POST", "/api/v1/packages", body: package, type: "application/gzip")
+        try #require(reply.status == 200, "\(reply.text)")
+        #expect(try await network[0].node.profiles.instantiatedStatements() == ["a:s"])
+        try await doctor.wait("/fhir/Patient?twin=true", for: "multipleBirthBoolean")
+        try await admin.expect("POST /api/v1/packages/uninstall", "{package:'x'}", 200)
+        #expect(try await doctor.find("SearchParameter").isEmpty)
     }
 
     private func store(_ admin: TestPerson) async throws {

@@ -60,10 +60,10 @@ extension FHIRPackage {
             } catch {
                 throw CommandFailure.usage("\(place): \(error)", hint: "correct the file")
             }
-        }.filter { Self.types.contains($0.resourceType ?? "") }
+        }.filter { Self.keptTypes.contains($0.resourceType ?? "") }
         guard !resources.isEmpty else {
             throw CommandFailure.usage(
-                "\(path) has no StructureDefinition, ValueSet or CodeSystem",
+                "\(path) has no StructureDefinition, Questionnaire or other definition",
                 hint: "give --package a FHIR package (.tgz)")
         }
         self = FHIRPackage(id: path, resources: resources)

@@ -69,7 +69,9 @@ struct ValidateCommand: ParsableCommand {
             let issues = validator.issues(of: resource).filter {
                 !$0.diagnostics.hasSuffix("(dom-6)") || $0.expression == resource.resourceType
             }
-            guard !packages.isEmpty, profiles.isEmpty, resource["meta"]?["profile"] == nil else {
+            guard !packages.isEmpty, profiles.isEmpty, resource["meta"]?["profile"] == nil,
+                ProfileValidator.definitionLinks[resource.resourceType ?? ""] == nil
+            else {
                 return issues
             }
             let text = "Not checked against a profile: it has no meta.profile, so use --profile"

@@ -34,16 +34,40 @@ struct Constraint: Sendable {
                 let isError = json["severity"]?.string != "warning"
                 return Constraint(key, human, text, isError: isError, origin: layer.origin)
             }
-            let patterns = ([layer.element] + layer.element.items("type"))
-                .flatMap { $0.coreExtensions("regex") }
-            return stated
-                + patterns.map { pattern in
-                    let quoted = pattern.replacing("\\", with: "\\\\").replacing("'", with: "\\'")
-                    return Constraint(
-                        "regex", "The value must match \(pattern)",
-                        "hasValue() implies toString().matchesFull('\(quoted)')",
-                        origin: layer.origin)
-                }
+            return stated + extensions(of: layer.element, origin: layer.origin)
         }
+    }
+
+    /// The rules that extensions put on the value of an element, or on the answers to a question.
+    static func extensions(of element: JSONView, origin: Int?) -> [Constraint] {
+        var all: [Constraint] = []
+        func add(_ key: String, _ human: String, _ text: String) {
+            all.append(Constraint(key, "The value must " + human, text, origin: origin))
+        }
+        func quoted(_ text: String) -> String {
+            "'" + text.replacing("\\", with: "\\\\").replacing("'", with: "\\'") + "'"
+        }
+        let text = "hasValue() implies toString()"
+        for pattern in ([element] + element.items("type")).flatMap({ $0.coreExtensions("regex") }) {
+            add("regex", "match \(pattern)", "\(text).matchesFull(\(quoted(pattern)))")
+        }
+        if let count = element.coreValue("minLength")?.integer {
+            add("minLength", "have at least \(count) characters", "\(text).length() >= \(count)")
+        }
+        if let count = element.coreValue("maxDecimalPlaces")?.integer {
+            add(
+                "maxDecimalPlaces", "have at most \(count) decimal places",
+                "($this | value).ofType(decimal).all(precision() <= \(count))")
+        }
+        if element.laterValues("ElementDefinition.mustHaveValue").first?.bool == true {
+            add("mustHaveValue", "be present", "hasValue()")
+        }
+        let urls = element.laterValues("ElementDefinition.valueAlternatives").compactMap(\.string)
+        if !urls.isEmpty {
+            add(
+                "valueAlternatives", "be present, or replaced by \(urls.joined(separator: " or "))",
+                "hasValue()" + urls.map { " or extension(\(quoted($0))).exists()" }.joined())
+        }
+        return all
     }
 }

@@ -26,6 +26,9 @@ final class ElementRule: Sendable {
     let maxLength: Int?
     let bindings: [Binding]
     let constraints: [Constraint]
+    /// Of a narrative: the language sections that it needs, and how serious unsourced text is.
+    let languages: [String]
+    let sourceControl: String?
     let slicing: Slicing?
     let slices: [ElementRule]
     let children: [String: ElementRule]
@@ -57,6 +60,9 @@ final class ElementRule: Sendable {
         types = Self.types(of: tree, slicing: isChoice ? sliced : nil, &gaps)
         bindings = Self.bindings(of: tree, &gaps)
         constraints = Constraint.all(in: tree)
+        languages = tree.layers.flatMap { $0.element.coreExtensions("narrative-language-control") }
+        sourceControl =
+            tree.layers.flatMap { $0.element.coreExtensions("narrative-source-control") }.first
         // Other content references name the unconstrained element of R4.
         if tree["contentReference"]?.string?.drop(while: { $0 != "#" }).contains(":") == true {
             gaps.append("a contentReference to a slice is not supported")

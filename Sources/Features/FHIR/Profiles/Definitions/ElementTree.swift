@@ -26,6 +26,14 @@ struct ElementTree: Sendable {
 
     func layer(with member: String) -> Layer? { layers.first { $0.element[member] != nil } }
 
+    /// The element or slice at the end of a path.
+    func descendant(_ steps: ArraySlice<Step>) -> ElementTree? {
+        guard let step = steps.first else { return self }
+        var found = children.first { $0.name == step.name }
+        for slice in step.slices { found = found?.slices.first { $0.name == slice } }
+        return found?.descendant(steps.dropFirst())
+    }
+
     mutating func add(
         _ layer: Layer, in path: ArraySlice<String> = [], at steps: ArraySlice<Step>,
         _ find: (Profile.Link) -> Profile?

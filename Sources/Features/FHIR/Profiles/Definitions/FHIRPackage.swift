@@ -6,8 +6,14 @@ package struct FHIRPackage: Sendable {
     package static let bytesMax = 48 << 20
     /// An archive is unpacked in memory.
     static let unpackedBytesMax = 512 << 20
-    /// The resources that validation uses.
+    /// The definitions that also count when they are stored as records.
     static let types = ["StructureDefinition", "ValueSet", "CodeSystem"]
+    /// All that is kept of a package.
+    static let keptTypes =
+        types + [
+            "Questionnaire", "Measure", "Library", "SearchParameter", "CapabilityStatement",
+            "ImplementationGuide",
+        ]
 
     /// `name#version`
     package let id: String
@@ -44,14 +50,16 @@ extension FHIRPackage {
             }
             if file.path.count == 2 {
                 let resource = try Self.parse(file)
-                if Self.types.contains(resource.resourceType ?? "") { resources.append(resource) }
+                if Self.keptTypes.contains(resource.resourceType ?? "") {
+                    resources.append(resource)
+                }
             } else if file.path[1].hasPrefix("example") {
                 examples.append(Array(file.bytes))
             }
         }
         guard !resources.isEmpty else {
             throw NodeError(
-                .unprocessable, "\(id) has no StructureDefinition, ValueSet or CodeSystem in JSON",
+                .unprocessable, "\(id) has no StructureDefinition or other definition in JSON",
                 hint: "to store other resources, unpack the archive and load its files")
         }
     }
@@ -84,7 +92,9 @@ extension FHIRPackage {
     var lines: [UInt8] {
         let prose: Set = ["mapping", "definition", "comment", "requirements", "short", "alias"]
         return resources.flatMap { resource in
-            var kept = JSONObject(copying: resource, without: ["text", "snapshot", "differential"])
+            var kept = JSONObject(
+                copying: resource,
+                without: ["text", "snapshot", "differential", "definition", "manifest"])
             let form = resource["snapshot"] == nil ? "differential" : "snapshot"
             let elements = resource[form]?.items("element").map {
                 JSONObject(copying: $0, without: prose)

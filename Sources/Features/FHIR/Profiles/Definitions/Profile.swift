@@ -64,7 +64,7 @@ final class Profile: Sendable {
     }
 
     /// An id names the slices on its path. Without one, an element is in those of its predecessor.
-    private static func steps(to element: JSONView, after previous: [ElementTree.Step])
+    static func steps(to element: JSONView, after previous: [ElementTree.Step])
         -> [ElementTree.Step]
     {
         func parse(_ member: String) -> [ElementTree.Step] {
@@ -87,8 +87,22 @@ final class Profile: Sendable {
 }
 
 extension JSONView {
+    /// The value of one of R4's own extensions.
+    func coreValue(_ name: String) -> JSONView? { coreValues(name).first }
+
+    func coreValues(_ name: String) -> [JSONView] { values(of: ProfileLibrary.corePrefix + name) }
+
+    /// The values of the extension that stands for an element of R5.
+    func laterValues(_ path: String) -> [JSONView] {
+        values(of: "http://hl7.org/fhir/5.0/StructureDefinition/extension-" + path)
+    }
+
+    func values(of url: String) -> [JSONView] {
+        extensions(url).compactMap { $0.choiceValue?.value }
+    }
+
     /// The primitive values of one of R4's own extensions.
     func coreExtensions(_ name: String) -> [String] {
-        extensions(ProfileLibrary.corePrefix + name).compactMap { $0.choiceValue?.value.string }
+        coreValues(name).compactMap(\.string)
     }
 }

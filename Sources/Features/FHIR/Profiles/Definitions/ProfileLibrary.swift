@@ -28,9 +28,12 @@ package final class ProfileLibrary: Sendable {
             resources: try FHIRPackage.resources(inLines: lines))
     }
 
-    private let packages: [FHIRPackage]
+    let packages: [FHIRPackage]
     private let entries: [String: [Entry]]
-    private let terms: TermStore?
+    let terms: TermStore?
+    /// By resource type, the profiles that the packages' ImplementationGuides apply to all.
+    let globals: [String: [Link]]
+    private let codeSystems = Mutex<[Canonical: KnownCodes]>([:])
     private let profiles = Mutex<[Link: Profile]>([:])
     private let valueSets = Mutex<[Link: CodeMembership]>([:])
 
@@ -49,6 +52,12 @@ package final class ProfileLibrary: Sendable {
             grouping: all
                 + stored.map { Entry(resource: $0, canonical: .init(of: $0), origin: nil) },
             by: \.canonical.url)
+        globals = all.reduce(into: [:]) { globals, entry in
+            for global in entry.resource.items("global") {
+                globals[global["type"]?.string ?? "", default: []] +=
+                    global.strings("profile").map { Link(canonical: $0, origin: entry.origin) }
+            }
+        }
     }
 
     func find(_ type: String, _ link: Link) -> Entry? {
@@ -98,6 +107,14 @@ package final class ProfileLibrary: Sendable {
             self.find($0, Link(canonical: "\($1)", origin: link.origin))?.resource
         }
         valueSets.withLock { $0[link] = compiled }
+        return compiled
+    }
+
+    func codeSystem(_ wanted: Canonical) -> KnownCodes {
+        if let known = codeSystems.withLock({ $0[wanted] }) { return known }
+        let resource = find("CodeSystem", Link(canonical: "\(wanted)"))?.resource
+        let compiled = KnownCodes(wanted, resource: resource, terms: terms)
+        if resource != nil { codeSystems.withLock { $0[wanted] = compiled } }
         return compiled
     }
 

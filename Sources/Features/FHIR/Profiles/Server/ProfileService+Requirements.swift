@@ -12,6 +12,7 @@ extension ProfileService: WriteRuleSource {
             guard !required.isEmpty || settings.declared && resource.declaresProfile else { return }
             var validator = ProfileValidator(library, nowMs: nowMs)
             (validator.demanded, validator.checksDeclared) = ([required], settings.declared)
+            validator.scope = .profiles
             // Otherwise a misspelt claim would be stored as if it had been checked.
             let errors = validator.issues(of: resource).filter {
                 $0.isError

@@ -23,7 +23,7 @@ final class ProfileService: CanonicalSource, ProfileSource {
     private let parts: FeatureStore<[UInt8]>
     private let cachedSettings = Mutex<(revision: UInt64, value: ProfileSettings)?>(nil)
     private let loaded = Mutex(Loaded())
-    private let turns = KeyedMutex()
+    let turns = KeyedMutex()
 
     init(_ context: NodeContext) throws {
         (records, terms) = (context.records, context.services[TermStore.self])
@@ -77,9 +77,27 @@ final class ProfileService: CanonicalSource, ProfileSource {
             .mapValues { Set($0.map(\.canonical.url)).sorted() }
     }
 
+    /// What the installed packages require of a server.
+    func instantiatedStatements() async throws -> [String] {
+        let statements = try await installed("CapabilityStatement").filter {
+            $0["kind"]?.string == "requirements"
+                && $0.items("rest").contains { $0["mode"]?.string == "server" }
+        }
+        return Set(statements.flatMap { $0.strings("url") }).sorted()
+    }
+
+    /// The packages' resources of a type, without R4's own examples of it.
+    func installed(_ type: String) async throws -> [JSONView] {
+        guard try !settings().packages.isEmpty else { return [] }
+        return try await library().packages.filter { !$0.id.hasPrefix("hl7.fhir.r4.") }
+            .flatMap(\.resources).filter {
+                $0.resourceType == type && $0["status"]?.string != "retired"
+            }
+    }
+
     /// This member's own definitions. Findings quote them to any caller, so labelled ones stay out.
-    private func storedRows() throws -> [VersionRow] {
-        try FHIRPackage.types.flatMap { type in
+    func storedRows(_ types: [String] = FHIRPackage.types) throws -> [VersionRow] {
+        try types.flatMap { type in
             var query = IndexQuery(type: type, clauses: [], limit: IndexLimits.pageRowsMax)
             var rows: [VersionRow] = []
             repeat {

@@ -15,6 +15,14 @@ extension ProfilePass {
         }
         check(node, againstOneOf: [profile])
         descend(at: node) { checkPlace(of: node, on: host, url: url, profile) }
+        let parts = profile.root.children["extension"]?.slices.compactMap(\.extensionURL) ?? []
+        guard settings.scope == .everything, profile.gaps.isEmpty, !parts.isEmpty else { return }
+        for part in node.children("extension") {
+            guard let name = part["url"], !name.contains(":"), !parts.contains(name) else {
+                continue
+            }
+            fail(part, "The parts of this extension are " + parts.joined(separator: ", "))
+        }
     }
 
     private func checkPlace(
@@ -33,32 +41,40 @@ extension ProfilePass {
             report(.invalid, at: node.location, "The extension belongs in '\(place)'", rule)
         }
         let contexts = entry.resource.items("context")
-        switch contexts.map({ Self.admits($0, host) }).max() ?? .yes {
+        switch contexts.map({ admits($0, host, isTrusted: entry.origin != nil) }).max() ?? .yes {
         case .yes: break
         case .unknown: unchecked(node, "the FHIRPath context of the extension \(url)")
         case .no:
             let places = contexts.compactMap { $0["expression"]?.string }.joined(separator: ", ")
-            // HL7 has widened the contexts of many of R4's extensions since.
-            let isCore = url.hasPrefix(ProfileLibrary.corePrefix)
+            // HL7 has widened the contexts of many of R4's extensions since, but not on names.
+            let isFirm = settings.scope == .everything && places.hasPrefix("HumanName.")
+            let isCore = url.hasPrefix(ProfileLibrary.corePrefix) && !isFirm
             let text = "The extension is only allowed on \(places)"
             report(.invalid, isCore ? .warning : .error, at: node.location, text, rule)
         }
         for text in entry.resource.strings("contextInvariant") {
             let human = "The extension requires \(text)"
-            check(host, Constraint("context", human, text, origin: entry.origin), rule)
+            check(host, Constraint("context", human, text, origin: entry.origin), of: rule.profile)
         }
     }
 
-    private static func admits(_ context: JSONView, _ host: FHIRPathNode) -> Verdict {
+    private func admits(_ context: JSONView, _ host: FHIRPathNode, isTrusted: Bool) -> Verdict {
         let text = context["expression"]?.string ?? ""
         switch context["type"]?.string {
         case "element":
             let path = text.split(separator: "#").last ?? ""
             let names = path.split(separator: ".").map { String($0.prefix { !":[".contains($0) }) }
-            return Verdict(text == "Element" || isAt(names[...], host))
+            // Extensions that are shared with R5 name its abstract types.
+            if ["CanonicalResource", "MetadataResource"].contains(text) {
+                return Verdict(host.isResource && host.defines("publisher"))
+            }
+            return Verdict(text == "Element" || Self.isAt(names[...], host))
         case "extension":
             return Verdict([host, host.parent].contains { $0?.json?["url"]?.string == text })
-        default: return .unknown
+        default:
+            let found = try? evaluator.values(
+                FHIRPathExpression(text), on: host.resource, isTrusted: isTrusted)
+            return Verdict(found?.contains { $0.node?.offset == host.offset })
         }
     }
 

@@ -21,13 +21,23 @@ extension ProfilePass: ConformanceChecker {
         }
         func check(_ bound: JSONView?, _ words: String, beyond sign: Int) {
             guard let bound, node.json != nil else { return }
-            guard let order = evaluator.order(node, bound) else {
+            guard let order = evaluator.order(node, bound) ?? order(node, fromNow: bound, sign)
+            else {
                 return unchecked(node, "the value cannot be compared with \(bound.compact)")
             }
             if order.signum() == sign { fail("The value must be \(words) \(bound.compact)") }
         }
         check(rule.minValue, "at least", beyond: -1)
         check(rule.maxValue, "at most", beyond: 1)
+    }
+
+    /// As the bound of a date, a duration counts back or forward from now.
+    private func order(_ node: FHIRPathNode, fromNow bound: JSONView, _ sign: Int) -> Int? {
+        guard let range = node.json?.string.flatMap(FHIRTime.range), let value = bound.exactNumber,
+            let ms = UCUM.convert(value, from: bound["code"]?.string ?? "", to: "ms")
+        else { return nil }
+        let distance = sign < 0 ? settings.nowMs - range.highMs : range.lowMs - settings.nowMs
+        return ExactDecimal(Int(distance)) > ms ? sign : 0
     }
 
     func check(_ node: FHIRPathNode, _ binding: ElementRule.Binding, _ rule: ElementRule) {
@@ -69,20 +79,22 @@ extension ProfilePass: ConformanceChecker {
         return codes.map { Verdict(valueSet.contains($0.system, $0.code)) }.max() ?? .no
     }
 
-    func check(_ node: FHIRPathNode, _ constraint: Constraint, _ rule: ElementRule) {
+    func check(
+        _ node: FHIRPathNode, _ constraint: Constraint, of source: String, asElement: Bool = false
+    ) {
         do {
             let expression = try constraint.expression.get()
             guard
                 let holds = try evaluator.holds(
-                    expression, on: node, isTrusted: constraint.isTrusted)
+                    expression, on: node, isTrusted: constraint.isTrusted, asElement: asElement)
             else { throw Undecided(description: "a value that it needs is absent") }
             guard !holds else { return }
-            let text = "\(constraint.human) (\(constraint.key))"
-            report(.invariant, constraint.severity, at: node.location, text, rule)
+            let text = "\(constraint.human) (\(constraint.key)) [\(source)]"
+            fail(node, text, .invariant, isError: constraint.severity == .error)
         } catch let error as FHIRPathError where error.kind == .limit {
             stop(at: node, "in \(constraint.key), \(error.message)")
         } catch {
-            unchecked(node, "invariant \(constraint.key) of \(rule.profile): \(error)")
+            unchecked(node, "invariant \(constraint.key) of \(source): \(error)")
         }
     }
 
@@ -105,7 +117,7 @@ extension ProfilePass: ConformanceChecker {
 }
 
 extension JSONView {
-    fileprivate var compact: String {
+    var compact: String {
         String(decoding: JSONValue(copying: self).bytes, as: UTF8.self)
     }
 

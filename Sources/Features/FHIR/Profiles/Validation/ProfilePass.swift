@@ -6,24 +6,26 @@ final class ProfilePass {
     /// Starts the warning about an item that fails the profile of a slice.
     static let nearMiss = "Matches no slice: "
 
-    let library: ProfileLibrary
-    lazy var evaluator = ConstraintEvaluator(root, nowMs: nowMs, checker: self)
+    let settings: ProfileValidator
+    var library: ProfileLibrary { settings.library }
+    /// The resources with a canonical URL inside `root`, by that URL.
+    var enclosed: [String: [JSONView]] = [:]
+    /// By entry of a Bundle, the entries that it references or is referenced by. All are offsets.
+    var neighbours: [Int?: [Int?]] = [:]
+    lazy var evaluator = ConstraintEvaluator(root, nowMs: settings.nowMs, checker: self)
     var findings = Findings()
     /// Why the item that is being sliced did not conform to profiles of its own type.
     var nearMisses: [Findings] = []
     let root: FHIRPathNode
-    private let nowMs: Int64
     private let start = ContinuousClock.now
-    private let durationMax: Duration
     /// By the offset of an element.
     private var visits: [Int?: [(profile: Profile, found: Findings)]] = [:]
     private var depth = 0
     /// The limit that ended the pass.
     private var excess: Issue?
 
-    init(_ root: FHIRPathNode, _ library: ProfileLibrary, nowMs: Int64, durationMax: Duration) {
-        (self.root, self.library, self.nowMs) = (root, library, nowMs)
-        self.durationMax = durationMax
+    init(_ root: FHIRPathNode, _ settings: ProfileValidator) {
+        (self.root, self.settings) = (root, settings)
     }
 
     var issues: [Issue] {
@@ -43,6 +45,13 @@ final class ProfilePass {
         findings.add(Issue(code, severity: severity, at: path, "\(text) [\(rule.profile)]"))
     }
 
+    /// Reports what breaks a rule that is not a profile's.
+    func fail(
+        _ node: FHIRPathNode, _ text: String, _ code: Issue.Code = .invalid, isError: Bool = true
+    ) {
+        findings.add(Issue(code, severity: isError ? .error : .warning, at: node.location, text))
+    }
+
     func unchecked(_ node: FHIRPathNode, severity: Issue.Severity = .warning, _ reason: String) {
         findings.add(
             Issue(.notSupported, severity: severity, at: node.location, "Not checked: \(reason)"))
@@ -56,8 +65,8 @@ final class ProfilePass {
     func descend(at node: FHIRPathNode, levels: Int = 1, _ step: () -> Void) {
         if depth >= ValidationLimits.depthMax {
             stop(at: node, "elements and references nest more than \(depth) levels deep")
-        } else if ContinuousClock.now - start >= durationMax {
-            stop(at: node, "it took more than \(durationMax.ms / 1_000) seconds")
+        } else if ContinuousClock.now - start >= settings.durationMax {
+            stop(at: node, "it took more than \(settings.durationMax.ms / 1_000) seconds")
         }
         guard excess == nil else { return }
         depth += levels
@@ -87,7 +96,7 @@ final class ProfilePass {
                 return report(.invalid, at: node.location, text, profile.root)
             }
             for gap in profile.gaps { unchecked(node, "part of \(profile.name), because \(gap)") }
-            check(node, profile.root)
+            check(node, profile.root, isRoot: true)
             for link in profile.imposed { descend(at: node) { check(node, againstOneOf: [link]) } }
         }
         visits[node.offset]?[visited.count].found = found
@@ -138,7 +147,7 @@ final class ProfilePass {
 
     // MARK: Elements
 
-    func check(_ node: FHIRPathNode, _ rule: ElementRule) {
+    func check(_ node: FHIRPathNode, _ rule: ElementRule, isRoot: Bool = false) {
         descend(at: node) {
             if !rule.types.isEmpty {
                 guard let type = rule.type(of: node) else {
@@ -152,7 +161,10 @@ final class ProfilePass {
             for gap in rule.gaps { unchecked(node, "a rule of \(rule.profile), because \(gap)") }
             checkValue(of: node, rule)
             for binding in rule.bindings { check(node, binding, rule) }
-            for constraint in rule.constraints { check(node, constraint, rule) }
+            for constraint in rule.constraints {
+                check(node, constraint, of: rule.profile, asElement: !isRoot)
+            }
+            if !rule.languages.isEmpty || rule.sourceControl != nil { check(narrative: node, rule) }
             if !rule.children.isEmpty { checkChildren(of: node, rule) }
         }
     }
@@ -206,5 +218,18 @@ final class ProfilePass {
 }
 
 extension FHIRPathNode {
-    fileprivate var offset: Int? { (json ?? extras)?.range.lowerBound }
+    /// The value of a child that is a JSON string.
+    subscript(name: String) -> String? { json?[name]?.string }
+
+    /// The descendants at a path.
+    func all(_ path: String...) -> [FHIRPathNode] {
+        path.reduce([self]) { nodes, name in nodes.flatMap { $0.children(name) } }
+    }
+
+    /// The descendants of an element that nests in itself, in document order.
+    func nested(_ name: String) -> [FHIRPathNode] {
+        children(name).flatMap { [$0] + $0.nested(name) }
+    }
+
+    var offset: Int? { (json ?? extras)?.range.lowerBound }
 }

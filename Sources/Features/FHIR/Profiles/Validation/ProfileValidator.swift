@@ -10,12 +10,31 @@ enum ValidationLimits {
     static let derivationsMax = 32
     /// Of one profile. The largest published ones have a few thousand.
     static let elementsMax = 50_000
+    /// Stored Questionnaires and the like that one request looks up.
+    static let definitionsMax = 100
 }
 
-/// Checks a resource against R4, and against profiles and the definitions of its extensions.
+/// Checks a resource against R4, profiles, code systems and the definitions that it names.
 package struct ProfileValidator: Sendable {
-    private let library: ProfileLibrary
-    private let nowMs: Int64
+    enum Scope {
+        case everything
+        /// What a required profile refuses a write for: R4's invariants, profiles and extensions.
+        case profiles
+        /// A response against its Questionnaire, in any order.
+        case answers
+    }
+
+    /// By resource type, the element that names what it is checked against.
+    static let definitionLinks: [String: (member: String, type: String)] = [
+        "QuestionnaireResponse": ("questionnaire", "Questionnaire"),
+        "MeasureReport": ("measure", "Measure"), "Measure": ("library", "Library"),
+    ]
+
+    let library: ProfileLibrary
+    var scope = Scope.everything
+    /// Stored definitions, by the text that names them.
+    var definitions: [String: JSONView] = [:]
+    let nowMs: Int64
     /// The resource must conform to one profile of each group.
     var demanded: [[Profile]] = []
     /// Whether each resource is also checked against its `meta.profile`.
@@ -27,6 +46,22 @@ package struct ProfileValidator: Sendable {
         (self.library, self.nowMs) = (library, nowMs)
     }
 
+    /// With the node's packages, definitions and terminologies.
+    package init(_ context: RouteContext) async throws {
+        self.init(
+            try await context.node.profiles.library(), nowMs: Int64(clamping: context.clock()))
+    }
+
+    /// The findings about the answers of a well-formed QuestionnaireResponse.
+    package func issues(of response: JSONView, against questionnaire: JSONView) -> [Issue] {
+        guard let root = FHIRPathNode(resource: response) else { return [] }
+        var settings = self
+        settings.scope = .answers
+        let pass = ProfilePass(root, settings)
+        AnswerCheck(pass, root, questionnaire, container: response).run()
+        return pass.issues
+    }
+
     /// The findings. Whatever could not be checked is among them.
     package func issues(of resource: JSONView, type: String? = nil) -> [Issue] {
         var issues = ResourceValidator().validate(resource, expectedType: type)
@@ -34,14 +69,15 @@ package struct ProfileValidator: Sendable {
         else { return issues }
         // The structural pass knows a few invariants too; both end a finding with its key.
         let reported = Set(issues.map { $0.diagnostics.split(separator: " ").last })
-        var nested: [FHIRPathNode] = []
+        var (nested, content) = ([FHIRPathNode](), [FHIRPathNode]())
         issues += Invariants.check(root, nowMs: nowMs, isWellFormed: issues.isEmpty) {
             if $0.isResource || $0.typeName == "Extension" { nested.append($0) }
+            if scope == .everything, !$0.isPrimitive || $0.json == nil { content.append($0) }
         }.filter {
             $0.code != .invariant || !reported.contains($0.diagnostics.split(separator: " ").last)
         }
         issues += ProseRules.issues(of: resource)
-        let pass = ProfilePass(root, library, nowMs: nowMs, durationMax: durationMax)
+        let pass = ProfilePass(root, self)
         for group in demanded { pass.check(root, againstOneOf: group) }
         var hasProfile = !demanded.joined().isEmpty
         for node in nested where node.isResource && checksDeclared {
@@ -50,6 +86,7 @@ package struct ProfileValidator: Sendable {
         for node in nested where !node.isResource {
             pass.check(extension: node, reportsUnknown: hasProfile)
         }
+        pass.checkContent(content)
         return issues + pass.issues
     }
 }

@@ -1,4 +1,5 @@
 import CairnKit
+import Terminology
 
 struct ValidateOperation: RouteHandler {
     let context: RouteContext
@@ -28,8 +29,9 @@ struct ValidateOperation: RouteHandler {
                 hint: "send it as the body, or as the parameter resource")
         }
         guard mode != "delete" else { return OperationOutcome.json([]) }
-        let library = try await node.profiles.library()
-        var validator = ProfileValidator(library, nowMs: Int64(clamping: clock()))
+        var validator = try await ProfileValidator(context)
+        let library = validator.library
+        validator.definitions = try await definitions(for: resource)
         validator.demanded = try input.texts("profile").map { [try library.profile(named: $0)] }
         if mode == "create" || mode == "update" {
             validator.demanded.append(try node.profiles.settings().profiles(for: type, in: library))
@@ -42,6 +44,28 @@ struct ValidateOperation: RouteHandler {
                 Issue(.invalid, at: "\(type).id", "An update requires the id of its URL"))
         }
         return OperationOutcome.json(issues)
+    }
+
+    /// The definitions that a resource or its parts name, if the caller may read them.
+    private func definitions(for resource: JSONView) async throws -> [String: JSONView] {
+        var (pending, asked, found) = ([resource], Set<String>(), [String: JSONView]())
+        while let next = pending.popLast() {
+            pending += ["contained", "entry", "parameter", "part", "resource"].flatMap(next.items)
+            guard let (member, type) = ProfileValidator.definitionLinks[next.resourceType ?? ""]
+            else { continue }
+            for name in next.strings(member)
+            where asked.count < ValidationLimits.definitionsMax && !name.hasPrefix("#")
+                && asked.insert(name).inserted
+            {
+                do {
+                    found[name] = try await DefinitionResolver(reader).definition(
+                        type, name, in: next)
+                } catch let error as NodeError where error.code == .forbidden {
+                    // The validator reports it as not available.
+                }
+            }
+        }
+        return found
     }
 
     /// Whether a body holds the operation's parameters. Parameters can be validated themselves.

@@ -1,0 +1,181 @@
+import CairnKit
+import Terminology
+
+/// Checks a QuestionnaireResponse against its Questionnaire.
+final class AnswerCheck {
+    /// The response, a group or an answer, with the definition of the items in it.
+    private final class Level {
+        let holder: FHIRPathNode
+        let definition: JSONView
+        let outer: Level?
+
+        init(_ holder: FHIRPathNode, _ definition: JSONView, in outer: Level?) {
+            (self.holder, self.definition, self.outer) = (holder, definition, outer)
+        }
+
+        /// For each question below, the values of its answers; `nil` within what repeats.
+        private lazy var questions: [String: [JSONView]?] = {
+            var found: [String: [JSONView]?] = [:]
+            func define(_ item: JSONView, isRepeated: Bool) {
+                found.updateValue(isRepeated ? nil : [], forKey: item.linkID)
+                for child in item.items("item") {
+                    define(child, isRepeated: isRepeated || item["repeats"]?.bool == true)
+                }
+            }
+            func collect(_ part: JSONView, id: String) {
+                if let value = part.choiceValue?.value { found[id]??.append(value) }
+                for answer in part.items("answer") { collect(answer, id: id) }
+                for item in part.items("item") { collect(item, id: item.linkID) }
+            }
+            found[definition.linkID] = []
+            for item in definition.items("item") { define(item, isRepeated: false) }
+            if let json = holder.json { collect(json, id: definition.linkID) }
+            return found
+        }()
+
+        /// Those of the nearest occurrence of a question.
+        func values(_ id: String) -> [JSONView]? { questions[id] ?? outer?.values(id) }
+    }
+
+    private let pass: ProfilePass
+    private let response: FHIRPathNode
+    private let questionnaire: JSONView
+    /// Has the value sets that the Questionnaire names by `#id`.
+    private let container: JSONView?
+    /// An unfinished response may lack answers.
+    private let isFinished: Bool
+    private var valueSets: [String: CodeMembership] = [:]
+
+    init(
+        _ pass: ProfilePass, _ response: FHIRPathNode, _ questionnaire: JSONView,
+        container: JSONView?
+    ) {
+        (self.pass, self.response, self.questionnaire) = (pass, response, questionnaire)
+        self.container = questionnaire["contained"] == nil ? container : questionnaire
+        isFinished = ["completed", "amended"].contains(response["status"])
+    }
+
+    func run() {
+        checkConstraints(of: questionnaire, on: response)
+        checkItems(in: Level(response, questionnaire, in: nil))
+    }
+
+    private func checkItems(in level: Level) {
+        let definitions = level.definition.items("item")
+        let places = Dictionary(zip(definitions.map(\.linkID), 0...)) { first, _ in first }
+        var (given, latest) = (definitions.map { _ in [FHIRPathNode]() }, 0)
+        for item in level.holder.children("item") {
+            guard let place = places[item["linkId"] ?? ""] else {
+                pass.fail(
+                    item,
+                    "The Questionnaire has no item \"\(item["linkId"]?.prefix(100) ?? "")\" here")
+                continue
+            }
+            if place < latest {
+                pass.fail(
+                    item, "Items must be in the Questionnaire's order",
+                    isError: pass.settings.scope != .answers)
+            }
+            latest = place
+            given[place].append(item)
+        }
+        for (definition, items) in zip(definitions, given) {
+            pass.descend(at: level.holder) { check(items, QuestionRules(definition), in: level) }
+        }
+    }
+
+    private func check(_ items: [FHIRPathNode], _ rules: QuestionRules, in level: Level) {
+        let (definition, place) = (rules.item, items.first ?? level.holder)
+        func fail(_ text: String, _ code: Issue.Code = .invalid, isError: Bool = true) {
+            pass.fail(place, "\(text) [item \(definition.linkID)]", code, isError: isError)
+        }
+        var isEnabled = rules.isEnabled(level.values)
+        if !definition.extensions(QuestionRules.sdc + "enableWhenExpression").isEmpty {
+            pass.unchecked(place, "the Questionnaire's enableWhenExpression")
+            isEnabled = nil
+        }
+        let (answers, isGroup) = (items.flatMap { $0.children("answer") }, rules.type == "group")
+        let count = isGroup ? items.count { $0.json?.hasAnswer == true } : answers.count
+        guard isEnabled != false else {
+            if count > 0 {
+                fail("The item is answered, but its enableWhen is not met", isError: isFinished)
+            }
+            return
+        }
+        let isRequired = definition["required"]?.bool == true
+        let least = max(
+            definition.coreValue("questionnaire-minOccurs")?.integer ?? 0, isRequired ? 1 : 0)
+        if isEnabled == true, count < least, isRequired || !items.isEmpty {
+            fail(
+                "The item requires \(Counted.text(least, "answer"))", .required, isError: isFinished
+            )
+        }
+        if items.count > rules.occursMax {
+            fail("The item may occur \(Counted.text(rules.occursMax, "time"))")
+        }
+        if ["group", "display", "question"].contains(rules.type), !answers.isEmpty {
+            return fail("An item of the type \(rules.type) cannot have an answer")
+        }
+        if let fault = rules.fault(ofAll: answers.compactMap(\.json)) { fail(fault.text) }
+        for answer in answers { pass.descend(at: answer) { check(answer: answer, rules) } }
+        for item in items {
+            checkConstraints(of: definition, on: item)
+            // Some senders nest items beside a question's answers.
+            let isHolder = isGroup || item.json?["item"] != nil
+            let inner = item.children("answer").filter { !isHolder || $0.json?["item"] != nil }
+            for holder in (isHolder ? [item] : []) + inner {
+                pass.descend(at: holder) { checkItems(in: Level(holder, definition, in: level)) }
+            }
+        }
+    }
+
+    private func check(answer: FHIRPathNode, _ rules: QuestionRules) {
+        guard let json = answer.json, let kind = json.choice("value")?.type,
+            let value = answer.children("value").first
+        else { return }
+        let source = "item \(rules.item.linkID)"
+        if let fault = rules.fault(of: json) {
+            return pass.fail(value, "\(fault.text) [\(source)]", .value)
+        }
+        for rule in Constraint.extensions(of: rules.item, origin: nil) {
+            pass.check(value, rule, of: source)
+        }
+        let named =
+            kind == "Quantity"
+            ? rules.item.coreValue("questionnaire-unitValueSet") : rules.item["answerValueSet"]
+        guard let name = named?.string, !rules.isFree(kind) else { return }
+        let valueSet = valueSets[name] ?? pass.valueSet(name, in: container)
+        valueSets[name] = valueSet
+        let codes = rules.type == "choice" && kind != "Coding" ? [] : ProfilePass.codes(of: value)
+        switch codes.map({ $0.first.map { Verdict(valueSet.contains($0.system, $0.code)) } ?? .no })
+        {
+        case .no:
+            pass.fail(value, "The code must be in value set \(name) [\(source)]", .codeInvalid)
+        case .unknown:
+            pass.unchecked(
+                value, "the value set \(name), or a code system that it uses, is not available")
+        default: break
+        }
+    }
+
+    private func checkConstraints(of definition: JSONView, on node: FHIRPathNode) {
+        for name in ["questionnaire-constraint", "targetConstraint"] {
+            for stated in definition.extensions(ProfileLibrary.corePrefix + name) {
+                func part(_ name: String) -> String {
+                    stated.values(of: name).first.flatMap { ($0["expression"] ?? $0).string } ?? ""
+                }
+                let rule = Constraint(
+                    part("key"), part("human"), part("expression"),
+                    isError: isFinished && part("severity") == "error", origin: nil)
+                pass.descend(at: node) { pass.check(node, rule, of: "Questionnaire") }
+            }
+        }
+    }
+}
+
+extension JSONView {
+    fileprivate var linkID: String { self["linkId"]?.string ?? "" }
+    fileprivate var hasAnswer: Bool {
+        self["answer"] != nil || items("item").contains(where: \.hasAnswer)
+    }
+}
