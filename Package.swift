@@ -202,7 +202,7 @@ let features = [
         [.assets, .tests], settings: unoptimised),
     Feature(.care, "PatientIdentity", uses: ["Consent"], [.assets, .tests]),
     Feature(
-        .care, "Questionnaires", uses: ["Orders", "Terminology"], [.assets, .tests],
+        .care, "Questionnaires", uses: ["Orders", "Profiles", "Terminology"], [.assets, .tests],
         settings: unoptimised),
     Feature(
         .pharmacy, "CrossBorder",

@@ -11,7 +11,8 @@ extension DemoStory {
             "code":{"coding":[{"system":"http://hl7.org/fhir/uv/sdc/CodeSystem/temp",
               "code":"complete-questionnaire","display":"Complete Questionnaire"}]},
             "description":"Before your diabetes review",
-            "focus":{"reference":"Questionnaire/diabetes-review"},
+            "input":[{"type":{"coding":[{"system":"http://hl7.org/fhir/uv/sdc/CodeSystem/temp",
+              "code":"questionnaire"}]},"valueCanonical":"urn:cairn:demo:diabetes-review|1"}],
             "for":{"reference":"Patient/\(SampleStory.patientID(.main, at: .hospital))"},
             "requester":{"display":"\(doctor.name)",
               "identifier":{"system":"urn:cairn:person","value":"\(doctor.person)"}}}

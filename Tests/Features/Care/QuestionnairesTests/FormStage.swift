@@ -71,7 +71,8 @@ struct FormStage {
             "Questionnaire", id,
             """
             ,"url":"urn:\(id)","title":"Form \(id)","status":"active","item":[\(items)],
-            "extension":[{"url":"\(sdc)observationExtract","valueBoolean":true}]
+            "extension":[{"url":"\(sdc)observationExtract","valueBoolean":true},
+              {"url":"\(sdc)entryMode","valueCode":"random"}]
             """)
     }
 

@@ -13,6 +13,7 @@ import Testing
             try await stage.aPatientAnswersOnce()
             try await stage.correctionsReachTheObservations(page)
             try await stage.theOperationExtractsOnce()
+            try await stage.aTaskWithFocusGivesDerivedValues()
             try await stage.eachTypeHasItsAnswer()
             try await stage.whatCannotBeHonouredIsRefused()
         }
@@ -70,6 +71,8 @@ extension FormStage {
                 && values[0].at("performer.display") == "Dr. Lee")
         #expect(values[1].items("component").map { $0.at("valueQuantity.value") } == ["120", "80"])
         #expect(values[2].at("valueInteger") == "6")
+        let outcome = try await doctor.page("/fhir/\(response(page))/$validate")
+        #expect(!outcome.contains(#""error""#) && !outcome.contains("Not checked"), "\(outcome)")
         let again = try await doctor.page("/fhir/\(response(page))/$extract")
         #expect(try await doctor.post("/fhir", json: again).status == 200)
         #expect(try await doctor.find("Observation").count == 3)
@@ -84,6 +87,7 @@ extension FormStage {
         for _ in 1...2 { try await doctor.save(form + "/request") }
         let open = try await doctor.find("Task?status=requested")
         try #require(open.count == 1)
+        #expect(open[0].at("input.valueCanonical") == "urn:review" && open[0]["focus"] == nil)
         return "/questionnaire-requests/\(open[0].at("id") ?? "")"
     }
 
@@ -156,7 +160,8 @@ extension FormStage {
         let members = """
             ,"status":"completed","questionnaire":"urn:review",
             "subject":{"reference":"Patient/ben"},
-            "item":[{"linkId":"weight","answer":[{"valueDecimal":80}]}]
+            "item":[{"linkId":"weight","answer":[{"valueDecimal":80}]},
+              {"linkId":"pain","answer":[{"valueBoolean":false}]}]
             """
         func extract(_ members: String) async throws -> TestReply {
             try await doctor.post(
@@ -170,6 +175,7 @@ extension FormStage {
         for (right, wrong, words) in [
             ("weight", "wieght", "wieght"), ("80", "8000", "not possible"),
             ("completed", "in-progress", "status"),
+            ("false", "true", "requires 1 answer [item side]"),
             ("urn:review", "urn:review|2", "no Questionnaire"),
             (#"Decimal":80"#, #"String":"80""#, "its type is"),
         ] {
@@ -195,6 +201,26 @@ extension FormStage {
                 "Observation?derived-from=QuestionnaireResponse/r&status=final")
             #expect(values.compactMap { $0.at("subject.reference") } == subjects)
         }
+    }
+
+    fileprivate func aTaskWithFocusGivesDerivedValues() async throws {
+        try await store(
+            "derived",
+            """
+            {"linkId":"a","type":"integer","code":[{"code":"a"}],"item":[
+            {"linkId":"b","type":"integer","code":[{"code":"b"}],
+              "extension":[{"url":"\(sdc)observationExtract","valueCode":"derived"}]}]}
+            """)
+        let task = """
+            {"resourceType":"Task","id":"old","status":"requested","intent":"order","code":{"coding":
+            [{"system":"http://hl7.org/fhir/uv/sdc/CodeSystem/temp","code":"complete-questionnaire"}]},
+            "focus":{"reference":"Questionnaire/derived"},"for":{"reference":"Patient/ben"}}
+            """
+        #expect(try await doctor.put("/fhir/Task/old", json: task).status == 201)
+        try await ben.save("/questionnaire-requests/old", answers(["q-a": "1", "q-b": "2"]))
+        let parent = try await doctor.find("Observation?code=a").first?.at("id") ?? ""
+        let children = try await doctor.find("Observation?derived-from=Observation/" + parent)
+        #expect(children.map { $0.at("valueInteger") } == ["2"])
     }
 
     fileprivate func eachTypeHasItsAnswer() async throws {

@@ -1,6 +1,6 @@
 import CairnKit
 
-/// An `enableWhen`, in terms of what the form's fields hold. `questionnaire.js` decides alike.
+/// An `enableWhen`, in terms of what the form's fields hold, for `questionnaire.js`.
 struct Condition {
     let question: String
     let comparison: String
@@ -29,22 +29,5 @@ struct Condition {
                 "enableWhen cannot compare \"\(question)\" with its answer by \(comparison)")
         }
         value = text
-    }
-
-    func holds(for answers: [String]) -> Bool {
-        if comparison == "exists" { return answers.isEmpty != (value == "true") }
-        guard isNumeric, let number = Double(value) else { return holds(answers, value) }
-        return holds(answers.compactMap { DecimalText(typed: $0)?.value }, number)
-    }
-
-    private func holds<Value: Comparable>(_ answers: [Value], _ value: Value) -> Bool {
-        switch comparison {
-        case "=": answers.contains(value)
-        case "!=": !answers.contains(value)
-        case "<": answers.contains { $0 < value }
-        case "<=": answers.contains { $0 <= value }
-        case ">": answers.contains { $0 > value }
-        default: answers.contains { $0 >= value }
-        }
     }
 }

@@ -10,6 +10,8 @@ struct ExtractionRule {
     let isComponent: Bool
     /// Whether they are members of the panel of the item above, if it has one.
     let isMember: Bool
+    /// Whether they are derived from the Observation of the item above, if it has one.
+    let isDerived: Bool
 
     private static let url = JSONView.sdc + "observationExtract"
 
@@ -25,7 +27,9 @@ struct ExtractionRule {
                 throw item.unsupported("extraction by \(name) is not supported")
             }
             let mode = item.setting(url)?.scalarText
-            guard [nil, "true", "false", "component", "member", "independent"].contains(mode),
+            guard
+                [nil, "true", "false", "component", "member", "derived", "independent"].contains(
+                    mode),
                 mode != "component"
                     || parent?.codes.isEmpty == false && parent?.isComponent == false
             else { throw item.unsupported("observationExtract cannot be \(mode ?? "") here") }
@@ -44,7 +48,9 @@ struct ExtractionRule {
                 codes: marked.isEmpty ? coded.filter { isOn && $0.setting(url) == nil } : marked,
                 categories: own.isEmpty ? parent?.categories ?? [] : own,
                 isComponent: mode == "component" || isPressure && mode ?? "true" == "true",
-                isMember: mode == "member" || mode != "independent" && parent?.isGroup == true)
+                isMember: mode == "member"
+                    || !["independent", "derived"].contains(mode) && parent?.isGroup == true,
+                isDerived: mode == "derived")
             if let id = item["linkId"]?.string, rules.updateValue(rule, forKey: id) != nil {
                 throw item.unsupported("its linkId is used twice")
             }
@@ -67,11 +73,6 @@ struct ExtractionRule {
         let options = item.extensions(JSONView.core + "questionnaire-unitOption")
         let fixed = item.setting(JSONView.core + "questionnaire-unit")
         let unit = fixed ?? options.first?["valueCoding"]
-        let type = item["type"]?.string ?? ""
-        let expected = ["text": "string", "url": "uri"][type] ?? type.lowercased()
-        guard type.hasSuffix("choice") || element.lowercased() == "value" + expected else {
-            throw Extraction.mismatch(item, "has a \(element), but its type is \(type)")
-        }
         switch element {
         case "valueInteger" where unit != nil, "valueDecimal":
             guard fixed != nil || options.count < 2 else {
@@ -89,12 +90,14 @@ struct ExtractionRule {
     }
 }
 
-/// The Observations of one QuestionnaireResponse.
+/// The Observations of one QuestionnaireResponse whose answers were checked.
 struct Extraction {
     /// `key` is the same whenever this answer is extracted.
     private(set) var observations: [(key: String, url: String, members: JSONObject)] = []
     private let rules: [String: ExtractionRule]
     private let common: JSONObject
+    /// References to the response.
+    private let sources: [JSONObject]
     private var counts = [String: Int]()
 
     private static let survey = JSONObject.concept(
@@ -119,8 +122,8 @@ struct Extraction {
             "subject": response["subject"], "encounter": response["encounter"],
             "effectiveDateTime": response["authored"],
             "performer": (isReported ? informant : response["author"]).map { [$0] },
-            "derivedFrom": reference.map { [JSONObject.reference($0)] },
         ])
+        sources = reference.map { [.reference($0)] } ?? []
         _ = try visit(response.items("item"))
     }
 
@@ -137,29 +140,23 @@ struct Extraction {
         "urn:uuid:00000000-0000-4000-8000-\(100_000_000_000 + number)"
     }
 
-    static func mismatch(_ item: JSONView, _ fault: String) -> NodeError {
-        NodeError(
-            .unprocessable, "item \"\(item["linkId"]?.string ?? "")\" of the response \(fault)",
-            hint: "check the response against the version of the Questionnaire that it names")
-    }
-
     /// - Returns: what the items add to the Observation above them.
     private mutating func visit(_ items: [JSONView]) throws
-        -> (components: [JSONObject], members: [JSONObject])
+        -> (components: [JSONObject], members: [JSONObject], derived: [Int])
     {
-        var (components, references) = ([JSONObject](), [JSONObject]())
+        var (components, references, derived) = ([JSONObject](), [JSONObject](), [Int]())
         for item in items {
             let id = item["linkId"]?.string ?? ""
-            guard let rule = rules[id] else {
-                throw Self.mismatch(item, "is not in the Questionnaire")
-            }
+            guard let rule = rules[id] else { continue }
             // A group has no answers, and some senders nest items beside a question's.
             for holder in item.items("answer") + [item] {
                 let below = try visit(holder.items("item"))
                 guard !rule.codes.isEmpty,
                     holder.choiceValue != nil || !(below.components + below.members).isEmpty
+                        || rule.isGroup && !below.derived.isEmpty
                 else {
                     references += below.members
+                    if rule.codes.isEmpty { derived += below.derived }
                     continue
                 }
                 var members = try rule.members(holder)
@@ -168,21 +165,28 @@ struct Extraction {
                     continue
                 }
                 guard observations.count < Self.observationsMax else {
-                    throw Self.mismatch(
-                        item, "is beyond the limit of \(Self.observationsMax) answers")
+                    throw NodeError(
+                        .unprocessable,
+                        "the response is beyond the limit of \(Self.observationsMax) answers")
                 }
                 let categories = rule.categories.map { JSONObject(copying: $0) }
                 members = members.adding([
                     "category": categories.isEmpty ? [Self.survey] : categories,
+                    "derivedFrom": sources,
                     "component": below.components, "hasMember": below.members,
                 ])
                 members.add(contentsOf: common)
                 counts[id, default: 0] += 1
                 let url = Self.url(observations.count + 1)
+                for place in below.derived {
+                    observations[place].members["derivedFrom"] =
+                        (sources + [.reference(url)]).jsonValue
+                }
+                if rule.isDerived { derived.append(observations.count) }
                 observations.append(("\(id)/\(counts[id, default: 0])", url, members))
                 if rule.isMember { references.append(.reference(url)) }
             }
         }
-        return (components, references)
+        return (components, references, derived)
     }
 }

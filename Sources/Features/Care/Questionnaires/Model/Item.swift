@@ -1,4 +1,5 @@
 import CairnKit
+import Profiles
 
 /// A question, group or text of a Questionnaire.
 struct Item {
@@ -83,7 +84,7 @@ struct Item {
         [.decimal, .integer, .quantity].contains(type) && options.isEmpty && units.count < 2
     }
 
-    var answersMax: Int {
+    private var answersMax: Int {
         let stated = json.setting(JSONView.core + "questionnaire-maxOccurs")?.integer
         return repeats ? max(1, stated ?? max(Self.occursMax, options.count + 1)) : 1
     }
@@ -200,7 +201,7 @@ struct Item {
 
     /// The offered unit that a Quantity has.
     func unit(of quantity: JSONView) -> String? {
-        units.first { $0.isSame(as: quantity) || $0.words == quantity["unit"]?.string }?.words
+        units.first(where: quantity.hasUnit)?.words
     }
 }
 
@@ -210,12 +211,6 @@ extension JSONView {
         if let bool { return bool ? "Yes" : "No" }
         if self["value"] != nil, let text = QuantityView(self)?.displayText { return text }
         return scalarText ?? self["display"]?.filled ?? self["code"]?.string ?? ""
-    }
-
-    fileprivate func isSame(as other: JSONView) -> Bool {
-        guard let code = self["code"]?.string else { return words == other.words }
-        return code == other["code"]?.string
-            && Set([self, other].compactMap { $0["system"]?.string }).count < 2
     }
 }
 

@@ -80,7 +80,8 @@ extension JSONView {
 
     /// SDC's extensions that are honoured, or that only concern layout or prefilling.
     private static let knownSDC: Set<Substring> = [
-        "calculatedExpression", "collapsible", "launchContext", "observation-extract-category",
+        "calculatedExpression", "collapsible", "entryMode", "launchContext",
+        "observation-extract-category",
         "observationExtract", "observationLinkPeriod", "openLabel", "shortText", "width",
     ]
     /// Other extensions that change which answers are valid, or what is asked.

@@ -1,4 +1,5 @@
 import CairnKit
+import Profiles
 
 /// A Questionnaire's items laid out for what was typed: how often each repeats, which are enabled,
 /// what is wrong, and the answers.
@@ -30,7 +31,7 @@ struct Sheet {
     private(set) var errors: [FormError] = []
     private let values: FormValues
     /// By `linkId`, the nearest preceding occurrence of each question.
-    private var asked: [String: (fields: [String], texts: [String])] = [:]
+    private var asked: [String: (fields: [String], values: [JSONView])] = [:]
 
     /// A form may post 200 values; the rest is left for ticked boxes.
     static let fieldsMax = 160
@@ -44,8 +45,7 @@ struct Sheet {
     static func counter(_ name: String) -> String { name + ".count" }
 
     private mutating func part(_ item: Item, suffix: String, isEnabled: Bool) throws -> Part {
-        let results = item.conditions.map { $0.holds(for: asked[$0.question]?.texts ?? []) }
-        let holds = !results.contains(false) || !item.needsAllConditions && results.contains(true)
+        let holds = QuestionRules(item.json).isEnabled { asked[$0]?.values ?? [] } != false
         var part = Part(
             item: item, name: item.name + suffix,
             conditions: item.conditions.map { ($0, asked[$0.question]?.fields ?? []) },
@@ -56,7 +56,7 @@ struct Sheet {
         for number in 1...max(1, min(wanted ?? 1, item.instancesMax)) {
             let suffix = item.instancesMax > 1 ? "\(suffix)_\(number)" : suffix
             let known = errors.count
-            var instance = read(item, item.name + suffix, number, isEnabled: part.isEnabled)
+            var instance = try read(item, item.name + suffix, number, isEnabled: part.isEnabled)
             guard fields.count <= Self.fieldsMax else {
                 throw item.json.unsupported("a form has at most \(Self.fieldsMax) fields")
             }
@@ -86,7 +86,7 @@ struct Sheet {
     }
 
     private mutating func read(_ item: Item, _ name: String, _ number: Int, isEnabled: Bool)
-        -> Instance
+        throws -> Instance
     {
         guard item.isAsked else {
             let fixed = item.initial.compactMap { initial in
@@ -104,11 +104,14 @@ struct Sheet {
         asked[item.linkID]?.fields += sources
         guard isEnabled else { return Instance(fields: own) }
         let (texts, others) = (values.list(name), sources.dropFirst().flatMap(values.list))
-        // Free text must not pass for the number of an option.
-        asked[item.linkID]?.texts += texts + others.map { _ in "other" }
         let answers =
             texts.compactMap { item.answer($0, unit: values[name + ".unit"]) }
             + others.map { JSONObject(["valueString": $0]) }
+        let parsed = try answers.map { try $0.parsed() }
+        // As in the browser, free text never passes for an option.
+        asked[item.linkID]?.values +=
+            parsed.dropLast(others.count).compactMap { $0.choiceValue?.value }
+            + parsed.suffix(others.count)
         var invalid = values.errors(in: own.filter { values[$0.name] != nil })
         // The field's own message names a range, which most items lack.
         if item.isNumber, answers.count < texts.count {
@@ -119,35 +122,25 @@ struct Sheet {
             invalid = [FormError(name, words)]
         }
         errors += invalid
-        if invalid.isEmpty, let problem = problem(item, texts, others, answers.count) {
+        if invalid.isEmpty, let problem = problem(item, parsed, typed: texts.count + others.count) {
             errors.append(FormError(name, problem))
         }
         return Instance(fields: own, answers: answers)
     }
 
-    private func problem(_ item: Item, _ texts: [String], _ others: [String], _ count: Int)
-        -> String?
-    {
-        if count < texts.count + others.count {
+    private func problem(_ item: Item, _ answers: [JSONView], typed: Int) -> String? {
+        if answers.count < typed {
             return item.type == .time
                 ? localized("Enter a time such as 14:30.") : localized("Choose a unit.")
         }
-        if count > item.answersMax {
-            return item.answersMax == 1
-                ? localized("Give one answer only.")
-                : localized("Give at most \(item.answersMax) answers.")
-        }
-        if let limit = item.json["maxLength"]?.integer,
-            (item.options.isEmpty ? texts : others).contains(where: { $0.count > limit })
-        {
-            return localized("Use at most \(limit) characters.")
-        }
-        let exclusive = item.options.first {
-            count > 1 && texts.contains($0.value)
-                && $0.json.setting(JSONView.core + "questionnaire-optionExclusive")?.bool == true
-        }
-        return exclusive?.json.choiceValue.map {
-            localized("\"\($0.value.words)\" excludes the other answers.")
+        let rules = QuestionRules(item.json)
+        switch rules.fault(ofAll: answers) ?? answers.compactMap(rules.fault(of:)).first {
+        case .tooMany(1): return localized("Give one answer only.")
+        case .tooMany(let limit): return localized("Give at most \(limit) answers.")
+        case .tooLong(let limit): return localized("Use at most \(limit) characters.")
+        case .exclusive(let value):
+            return localized("\"\(value.words)\" excludes the other answers.")
+        case let other: return other?.text
         }
     }
 }

@@ -1,5 +1,6 @@
 import CairnKit
 import Orders
+import Profiles
 import Terminology
 
 /// `QuestionnaireResponse/$extract`. It stores nothing, and answers with a transaction Bundle.
@@ -57,9 +58,21 @@ struct ExtractOperation: RouteHandler {
         guard ["completed", "amended"].contains(response["status"]?.string) else {
             throw NodeError(.unprocessable, "the response's status must be completed or amended")
         }
+        let (form, validator) = try await (
+            questionnaire(of: response, input), ProfileValidator(context)
+        )
+        let errors = try await BlockingPool.run {
+            validator.issues(of: response, against: form).filter(\.isError)
+        }
+        guard errors.isEmpty else {
+            throw NodeError(
+                .unprocessable, "the answers do not fit the Questionnaire",
+                hint: "check the response against the version of the Questionnaire that it names",
+                issues: errors)
+        }
         let extraction = try Extraction(
             response, reference: response["id"]?.string.map { "QuestionnaireResponse/\($0)" },
-            try await questionnaire(of: response, input))
+            form)
         guard extraction.hasRules else {
             throw NodeError(
                 .unprocessable, "the Questionnaire marks no item for extraction",

@@ -1,4 +1,5 @@
 import CairnKit
+import Terminology
 
 /// A Task that asks a patient to fill in a questionnaire.
 ///
@@ -20,6 +21,12 @@ struct PatientRequest {
     var path: String { Self.path(stored.row.fhirID) }
     var title: String { json["description"]?.filled ?? localized("Questionnaire") }
     var patientID: String { json.reference("for")?.id(ofType: "Patient") ?? "" }
+    /// The canonical in SDC's input, or else the reference in `focus`, as older Tasks have it.
+    var form: String {
+        json.items("input").first { $0.codes("type", in: Self.system).contains("questionnaire") }?[
+            "valueCanonical"]?.string
+            ?? "Questionnaire/\(json.reference("focus")?.id(ofType: "Questionnaire") ?? "")"
+    }
     var isOpen: Bool { json["status"]?.string == "requested" }
     var state: String {
         [
@@ -69,13 +76,21 @@ extension QuestionnaireHandler {
                 hint: "fill in the questionnaire with them, or have them enrolled")
         }
         let open = try await requests("requested", of: id)
-        if !open.contains(where: { $0.json.reference("focus")?.literal == form.row.reference }) {
+        if !open.contains(where: { [form.canonical, form.row.reference].contains($0.form) }) {
+            // Two Questionnaires may share a canonical, and the patient must get this one.
+            let named = try await DefinitionResolver(reader).definition(
+                "Questionnaire", form.canonical, in: form.json)
+            let input = JSONObject([
+                "type": JSONObject.concept(PatientRequest.system, "questionnaire"),
+                "valueCanonical": named?["id"]?.string == form.row.fhirID
+                    ? form.canonical : form.row.reference,
+            ])
             let task = JSONObject([
                 "meta": JSONObject(["security": form.json.labels]),
                 "status": "requested", "intent": "order",
                 "code": JSONObject.concept(
                     PatientRequest.system, PatientRequest.code, "Complete Questionnaire"),
-                "description": form.json.title, "focus": JSONObject.reference(form.row.reference),
+                "description": form.json.title, "input": [input],
                 "for": JSONObject.reference(patient.row.reference), "authoredOn": now,
                 "requester": try await author(),
             ])
@@ -107,9 +122,8 @@ extension QuestionnaireHandler {
         let (clinician, patient) = (
             try clinician(of: request), try await patient(request.patientID)
         )
-        let form = request.json.reference("focus")?.id(ofType: "Questionnaire") ?? ""
         var filling = Filling(
-            handler: self, questionnaire: try await questionnaire(form, clinician),
+            handler: self, questionnaire: try await questionnaire(of: request, clinician),
             patient: patient,
             author: try informant(patient), isStaff: false, action: request.path)
         filling.introduction = { html in
@@ -154,6 +168,21 @@ extension QuestionnaireHandler {
             try await write([request.changing(["status": "cancelled"])], as: reader)
         }
         return .saved(next: request.path)
+    }
+
+    private func questionnaire(of request: PatientRequest, _ clinician: RecordReader) async throws
+        -> Questionnaire
+    {
+        let named = try await DefinitionResolver(clinician).definition(
+            "Questionnaire", request.form, in: request.json)
+        if let named, let id = named["id"]?.string {
+            // That of a package may have the id of another that is stored.
+            let form = try await questionnaire(id, clinician)
+            if Canonical(of: form.json) == Canonical(of: named) { return form }
+        }
+        throw NodeError(
+            .notFound, "the requested questionnaire is not stored here",
+            hint: translatable("ask your care team to withdraw this request and send a new one"))
     }
 
     private func namedRequest() async throws -> PatientRequest {
