@@ -157,7 +157,7 @@ import Testing
             {resourceType:'MeasureReport',status:'complete',type:'summary',measure:'a:m',
               period:{end:'2020'},group:[{population:[{code:{text:'all'}}]}]}
             > all | some | no population
-            > a:m | a:v | must name a Measure
+            > a:m | ~Basic | must name a Measure
             """)
     }
 

@@ -79,9 +79,14 @@ extension ProfilePass: ConformanceChecker {
         return codes.map { Verdict(valueSet.contains($0.system, $0.code)) }.max() ?? .no
     }
 
+    /// - Parameter hasOwnBudget: if so, one that is too costly stays unchecked.
     func check(
-        _ node: FHIRPathNode, _ constraint: Constraint, of source: String, asElement: Bool = false
+        _ node: FHIRPathNode, _ constraint: Constraint, of source: String, asElement: Bool = false,
+        hasOwnBudget: Bool = false
     ) {
+        let evaluator =
+            hasOwnBudget
+            ? ConstraintEvaluator(node, nowMs: settings.nowMs, checker: self) : evaluator
         do {
             let expression = try constraint.expression.get()
             guard
@@ -91,7 +96,7 @@ extension ProfilePass: ConformanceChecker {
             guard !holds else { return }
             let text = "\(constraint.human) (\(constraint.key)) [\(source)]"
             fail(node, text, .invariant, isError: constraint.severity == .error)
-        } catch let error as FHIRPathError where error.kind == .limit {
+        } catch let error as FHIRPathError where error.kind == .limit && !hasOwnBudget {
             stop(at: node, "in \(constraint.key), \(error.message)")
         } catch {
             unchecked(node, "invariant \(constraint.key) of \(source): \(error)")

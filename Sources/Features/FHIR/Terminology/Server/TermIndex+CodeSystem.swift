@@ -12,6 +12,8 @@ extension TermIndex {
         guard system == .snomed, let (_, edition, date) = version.wholeMatch(of: uri)?.output,
             date == nil || date.map(String.init) == summary.version
         else { return false }
+        // An unpublished edition need not have a concept for its module.
+        if date != nil, version.contains("/xsct/") { return true }
         let international = "900000000000207008"
         return try edition == international || entry(String(edition)) != nil
     }

@@ -138,7 +138,7 @@ final class AnswerCheck {
             return pass.fail(value, "\(fault.text) [\(source)]", .value)
         }
         for rule in Constraint.extensions(of: rules.item, origin: nil) {
-            pass.check(value, rule, of: source)
+            pass.check(value, rule, of: source, hasOwnBudget: true)
         }
         let named =
             kind == "Quantity"

@@ -82,10 +82,8 @@ extension ProfilePass {
             guard let name = link.json?.string else { return nil }
             let found = evaluator.target(of: link)?.json ?? find(type, name)
             if found?.resourceType == type { return found }
-            if found != nil || name.hasPrefix("#")
-                || FHIRPackage.types.contains(where: { find($0, name) != nil })
-                || library.profile(Profile.Link(canonical: name)) != nil
-            {
+            let core = name.hasPrefix("http://hl7.org/") ? ReferenceTarget(name).typeName : nil
+            if found != nil || name.hasPrefix("#") || core ?? type != type {
                 fail(link, "The canonical must name a \(type)")
             } else {
                 unchecked(link, "the \(type) \(name.prefix(200)) is not available")

@@ -117,10 +117,9 @@ extension ProfilePass {
                     codes(one).contains { code in own.contains(where: code.isSame) }
                 }
                 ?? defined.first { part["id"] != nil && $0["id"]?.string == part["id"] }
-            if found != nil || own.isEmpty || defined.contains(where: { $0["code"] == nil }) {
-                return found ?? (defined.count == 1 ? defined[0] : nil)
-            }
-            fail(part, "The Measure has no \(part.name) with this code")
+            if let found { return found }
+            if defined.count == 1, own.isEmpty || codes(defined[0]).isEmpty { return defined[0] }
+            fail(part, "The Measure has no \(part.name) with this code or id")
             return nil
         }
         for group in node.children("group") {
