@@ -122,6 +122,11 @@ extension ProfilePass: ConformanceChecker {
 }
 
 extension JSONView {
+    /// The content of a base64Binary, which may have white space.
+    var binary: [UInt8]? {
+        Base64.decode(String(decoding: utf8.filter { $0 > 0x20 }, as: UTF8.self))
+    }
+
     var compact: String {
         String(decoding: JSONValue(copying: self).bytes, as: UTF8.self)
     }

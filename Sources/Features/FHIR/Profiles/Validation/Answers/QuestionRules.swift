@@ -140,7 +140,7 @@ package struct QuestionRules {
                 ? nil : "The unit must be one of the item's unit options"
         case "Attachment":
             let size =
-                value["size"]?.integer ?? value["data"]?.string.flatMap(Base64.decode(mime:))?.count
+                value["size"]?.integer ?? value["data"]?.binary?.count
             if let limit = item.coreValue("maxSize")?.exactNumber, ExactDecimal(size ?? 0) > limit {
                 return "The attachment must have at most \(limit) bytes"
             }

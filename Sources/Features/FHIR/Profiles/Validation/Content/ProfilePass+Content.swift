@@ -26,8 +26,8 @@ extension ProfilePass {
         case "Extension" where node["url"]?.contains("|") == true:
             fail(node, "The url of an extension cannot have a version", .value)
         case "Attachment":
-            guard let hash = node["hash"].flatMap(Base64.decode(mime:)),
-                let data = node["data"].flatMap(Base64.decode(mime:)),
+            guard let hash = node.json?["hash"]?.binary,
+                let data = node.json?["data"]?.binary,
                 !hash.elementsEqual(Insecure.SHA1.hash(data: data))
             else { return }
             fail(node, "The hash is not the SHA-1 of the data", .value)

@@ -83,7 +83,7 @@ extension ProfilePass {
     func check(measure node: FHIRPathNode) {
         let sources = definitions(of: node).compactMap { library in
             library.items("content").first { $0["contentType"]?.string == "text/cql" }?["data"]?
-                .string.flatMap(Base64.decode(mime:))
+                .binary
         }
         guard sources.count == node.children("library").count else { return }
         for one in node.all("group", "population", "criteria")
