@@ -38,7 +38,10 @@ extension ProfileService {
             let base = parameter.strings("base").filter {
                 SearchParameters.standard.parameter(code, of: $0) == nil
             }
-            guard !base.isEmpty, !code.hasPrefix("_") else { return }
+            // An invalid one would fail the transaction of every later installation.
+            guard !base.isEmpty, !code.hasPrefix("_"),
+                ResourceValidator().validate(parameter).isEmpty
+            else { return }
             let id = String("\(Self.idPrefix)\(Digest.sha256(Array(url.utf8)))".prefix(64))
             // Many guides publish theirs as drafts.
             wanted[id] = parameter.setting([

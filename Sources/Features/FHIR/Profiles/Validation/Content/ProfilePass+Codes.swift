@@ -124,6 +124,7 @@ extension ProfilePass {
             system?.resource?.items(kind).first { $0["code"]?.string == name }
         }
         if let allowed = declared("filter")?.strings("operator"), name != "concept",
+            !allowed.isEmpty,
             !allowed.contains(operation)
         {
             fail(node, "The operator must be " + allowed.joined(separator: " or "))
