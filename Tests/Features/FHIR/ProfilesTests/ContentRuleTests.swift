@@ -64,7 +64,8 @@ import Testing
             > 1.5 | 1.55 | decimal places
             'dateTime',extension:[{url:'~maxValue',valueDate:'2020'}] = DateTime:'2020-12-31T23:00:00-05:00'
             > 2020-12 | 2021-01 | at most
-            'quantity',extension:[{url:'\(QuestionRules.sdc)maxQuantity',valueQuantity:{value:1,code:'kg'}},
+            'quantity',extension:[{url:'\(QuestionRules.sdc)maxQuantity',
+              valueQuantity:{value:1,code:'kg'}},
               {url:'~questionnaire-unitOption',valueCoding:{code:'g'}}] = Quantity:{value:900,
               system:'http://unitsofmeasure.org',code:'g'}
             > 900 | 1001 | at most
