@@ -15,6 +15,7 @@ import time
 import urllib.parse
 import urllib.request
 import uuid
+from collections.abc import Callable
 
 import jwt
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -158,7 +159,7 @@ def by_its_own_key(observation):
     client.prepare()
     client.authorize()
     check(ids(Observation, client) == {observation}, "fhirclient reads by its own key")
-    check(not ids(Patient, client), "it finds nothing of another type")
+    check(is_refused(lambda: ids(Patient, client)), "another type is refused")
     denied(client)
 
     form = {"grant_type": "client_credentials", "scope": "system/Patient.rs",
@@ -169,7 +170,16 @@ def by_its_own_key(observation):
         token = json.load(answer)["access_token"]
     client = SyncFHIRClient(f"{URL}/fhir", authorization=f"Bearer {token}")
     check(len(client.resources("Patient").fetch()) == 2, "fhirpy reads patients")
-    check(not client.resources("Observation").fetch(), "and nothing of another type")
+    check(is_refused(client.resources("Observation").fetch), "and is refused another type")
+
+
+def is_refused(search: Callable[[], object]) -> bool:
+    """Whether a search fails for its scopes. Each library has its own exception."""
+    try:
+        search()
+    except Exception as error:
+        return "scopes do not allow" in getattr(getattr(error, "response", None), "text", str(error))
+    return False
 
 
 def fhirclient_searches(token: str, patient: str, weights: list[str]) -> None:

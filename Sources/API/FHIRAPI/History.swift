@@ -1,3 +1,4 @@
+import HTTPTypes
 import AccessPolicy
 import FHIR
 import HTTPKit
@@ -28,8 +29,14 @@ extension FHIRHandler {
         let page = try await reader.history(type: type, query)
         let path = [call.fhirBase, type, "_history"].compactMap { $0 }.joined(separator: "/")
         let links = SearchLinks(base: path, query: call.query ?? "")
-        return Response.json(
+        var response = Response.json(
             try HistoryBundle.json(page, base: call.fhirBase, links: links), isFHIR: true)
+        // A history Bundle has no place for an outcome.
+        let types = Set(type.map { [$0] } ?? FHIRDefinitions.shared.resourceTypes)
+        response.headers[.own("Warning")] = try reader.scopeWarnings(types).first.map {
+            #"199 - "\#($0.diagnostics)""#
+        }
+        return response
     }
 }
 

@@ -56,6 +56,8 @@ final class LinkCache: Sendable {
         var localSubjects: [Identifier: [Identifier]] = [:]
         /// By record, the subject that it supports; `nil` before `findSupporting`.
         var supported: [Identifier: Identifier]?
+        /// The references that led to those.
+        var supporting: Set<[String]> = []
     }
 
     /// A few MB. An export passes through all patients.

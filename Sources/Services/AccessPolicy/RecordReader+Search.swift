@@ -194,7 +194,11 @@ extension RecordReader {
         var query = IndexHistoryQuery(
             type: type, sinceMs: asked.sinceMs, limit: asked.count, cursor: asked.cursor)
         query.currentMs = asked.currentMs
-        if isPatientOrGuardian { query.subjects = try ownSubjects() }
+        if let type, Self.supportingTypes.contains(type) {
+            try await findSupporting()
+        } else if isPatientOrGuardian {
+            query.subjects = try ownSubjects()
+        }
         // Features keep records of types of their own, such as EPCIS events.
         let scope = IndexScope { [visible = finding.scope] row in
             try FHIRDefinitions.shared.isResourceType(row.type) && visible.admits(row)

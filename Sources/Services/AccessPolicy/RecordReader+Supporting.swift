@@ -15,8 +15,8 @@ extension RecordReader {
         "PractitionerRole", "Substance",
     ]
 
-    /// Finds those resources for this reader and its copies, which refuse them until then. The index
-    /// lacks many references, so it opens the caller's records, whatever resource is wanted.
+    /// Finds those resources for this reader and its copies, which refuse them until then. It opens
+    /// the caller's records, since the index lacks many references.
     package func findSupporting() async throws {
         guard !caller.isStaff, !request.own.isEmpty,
             linkCache.state.withLock({ $0.supported == nil })
@@ -37,6 +37,7 @@ extension RecordReader {
                     let resource = try await supporting(found, for: subject)
                 else { continue }
                 supported[found.row.record] = subject
+                linkCache.state.withLock { _ = $0.supporting.insert(target) }
                 pending.formUnion(resource.targets)
             }
         }
@@ -69,9 +70,20 @@ extension RecordReader {
         return try request.isOwn(data) && isImpersonal(resource, but: subject) ? resource : nil
     }
 
+    /// An earlier version may hold what was removed since, such as a bed's last patient. So it
+    /// opens only if a record names that version.
+    func hidesSupporting(_ stored: StoredVersion, of found: FoundRecord) throws -> Bool {
+        guard stored.row != found.row, maySupport(found.data),
+            let subject = filed(found.data).subject
+        else { return false }
+        let target = [stored.row.type, stored.row.fhirID, "\(stored.row.version)"]
+        return try !linkCache.state.withLock { $0.supporting.contains(target) }
+            || !isImpersonal(stored.parsed(), but: subject)
+    }
+
     /// Whether a resource neither references nor contains a record of any other patient.
-    func isImpersonal(_ resource: JSONView, but subject: Identifier) throws -> Bool {
-        try resource["patient"] == nil
+    private func isImpersonal(_ resource: JSONView, but subject: Identifier) throws -> Bool {
+        try resource["patient"] == nil && !resource.mayNameUnknownPatient
             && resource.items("contained").allSatisfy {
                 Self.supportingTypes.contains($0.resourceType ?? "")
             }
@@ -94,13 +106,28 @@ extension RecordReader {
 }
 
 extension JSONView {
-    /// The type and id of each relative reference.
+    /// Whether it has a reference that may mean a patient, and that cannot be followed.
+    fileprivate var mayNameUnknownPatient: Bool {
+        if case .absolute(_, "Patient", _) = self["reference"]?.string.map(ReferenceTarget.init) {
+            return true
+        }
+        if self["reference"] == nil, self["type"]?.string?.hasSuffix("Patient") == true {
+            return true
+        }
+        let open = self["valueReference"] ?? self["authorReference"]
+        if let open, open["reference"] == nil, open["type"] == nil { return true }
+        return elements.contains(where: \.mayNameUnknownPatient)
+            || members.contains { $0.value.mayNameUnknownPatient }
+    }
+
+    /// The type, id and any version of each relative reference.
     fileprivate var targets: [[String]] {
         ReferenceFinder.references(in: self).compactMap {
-            guard $0.kind == .reference, case .relative(let type, let id, _) = $0.target else {
+            guard $0.kind == .reference, case .relative(let type, let id, let version) = $0.target
+            else {
                 return nil
             }
-            return [type, id]
+            return [type, id, version].compactMap(\.self)
         }
     }
 }

@@ -86,7 +86,7 @@ package struct RecordReader: Sendable {
     package func read(
         type: String, id: String, version: String? = nil, to operation: AccessOperation = .read
     ) async throws -> StoredVersion {
-        try requireScope(.read, type)
+
         if !request.own.isEmpty, Self.supportingTypes.contains(type) { try await findSupporting() }
         let found = try doing(.read).require(operation, type: type, id: id)
         guard let version else {
@@ -108,7 +108,7 @@ package struct RecordReader: Sendable {
     package func history(
         type: String, id: String, count: Int, before: UInt32?, sinceMs: Int64? = nil
     ) async throws -> HistoryPage {
-        try requireScope(.read, type)
+
         if Self.supportingTypes.contains(type) { try await findSupporting() }
         let found: FoundRecord
         do {
@@ -128,7 +128,7 @@ package struct RecordReader: Sendable {
     /// Version and media type of a Binary, without its content; the newest where no version is
     /// named.
     package func file(id: String, version: String? = nil) async throws -> StoredFile {
-        try requireScope(.read, "Binary")
+
         let found = try doing(.read).require(.read, type: "Binary", id: id)
         return try await records.file(found.row, version: version, isDecided: true)
     }
@@ -152,9 +152,11 @@ package struct RecordReader: Sendable {
     func require(_ operation: AccessOperation, type: String, id: String) throws -> FoundRecord {
         guard let found = try records.index.found(type: type, fhirID: id) else {
             trail.add(AccessNote(.refusal, of: nil, nil))
+            try requireScope(request.interactions, type)
             throw try records.state.missing(type, id)
         }
         guard try note(operation == .export ? .export : .opening, found, operation) else {
+            try requireScope(request.interactions, type)
             let missing = try withholding(of: found.row) ?? records.state.missing(type, id)
             throw try rests(found, operation) ? silence ?? sensitiveSilence ?? missing : missing
         }
@@ -196,11 +198,7 @@ package struct RecordReader: Sendable {
         by interaction: TokenScope.Interactions = .read
     ) throws -> Bool {
         if try records.showsErasedPatient(stored, of: found) { return false }
-        if maySupport(found.data), let subject = filed(found.data).subject,
-            try !isImpersonal(stored.parsed(), but: subject)
-        {
-            return false
-        }
+        if try hidesSupporting(stored, of: found) { return false }
         var data = found.data
         data.subject = stored.sidecar.patient ?? data.subject
         data.share = stored.sidecar.origin?.share ?? data.share

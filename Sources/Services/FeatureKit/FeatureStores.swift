@@ -15,8 +15,8 @@ package struct FeatureStores: Sendable {
     ) {
         grants = StoreFolder(GrantFiles.declaration, in: directory, identity)
         idTokenKey = StoreFolder(GrantFiles.keyDeclaration, in: directory, identity)
-        folders =
-            ([grants, idTokenKey] + features.stores.map { StoreFolder($0, in: directory, identity) })
+        let declared = features.stores.map { StoreFolder($0, in: directory, identity) }
+        folders = ([grants, idTokenKey] + declared)
             .sorted { $0.path < $1.path }
         precondition(Set(folders.map(\.path)).count == folders.count, "two stores share a folder")
     }

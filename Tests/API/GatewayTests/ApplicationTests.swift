@@ -131,10 +131,10 @@ import Testing
         #expect(answer.json["scope"] as? String == "user/Patient.read online_access")
         let token = try #require(answer.json["access_token"] as? String)
         #expect(try await stage.get("/fhir/Patient/\(stage.patient)", token) == 200)
-        #expect(try await stage.get("/fhir/Observation/\(stage.observation)", token) == 404)
+        #expect(try await stage.get("/fhir/Observation/\(stage.observation)", token) == 403)
         let listed = try await stage.server.send(
             "GET", "/fhir/Observation?_summary=count", as: .token(token))
-        #expect(listed.json["total"] as? Int == 0)
+        #expect(listed.status == 403)
         for (method, path, rest) in [
             ("POST", "Patient", ""), ("POST", "Basic", #","code":{"text":"x"}"#),
             ("PUT", "Patient/\(stage.patient)", #","id":"\#(stage.patient)""#),

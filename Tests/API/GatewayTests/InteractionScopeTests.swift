@@ -28,7 +28,7 @@ extension ApplicationTests {
 
     /// A patch reads and updates, and a condition searches.
     @Test(arguments: [
-        ("u", 404, 403), ("rs", 403, 403), ("ru", 200, 403), ("rus", 200, 200),
+        ("u", 403, 403), ("rs", 403, 403), ("ru", 200, 403), ("rus", 200, 200),
     ])
     func aPatchNeedsEachScopeThatItUses(letters: String, byID: Int, byCondition: Int) async throws {
         let stage = try await Stage.make()

@@ -118,6 +118,8 @@ extension ApplicationTests {
             "Observation", chart + "/$everything", chart + "/$summary",
             "Patient?_revinclude=AllergyIntolerance:patient",
             "Patient?_has:AllergyIntolerance:patient:code=1", "Condition?patient=\(stage.other)",
+            "Patient/\(stage.other)/Condition", "Patient?_id=other",
+            "Condition?patient:identifier=7", "DocumentReference/$docref?patient=other",
         ] {
             let text = try await stage.server.send("GET", "/fhir/" + path, as: .token(token)).text
             #expect(

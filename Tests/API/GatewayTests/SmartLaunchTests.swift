@@ -148,9 +148,9 @@ extension ApplicationTests {
         let granted = "openid fhirUser user/*.read offline_access"
         var tokens = try await stage.exchange(try await stage.code(["scope": granted]))
         for (scope, statuses) in [
-            ("user/Patient.r", [200, 404, 404]),
-            ("fhirUser user/Observation.rs", [404, 200, 200]),
-            ("user/Observation.rs?category=laboratory", [404, 404, 404]),
+            ("user/Patient.r", [200, 403, 403]),
+            ("fhirUser user/Observation.rs", [403, 200, 200]),
+            ("user/Observation.rs?category=laboratory", [403, 404, 403]),
             ("", [200, 200, 200]),
         ] {
             tokens = try await Self.refresh(stage, tokens, scope: scope)

@@ -392,7 +392,7 @@ struct SightTests {
                     == ward.observations.map { "Observation/\($0)" })
             // It may search, and neither read by id nor find another type.
             for hidden in ["Observation/\(ward.observations[0])", "Patient/\(ward.patient)"] {
-                #expect(try await application.refusal(hidden)?.code == .notFound)
+                #expect(try await application.refusal(hidden)?.code == .forbidden)
             }
             #expect(application.notes.all.last?.first?.step == .scope)
         }

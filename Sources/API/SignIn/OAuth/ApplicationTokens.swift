@@ -187,7 +187,7 @@ extension SignInHandler {
         return Array("{}".utf8)
     }
 
-    /// The calling client. A confidential one authenticates with a secret or an assertion; a public one is
+    /// The calling client. A confidential one sends a secret or an assertion; a public one is
     /// unauthenticated, and gets tokens only for a code or refresh token that it holds.
     private func client(_ form: OAuthForm) async throws -> OAuthClient {
         let clients = try handlers.clients()

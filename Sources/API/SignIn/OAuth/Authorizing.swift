@@ -104,7 +104,12 @@ extension SignInHandler {
                         "p",
                         localized(
                             "It sees no more than you can, and each read is logged under its name.")
-                            + " " + asked.end)
+                    )
+                    let brief = localized("Its access ends after eight hours at the latest.")
+                    html.element("p", [("class", "online")], brief)
+                    if asked.scopes.isOffline {
+                        html.element("p", [("class", "offline")], AskedOfPerson.offlineEnd)
+                    }
                     html.element("p") { html in
                         for (act, words) in [
                             ("allow", localized("Allow")), ("deny", localized("Deny")),
@@ -186,8 +191,12 @@ extension SignInHandler {
         // A user who cannot read the Patient cannot grant access to it.
         var name: String?
         if let patient {
-            let stored = try await reader.read(type: "Patient", id: patient)
-            name = try stored.parsed()["name"]?.humanName
+            do {
+                let stored = try await reader.read(type: "Patient", id: patient)
+                name = try stored.parsed()["name"]?.humanName
+            } catch let error as NodeError where error.code == .notFound {
+                throw request.sentBack(OAuthError(.invalidRequest, "launch is unknown"))
+            }
         }
         let profile = await profile(of: caller)
         // The node is not told when a single sign-on account ends, so offline access needs a key
@@ -210,7 +219,7 @@ extension SignInHandler {
             AskedOfPerson(
                 scopes: parse(try ScopeChoices(scopes).text(without: Set(decision?.without ?? []))),
                 patient: patient, name: name ?? localized("No name"),
-                profile: profile)
+                profile: profile, unticked: decision?.without ?? [])
         )
     }
 
@@ -233,25 +242,24 @@ struct AskedOfPerson {
     let name: String
     /// `Type/id` of the resource that says who the person is.
     let profile: String?
+    /// The keys of `ScopeChoices`.
+    let unticked: [String]
 
     /// The granted scopes, plus read access to the `fhirUser` resource, which SMART App Launch lets
     /// the application read whatever else it asks for.
     var grants: [TokenScope.Grant] {
         let parts = scopes.isProfiled ? profile?.split(separator: "/") ?? [] : []
-        guard parts.count == 2 else { return scopes.grants }
+        guard parts.count == 2, !unticked.contains(String(parts[0])) else { return scopes.grants }
         let own = TokenScope.Grant(
             context: "user", type: String(parts[0]), interactions: .read, query: "_id=\(parts[1])")
         return scopes.grants + [own]
     }
 
-    /// The sentence that tells the user when the access ends.
-    var end: String {
-        scopes.isOffline
-            ? localized(
-                """
-                Its access lasts until you end it under “Your keys”, or it goes unused for 90 days.
-                """)
-            : localized("Its access ends after eight hours at the latest.")
+    static var offlineEnd: String {
+        localized(
+            """
+            Its access lasts until you end it under “Your keys”, or it goes unused for 90 days.
+            """)
     }
 
 }

@@ -41,7 +41,7 @@ extension SignInHandler {
         return patient
     }
 
-    /// The patient's open visit. An application that asks for `launch/encounter` gets the latest one
+    /// The patient's open visit. A client that asks for `launch/encounter` gets the latest one
     /// otherwise; any other might file today's work under it.
     func encounter(for asked: AskedOfPerson) async throws -> String? {
         let isNeeded = asked.scopes.words.contains("launch/encounter")

@@ -51,7 +51,7 @@ struct ScopeChoices {
                         return [word.replacing("/*.", with: "/\(type).")]
                     }
                     if let query = grant.query { return kept.contains(query) ? [word] : [] }
-                    // Changing or deleting cannot be filtered, and would reach the unticked records.
+                    // Changing or deleting cannot be filtered, and would reach unticked records.
                     let (stem, reading) = (
                         "\(grant.context)/\(type).", grant.interactions.intersection(.reading)
                     )
@@ -67,6 +67,13 @@ struct ScopeChoices {
             + wildcards.map { ScopeNames.phrase($0, patient: patient) }
         if !fixed.isEmpty {
             html.element("ul") { for line in fixed { $0.element("li", line.asSentence) } }
+        }
+        if !types.isEmpty {
+            html.element(
+                "p",
+                localized(
+                    "Untick what it should not get. It then gets only the ticked kinds of record.")
+                    + " " + localized("Records that fit none of them are then left out too."))
         }
         html.element("ul", [("class", wildcards.isEmpty ? "scopes" : "scopes many")]) { html in
             for type in types {
@@ -94,11 +101,6 @@ struct ScopeChoices {
                 $0.checkbox(Self.offline, localized("Keep access while you are logged out"))
             }
         }
-        guard !types.isEmpty else { return }
-        html.element(
-            "p",
-            localized(
-                "Untick what it should not get. It then gets only the ticked kinds of record."))
     }
 }
 

@@ -18,6 +18,9 @@ enum ScopeNames {
         "Observation": translatable("results and measurements"),
         "DiagnosticReport": translatable("test reports"),
         "ServiceRequest": translatable("test orders and referrals"),
+        "ImagingStudy": translatable("scans and X-rays"),
+        "MedicationAdministration": translatable("doses given"),
+        "FamilyMemberHistory": translatable("family history"),
         "Specimen": translatable("samples"),
         "Procedure": translatable("operations and procedures"),
         "Encounter": translatable("visits and hospital stays"),
@@ -60,6 +63,7 @@ enum ScopeNames {
         ),
         ("Observation", hl7 + "observation-category|vital-signs", translatable("vital signs")),
         ("Observation", hl7 + "observation-category|imaging", translatable("imaging findings")),
+        ("Observation", hl7 + "observation-category|exam", translatable("examination findings")),
         (
             "Observation", hl7 + "observation-category|procedure",
             translatable("other clinical tests")
@@ -75,11 +79,11 @@ enum ScopeNames {
     /// The records of a type, or those that pass a filter.
     static func records(_ type: String, _ query: String?) -> String {
         if let category = categories.first(where: { $0.type == type && $0.query == query }) {
-            return translated(category.name)
+            return localized(key: category.name)
         }
         let term = translatedTerm(Reading.words(type))
         let what =
-            types.first { $0.key == type }.map { translated($0.value) }
+            types.first { $0.key == type }.map { localized(key: $0.value) }
             ?? (type == "*" ? localized("any records") : localized("\(term) records"))
         guard let query, let pairs = try? QueryString.pairs(query) else { return what }
         let filters = Local.list(pairs.map { "\($0.name) \($0.value)" })

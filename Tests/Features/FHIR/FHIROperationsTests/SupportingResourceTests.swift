@@ -15,7 +15,11 @@ struct SupportingResourceTests {
                 #","code":{"text":"Warfarin"},"manufacturer":{"reference":"Organization/o"}"#)
             try await site.put("Medication", "unused", #","code":{"text":"Unused"}"#)
             try await site.put("Organization", "o", #","name":"Maker""#)
+            try await site.put("Practitioner", "p", #","address":[{"text":"Home"}]"#)
             try await site.put("Practitioner", "p")
+            try await site.put(
+                "Device", "d",
+                #","extension":[{"url":"urn:occupant","valueReference":{"display":"Ben"}}]"#)
             try await site.put(
                 "Location", "bed",
                 #","extension":[{"url":"urn:occupant","valueReference":{"reference":"Patient/7"}}]"#
@@ -25,7 +29,8 @@ struct SupportingResourceTests {
                 subject + #","status":"active","intent":"order","#
                     + #""medicationReference":{"reference":"Medication/w"},"#
                     + #""recorder":{"reference":"Practitioner/p"},"#
-                    + #""supportingInformation":[{"reference":"Location/bed"}]"#)
+                    + #""supportingInformation":[{"reference":"Location/bed"},"#
+                    + #"{"reference":"Device/d"}]"#)
             for path in [
                 "Medication/w", "Medication/w/_history/1", "Organization/o", "Practitioner/p",
             ] {
@@ -33,9 +38,12 @@ struct SupportingResourceTests {
                     try await [ada.get("/fhir/" + path).status, ben.get("/fhir/" + path).status]
                         == [200, 404], "\(path)")
             }
-            #expect(try await ada.get("/fhir/Location/bed").status == 404)
+            for path in ["Location/bed", "Device/d", "Practitioner/p/_history/1"] {
+                #expect(try await ada.get("/fhir/" + path).status == 404, "\(path)")
+            }
             for path in [
-                "/fhir/Medication", "/fhir/MedicationRequest?_include=MedicationRequest:medication",
+                "/fhir/Medication", "/fhir/Medication/_history",
+                "/fhir/MedicationRequest?_include=MedicationRequest:medication",
                 "/fhir/Patient/41/$everything", "/fhir/Patient/41/$summary",
                 "/patients/41/download",
             ] {

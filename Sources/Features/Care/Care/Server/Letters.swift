@@ -44,7 +44,7 @@ extension CareHandler {
         }
     }
 
-    /// The current allergies and medicines at all members that are not sensitive and may be exported.
+    /// The current allergies and medicines at all members, if exportable and not sensitive.
     private func essentials(of request: CareRecord) async throws -> [CareRecord] {
         guard let patient = try await patient(of: request) else { return [] }
         let allergies = try await search("AllergyIntolerance", [("patient", patient.id)]).filter {

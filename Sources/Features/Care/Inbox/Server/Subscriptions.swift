@@ -74,10 +74,10 @@ package final class Subscriptions: Sendable {
         (peoplePlace, breakGlassMail) = (try PeoplePlace(context), try BreakGlassMailQueue(context))
         retries = RetryQueue("notifications", context.services)
         await retries.attempt("load", load)
-        try resumeAfterRestore()
+        try resumeAfterRestore(asPrimary: leads.withLock { $0 })
     }
 
-    private func resumeAfterRestore() throws {
+    private func resumeAfterRestore(asPrimary: Bool) throws {
         let marker = Subscriptions.restored(access.directory.notices)
         guard FileSystem.exists(marker) else { return }
         let isPartial = try hasLostRecords()
@@ -86,23 +86,23 @@ package final class Subscriptions: Sendable {
             try change(id, saves: true) { $0.kept.beginAgain() }
         }
         if isPartial { try removeFromSearches(nil) }
-        if leads.withLock({ $0 }) { try FileSystem.remove(marker) }
+        if asPrimary { try FileSystem.remove(marker) }
     }
 
     /// Reads what is stored and not yet in memory, such as a file that was repaired.
     ///
     /// - Throws: `NodeError.damaged`, after it has read all the rest.
     func load() throws {
-        let hasTakenOver = try leads.withLock { leads in
-            guard !leads, store.isPrimary else { return false }
+        try leads.withLock { leads in
+            guard !leads, store.isPrimary else { return }
             let names = try store.names().subtracting(ids)
             unread.withLock { $0.formUnion(names) }
             isLoaded.withLock { $0 = false }
+            try loadUnread()
+            try resumeAfterRestore(asPrimary: true)
             leads = true
-            return true
         }
         try loadUnread()
-        if hasTakenOver { try resumeAfterRestore() }
     }
 
     private func loadUnread() throws {

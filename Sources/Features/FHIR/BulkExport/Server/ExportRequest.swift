@@ -110,6 +110,9 @@ struct ExportRequest: Sendable, Codable {
                 hint: "request a scope such as system/\(refused ?? "*").rs")
         }
         types = allowed
+        for type in allowed.sorted() where !scope.allows(type, .search, matches: { _ in false }) {
+            warnings.append("\(type) resources outside the token's scopes are withheld")
+        }
     }
 
     /// Keeps to the patients who are members of a Group at a time.

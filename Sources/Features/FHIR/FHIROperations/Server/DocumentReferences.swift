@@ -26,7 +26,7 @@ extension OperationHandler {
         }
         var seen = Set<[String]>()
         let chosen = documents.sorted {
-            ($0.care.highMs, $0.row.lastUpdatedMs) > ($1.care.highMs, $1.row.lastUpdatedMs)
+            ($0.latestMs, $0.row.lastUpdatedMs) > ($1.latestMs, $1.row.lastUpdatedMs)
         }.filter {
             period.isUnbounded
                 ? seen.insert($0.type).inserted
@@ -40,7 +40,7 @@ extension OperationHandler {
                 base: "\(call.fhirBase)/DocumentReference/$docref", query: call.query ?? ""
             ).own,
             missing: reader.missing.members(of: reader.people(in: search)),
-            types: ["DocumentReference"], reader)
+            warnings: reader.prepare([search]), reader)
     }
 
     /// As search tokens. Versions of US Core send a Coding or a CodeableConcept.
@@ -63,6 +63,8 @@ private struct DatedDocument {
     /// The care that it describes, or else its own date.
     let care: (lowMs: Int64, highMs: Int64)
 
+    var latestMs: Int64 { care.highMs == .max ? care.lowMs : care.highMs }
+
     init(_ stored: StoredVersion) throws {
         let json = try stored.parsed()
         let period = json["context"]?.period("period")
@@ -71,7 +73,8 @@ private struct DatedDocument {
         type =
             json.codes("type").isEmpty ? [json["type"]?.concept ?? ""] : json.codes("type").sorted()
         care = (
-            period?.startMs ?? period?.endMs ?? dateMs, period?.endMs ?? period?.startMs ?? dateMs
+            period?.startMs ?? period?.endMs ?? dateMs,
+            period?.endMs ?? (period?.startMs == nil ? dateMs : .max)
         )
     }
 }

@@ -95,7 +95,8 @@ struct Everything {
             base: fhirBase,
             total: cursor.isEmpty && !page.hasMore ? page.set.records.count : nil, own: links.own,
             next: page.hasMore ? links.next(page.last) : nil,
-            missing: try await reader.missing.members(asking: patient.row.record), types: types,
+            missing: try await reader.missing.members(asking: patient.row.record),
+            warnings: reader.scopeWarnings(types),
             reader)
     }
 

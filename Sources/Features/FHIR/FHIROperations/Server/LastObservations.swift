@@ -30,7 +30,8 @@ extension OperationHandler {
         let links = try SearchLinks(base: "\(call.fhirBase)/Observation/$lastn", input)
         return try await set.searchset(
             base: call.fhirBase, total: set.records.count, own: links.own,
-            missing: try await reader.missing.members(of: people), types: ["Observation"], reader)
+            missing: try await reader.missing.members(of: people),
+            warnings: reader.prepare([search]), reader)
     }
 
     private static func search(_ input: OperationInput, base: ServerBase?, _ reader: RecordReader)

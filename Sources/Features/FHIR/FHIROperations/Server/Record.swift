@@ -97,7 +97,7 @@ struct RecordSet {
     /// The records as a searchset Bundle.
     func searchset(
         base: String, total: Int?, own: String, next: String? = nil, missing: [MissingMember],
-        types: Set<String>, _ reader: RecordReader
+        warnings: [Issue], _ reader: RecordReader
     ) async throws -> [UInt8] {
         try await reserve(reader)
         var writer = BundleWriter(
@@ -112,7 +112,7 @@ struct RecordSet {
                     fullUrl: "\(base)/\(record.row.reference)", resource: record.json,
                     searchMode: .match))
         }
-        let issues = reader.omissions(missing) + reader.scopeWarnings(types)
+        let issues = reader.omissions(missing) + warnings
         if !issues.isEmpty {
             writer.append(
                 BundleWriter.Entry(resource: OperationOutcome.json(issues), searchMode: .outcome))

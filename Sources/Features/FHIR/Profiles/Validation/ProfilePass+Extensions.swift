@@ -16,7 +16,10 @@ extension ProfilePass {
         check(node, againstOneOf: [profile])
         descend(at: node) { checkPlace(of: node, on: host, url: url, profile) }
         let parts = profile.root.children["extension"]?.slices.compactMap(\.extensionURL) ?? []
-        guard settings.scope == .everything, profile.gaps.isEmpty, !parts.isEmpty else { return }
+        // SMART App Launch has added parts to R4's definition of its extension.
+        guard settings.scope == .everything, profile.gaps.isEmpty, !parts.isEmpty,
+            !url.hasSuffix("/oauth-uris")
+        else { return }
         for part in node.children("extension") {
             guard let name = part["url"], !name.contains(":"), !parts.contains(name) else {
                 continue

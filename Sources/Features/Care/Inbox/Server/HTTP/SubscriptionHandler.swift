@@ -12,8 +12,11 @@ struct SubscriptionHandler: RouteHandler {
 
     func list() async throws -> Response {
         let parameters = try await input()
-        try parameters.requireOnly(["_id", "criteria", "payload", "status", "topic", "type", "url"])
-        let all = try matching(parameters.rest)
+        try parameters.requireOnly([
+            "_count", "_id", "criteria", "payload", "status", "topic", "type", "url",
+        ])
+        // A person has too few for pages.
+        let all = try matching(parameters.rest.filter { $0.name != "_count" })
         var bundle = BundleWriter(
             .searchset, total: all.count,
             selfLink: SearchLinks(base: "\(call.fhirBase)/Subscription", query: call.query ?? "")

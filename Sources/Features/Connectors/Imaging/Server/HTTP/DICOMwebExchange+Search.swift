@@ -4,6 +4,7 @@ import CairnKit
 extension DICOMwebExchange {
     func search(_ level: AttributeQuery.Level) async throws -> Response {
         let type = try jsonType()
+        try reader.requireScope(.search, "ImagingStudy")
         let query = try AttributeQuery(try call.parameters(), level: level, within: call.arguments)
         var (json, isEmpty) = (JSONWriter(), true)
         json.beginArray()
@@ -13,6 +14,7 @@ extension DICOMwebExchange {
         }
         json.endArray()
         var warnings = query.ignored.map { "The parameter \($0) is not supported, and was ignored" }
+        warnings += reader.scopeWarnings(["ImagingStudy"]).map(\.diagnostics)
         if ending == .more { warnings.append("There are additional results that can be requested") }
         if ending == .cutOff {
             warnings.append("Only the newest \(StudySearch.candidatesMax) studies were searched")

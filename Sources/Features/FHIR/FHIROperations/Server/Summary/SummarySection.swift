@@ -88,7 +88,17 @@ struct SummarySection: Sendable {
     }
 
     /// Whether an application's scopes may leave out some of its records.
-    func isLimited(for reader: RecordReader) -> Bool { !reader.scopeWarnings(Set(types)).isEmpty }
+    func isLimited(for reader: RecordReader) -> Bool {
+        let category = ["8716-3": "vital-signs", "29762-2": "social-history"][loinc]
+        let filters =
+            category.map {
+                [
+                    "category=" + $0,
+                    "category=http://terminology.hl7.org/CodeSystem/observation-category|" + $0,
+                ]
+            } ?? []
+        return !reader.scopeWarnings(Set(types), covers: filters.contains).isEmpty
+    }
 
     func lists(_ resource: JSONView, nowMs: Int64) -> Bool {
         includes(resource) && state.map { $0 == ClinicalState(resource, nowMs: nowMs) } != false
