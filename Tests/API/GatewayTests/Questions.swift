@@ -90,7 +90,7 @@ struct Question: Sendable {
         "Patient/child/$everything?_type=Condition", "Patient/parent/$summary",
         "Patient/child/$summary", "Observation/$lastn?patient=parent",
         "Observation/$lastn?patient=child,parent", "\(sugar)/$validate",
-        "DocumentReference/$docref?patient=child", "Subscription/$status",
+        "DocumentReference/$docref?patient=parent", "Subscription/$status",
     ].flatMap { [Question("GET", "/fhir/\($0)"), Question("POST", "/fhir/\($0)")] }
 
     /// Tables of all Conditions that there are, and of one patient's.
