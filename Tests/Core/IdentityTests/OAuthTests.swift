@@ -177,7 +177,7 @@ import Testing
         #expect(AskedScopes(search, for: known).words.isEmpty)
         #expect(AskedScopes(search, for: known) { _, _ in true }.words == [search])
         #expect(AskedScopes(text, for: .service).words == ["system/*.read"])
-        let many = ["a", "b"].flatMap { letter in
+        let many = ["a", "b", "c"].flatMap { letter in
             (1...60).map { "user/\(String(repeating: letter, count: $0)).read" }
         }
         #expect(
