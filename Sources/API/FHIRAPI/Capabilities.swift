@@ -63,8 +63,3 @@ package protocol ProfileSource: Sendable {
     /// The canonicals of the installed packages' CapabilityStatements for servers.
     func instantiatedStatements() async throws -> [String]
 }
-
-extension ProfileSource {
-    /// None.
-    package func instantiatedStatements() async throws -> [String] { [] }
-}

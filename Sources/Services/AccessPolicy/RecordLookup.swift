@@ -168,6 +168,10 @@ package struct RecordLookup: Sendable {
             throw try records.state.missing("record", "\(record)")
         }
         guard isOpened else { return }
+        // An opening is the whole resource.
+        guard !reader.isSupporting(found.row) else {
+            throw try records.state.missing("record", "\(record)")
+        }
         var row = found.row
         if let version, version != row.version {
             row = try await reader.read(

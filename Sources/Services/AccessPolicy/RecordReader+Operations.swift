@@ -99,7 +99,7 @@ extension RecordReader {
             for record in rest.prefix(count) {
                 guard try doing(.reading).note(.opening, record) else { continue }
                 for stored in try await records.open([record.row], isDecided: true, room: room) {
-                    guard try visit(stored) else { return }
+                    guard try visit(redacted(stored)) else { return }
                 }
             }
             rest = rest.dropFirst(count)

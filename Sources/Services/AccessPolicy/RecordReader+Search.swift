@@ -128,7 +128,7 @@ extension RecordReader {
         var problem: NodeError?
         for row in rows {
             do {
-                versions += try await records.open([row], isDecided: true, room: room)
+                versions += try await records.open([row], isDecided: true, room: room).map(redacted)
             } catch let error as NodeError where error.isOfOne(since: start) {
                 unread.append(row)
                 problem = problem ?? error
@@ -218,7 +218,7 @@ extension RecordReader {
             do {
                 let entry = try await records.historyEntry(row, isDecided: true, room: room)
                 if try entry.stored.map({ try isShown($0, of: found, by: .search) }) ?? true {
-                    entries.append(entry)
+                    entries.append(try redacted(entry))
                 }
             } catch let error as NodeError where error.code == .gone {
                 // It was erased since the index was asked.

@@ -56,6 +56,30 @@ extension RecordReader {
         data.subject == nil && !request.own.isEmpty && Self.supportingTypes.contains(data.type)
     }
 
+    /// A version as the caller gets it. Of a supporting resource that is without what staff write for
+    /// each other, which may name another patient, and without staff's private details.
+    func redacted(_ stored: StoredVersion) throws -> StoredVersion {
+        guard isSupporting(stored.row) else { return stored }
+        let whole = JSONValue(copying: try stored.parsed())
+        guard let kept = whole.withoutRemarks(), kept != whole else { return stored }
+        var sidecar = stored.sidecar
+        sidecar.edits = []
+        return StoredVersion(
+            row: stored.row, sidecar: sidecar,
+            content: try ResourceSubset.data.apply(to: kept.bytes))
+    }
+
+    func redacted(_ entry: HistoryEntry) throws -> HistoryEntry {
+        var entry = entry
+        entry.stored = try entry.stored.map(redacted)
+        return entry
+    }
+
+    /// Whether the caller reads a record only because their own reference it.
+    func isSupporting(_ row: VersionRow) -> Bool {
+        !request.own.isEmpty && linkCache.state.withLock { $0.supported?[row.record] != nil }
+    }
+
     /// `nil` if the resource may tell of another patient, or of a class hidden from a guardian.
     private func supporting(_ found: FoundRecord, for subject: Identifier) async throws -> JSONView?
     {
@@ -101,6 +125,37 @@ extension RecordReader {
             return stored.sidecar.form == .fhirJSON ? try stored.parsed() : nil
         } catch let error as NodeError where error.isOfOne(since: start) {
             return nil
+        }
+    }
+}
+
+extension JSONValue {
+    private static let remarks: Set = [
+        "availabilityExceptions", "birthDate", "comment", "description", "extension",
+        "extraDetails", "notAvailable", "note",
+    ]
+
+    /// Also without narratives, and a person's own addresses and numbers; `nil` if nothing is left.
+    fileprivate func withoutRemarks(isOfPerson: Bool = false) -> JSONValue? {
+        switch self {
+        case .array(let items):
+            let kept = items.compactMap { $0.withoutRemarks(isOfPerson: isOfPerson) }
+            return kept.isEmpty ? nil : .array(kept)
+        case .object(let object):
+            let isOfPerson = self["resourceType"]?.string?.hasPrefix("Practitioner") ?? isOfPerson
+            if self["div"] != nil
+                || isOfPerson && ["home", "mobile", "old", "temp"].contains(self["use"]?.string)
+            {
+                return nil
+            }
+            let kept = object.members.filter {
+                !Self.remarks.contains($0.name) && !$0.name.hasPrefix("_")
+            }.compactMap { name, value in
+                (name == "modifierExtension" ? value : value.withoutRemarks(isOfPerson: isOfPerson))
+                    .map { (name: name, value: $0) }
+            }
+            return kept.isEmpty ? nil : .object(JSONObject(members: kept))
+        default: return self
         }
     }
 }

@@ -122,7 +122,8 @@ package struct RecordReader: Sendable {
         let versions = try page.versions.filter { version in
             try version.stored.map { try isShown($0, of: found) } ?? true
         }
-        return HistoryPage(versions: versions, total: page.total, nextCursor: page.nextCursor)
+        return HistoryPage(
+            versions: try versions.map(redacted), total: page.total, nextCursor: page.nextCursor)
     }
 
     /// Version and media type of a Binary, without its content; the newest where no version is
@@ -184,7 +185,9 @@ package struct RecordReader: Sendable {
     {
         if room?.isShared == true { _ = try await records.fitting([row], room) }
         let stored = try await records.open(row, isDecided: true, room: room, inForce: inForce)
-        guard medicines != nil, let name = try await medicine(of: stored) else { return stored }
+        guard medicines != nil, let name = try await medicine(of: stored) else {
+            return try redacted(stored)
+        }
         var sidecar = stored.sidecar
         sidecar.edits = Medicine.naming(
             name, in: try JSONDocument(parsing: stored.content).root, sidecar.edits)

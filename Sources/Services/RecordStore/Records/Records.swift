@@ -316,7 +316,7 @@ package struct SearchPage: Sendable {
 /// One line of a history; a deletion has no content.
 package struct HistoryEntry: Sendable {
     package let row: VersionRow
-    package let stored: StoredVersion?
+    package var stored: StoredVersion?
     /// Whether it is the first version, or the first after a deletion.
     package let isCreation: Bool
 }

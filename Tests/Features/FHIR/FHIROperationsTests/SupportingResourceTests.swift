@@ -14,9 +14,15 @@ struct SupportingResourceTests {
                 "Medication", "w",
                 #","code":{"text":"Warfarin"},"manufacturer":{"reference":"Organization/o"}"#)
             try await site.put("Medication", "unused", #","code":{"text":"Unused"}"#)
-            try await site.put("Organization", "o", #","name":"Maker""#)
+            try await site.put(
+                "Organization", "o",
+                #","name":"Maker","extension":[{"url":"urn:x","valueString":"occupant Ben"}]"#)
             try await site.put("Practitioner", "p", #","address":[{"text":"Home"}]"#)
-            try await site.put("Practitioner", "p")
+            try await site.put(
+                "Practitioner", "p",
+                #","telecom":[{"system":"phone","use":"home","value":"occupant"}]"#)
+            try await site.put(
+                "Location", "room", #","name":"Room 4","description":"Last occupant: Ben""#)
             try await site.put(
                 "Device", "d",
                 #","extension":[{"url":"urn:occupant","valueReference":{"display":"Ben"}}]"#)
@@ -30,7 +36,7 @@ struct SupportingResourceTests {
                     + #""medicationReference":{"reference":"Medication/w"},"#
                     + #""recorder":{"reference":"Practitioner/p"},"#
                     + #""supportingInformation":[{"reference":"Location/bed"},"#
-                    + #"{"reference":"Device/d"}]"#)
+                    + #"{"reference":"Device/d"},{"reference":"Location/room"}]"#)
             for path in [
                 "Medication/w", "Medication/w/_history/1", "Organization/o", "Practitioner/p",
             ] {
@@ -44,6 +50,7 @@ struct SupportingResourceTests {
             for path in [
                 "/fhir/Medication", "/fhir/Medication/_history",
                 "/fhir/MedicationRequest?_include=MedicationRequest:medication",
+                "/fhir/Medication?_include=Medication:manufacturer",
                 "/fhir/Patient/41/$everything", "/fhir/Patient/41/$summary",
                 "/patients/41/download",
             ] {
@@ -51,6 +58,11 @@ struct SupportingResourceTests {
                 #expect(
                     reply.shows("Warfarin") && !reply.shows("Unused") && !reply.shows("occupant"),
                     "\(path)")
+            }
+            for path in ["/room", "/room/_history", "/room/_history/1", "/_history", "?name=Room"] {
+                #expect(try await site.administrator.get("/fhir/Location" + path).shows("occupant"))
+                let reply = try await ada.get("/fhir/Location" + path)
+                #expect(reply.shows("Room 4", "SUBSETTED") && !reply.shows("occupant"), "\(path)")
             }
             try await documents(site, ada)
 
