@@ -47,8 +47,9 @@ package struct Measurement {
         -> [Measurement]
     {
         var all = [Measurement]()
-        for stored in versions {
-            let resource = try stored.parsed()
+        let resources = try versions.map { try $0.parsed() }
+        let parents = parentFindings(versions.map(\.row.reference), resources)
+        for (stored, resource) in zip(versions, resources) {
             let whole = interpret(resource)
             if let mean = mean(resource, stored, whole) {
                 all.append(mean)
@@ -68,10 +69,43 @@ package struct Measurement {
                         values.count > 1 ? "Panel: \(whole.word)" : whole.word
                 }
             }
-            all += [own].compactMap(\.self) + values
+            let parent = parents[stored.row.reference] ?? Reading(resource: resource).parentResult
+            all += ([own].compactMap(\.self) + values).map { value in
+                guard let parent else { return value }
+                var value = value
+                (value.title, value.test) = (
+                    "\(value.title) (\(parent))", "\(value.test)|\(parent)"
+                )
+                return value
+            }
         }
         return pairingPressures(all).sorted {
             ($0.timeMs, $0.interpretation.level) > ($1.timeMs, $1.interpretation.level)
+        }
+    }
+
+    /// For each susceptibility, the organism that it derives from or is a member of, if that is
+    /// among the resources. A panel may stand between them.
+    private static func parentFindings(_ references: [String], _ resources: [JSONView]) -> [String:
+        String]
+    {
+        var (parents, findings, tests) = ([String: String](), [String: String](), [String]())
+        for (reference, resource) in zip(references, resources) {
+            findings[reference] =
+                resource["valueCodeableConcept"]?.concept ?? resource["valueString"]?.filled
+            if let source = resource.references("derivedFrom").first?.literal {
+                parents[reference] = source
+            }
+            for member in resource.references("hasMember").compactMap(\.literal)
+            where parents[member] == nil { parents[member] = reference }
+            if resource["interpretation"]?.hasCode(["S", "I", "R", "NS", "SDD"]) == true {
+                tests.append(reference)
+            }
+        }
+        return tests.reduce(into: [:]) { all, test in
+            all[test] = parents[test].flatMap {
+                findings[$0] ?? parents[$0].flatMap { findings[$0] }
+            }
         }
     }
 

@@ -40,7 +40,13 @@ package struct Reading {
         let type = resource.resourceType ?? "Record"
         // In a patient's record, a relative is listed by relationship.
         if type == "RelatedPerson", let kind = resource["relationship"]?.concept { return kind }
-        return name ?? Reading.words(type)
+        return (name ?? Reading.words(type)) + (parentResult.map { " (\($0))" } ?? "")
+    }
+
+    /// The result that this one is about, such as a susceptibility's organism.
+    package var parentResult: String? {
+        resource["derivedFrom"]?.elements.first { $0["type"]?.isString("Observation") == true }?[
+            "display"]?.filled
     }
 
     /// The title for a page: translated if it is a resource type or one of Cairn's own names.

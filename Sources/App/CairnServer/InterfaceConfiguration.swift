@@ -14,7 +14,9 @@ struct InterfaceConfiguration {
     /// The settings that have an effect only beside `listen`, and only beside `sendTo`.
     private static let dependent: KeyValuePairs = [
         "listen": ["plainFrom", "clientCert", "authority", "timezone", "snapshot", "processing"],
-        "sendTo": ["send", "ca", "plain", "application", "facility", "notFrom"],
+        "sendTo": [
+            "send", "ca", "plain", "application", "facility", "notFrom", "filter", "original",
+        ],
     ]
 
     /// Which of the setting's two names a file uses.
@@ -145,6 +147,12 @@ struct InterfaceConfiguration {
             throw failure("send", "is required, with any of: \(names.joined(separator: ", "))")
         }
         settings.topics = Set(topics.compactMap(MLLPSettings.Topic.init))
+        if let filter = try section.string("filter") {
+            do { try settings.setFilter(filter) } catch {
+                throw failure("filter", "is not valid FHIRPath for what is sent: \(error.reason)")
+            }
+        }
+        settings.sendsOriginals = try section.bool("original") == true
         settings.notFrom = try section.strings("notFrom") ?? []
         settings.header.application = try section.string("application") ?? ""
         settings.header.facility = try section.string("facility") ?? ""

@@ -12,7 +12,7 @@ package enum HL7v2Feature: NodeFeature, SiteFileOwner, StoreOwner {
     /// From an older copy of `hl7v2-results`, results are sent again. Without one, those that were
     /// still to be sent would be skipped.
     package static let siteFiles = [SiteFile("hl7v2-mapping.txt"), SiteFile("hl7v2-results")]
-    package static let stores = InterfaceStores.declarations
+    package static let stores = InterfaceStores.declarations + [MessageLog.declaration]
 
     /// Room for a laboratory's whole catalogue of codes.
     private static let mappingBytesMax = 4 << 20
@@ -38,5 +38,6 @@ package enum HL7v2Feature: NodeFeature, SiteFileOwner, StoreOwner {
 
 extension CairnNode {
     var hl7Interfaces: InterfaceRegistry { services[InterfaceRegistry.self] }
+    var hl7Log: MessageLog { hl7Interfaces.log }
     var hl7Importer: HL7Importer { services[HL7Importer.self] }
 }

@@ -6,6 +6,10 @@ extension FeatureRoutes {
             ("POST /interfaces/{id}", "a"), ("GET /parked-messages/{id}", "p"),
             ("GET /api/v1/hl7v2/channels", "au"), ("POST /api/v1/hl7v2/channels/{id}", "a"),
             ("GET /channels", "au"), ("POST /channels/{id}", "a"),
+            ("GET /api/v1/hl7v2/messages", "au"), ("GET /api/v1/hl7v2/messages/{id}", "au"),
+            ("POST /api/v1/hl7v2/messages/{id}/replay", "a"),
+            ("GET /hl7-messages", "au"), ("GET /hl7-messages/{id}", "au"),
+            ("POST /hl7-messages/{id}", "a"),
         ],
         apart: [
             // The family has no DiagnosticReport. Records are read as by `GET /fhir/{type}/{id}`.
@@ -15,5 +19,8 @@ extension FeatureRoutes {
             "hl7v2Channels", "actOnHL7v2Channel", "channelsPage", "channelsPageSubmit",
             // It takes a parked message: InterfaceAccessTests asks for a hidden one.
             "parkedMessagePage",
+            // They take logged messages: MessageLogTests asks for hidden and erased ones.
+            "hl7v2Messages", "hl7v2Message", "replayHL7v2Message", "messageLogPage",
+            "loggedMessagePage", "loggedMessagePageSubmit",
         ])
 }

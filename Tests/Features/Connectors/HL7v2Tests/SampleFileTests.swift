@@ -26,7 +26,7 @@ import Testing
                 "10006579", "Encounter?class=IMP", "participant.individual.display", "WALT DISNEY"
             ),
             "BAR-P01-01": ("PATID1234", "DocumentReference", "type.text", "HL7 v2 message BAR P01"),
-            "DFT-P03-01": ("PATID1234", "DocumentReference", "type.text", "HL7 v2 message DFT P03"),
+            "DFT-P03-01": ("PATID1234", "ChargeItem", "status", "billable"),
             "IZ_1_1.1_Admin_Child_Max_Message": (
                 "D26376273", "Immunization?vaccine-code=140", "lotNumber", "Z0860BB"
             ),

@@ -147,8 +147,11 @@ struct Participant: Sendable {
         },
         .init(SpreadsheetsFeature.self) { try await $0.importRows() },
         .init(
-            HL7v2Feature.self, stores: ["hl7v2-activity", "hl7v2-cursors", "hl7v2-parked"],
-            idleRoutes: ["/parked-messages/{id}"]
+            HL7v2Feature.self,
+            stores: ["hl7v2-activity", "hl7v2-cursors", "hl7v2-log", "hl7v2-parked"],
+            idleRoutes: [
+                "/parked-messages/{id}", "/hl7-messages/{id}", "/api/v1/hl7v2/messages/{id}",
+            ]
         ) { try await $0.importMessages() },
         .init(ImagingFeature.self) { try await $0.storeImages() },
         .init(ClinicalDocumentsFeature.self) { try await $0.importDocuments() },

@@ -15,6 +15,17 @@ package struct HL7Message: Sendable {
     /// The first segment of a name.
     package subscript(name: String) -> Segment? { segments.first { $0.name == name } }
 
+    /// Its segments, each on a line.
+    package var text: String {
+        segments.map { segment in
+            let fields = segment.fields.enumerated().filter {
+                segment.name != "MSH" || $0.offset != 1
+            }.map(\.element)
+            return String(
+                decoding: Array(fields.joined(separator: [segment.encoding.field])), as: UTF8.self)
+        }.joined(separator: "\n")
+    }
+
     /// What a resent copy has in common with the message: all but MSH-7 and the line ends.
     package var content: [UInt8] {
         var bytes = [UInt8]()

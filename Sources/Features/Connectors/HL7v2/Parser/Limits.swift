@@ -2,6 +2,8 @@
 package enum HL7Limits {
     /// Room for a report with a scanned document.
     package static let messageBytesMax = 8 << 20
+    /// Of a file that is sent: as Base64 it must fit in a message.
+    package static let attachmentBytesMax = 5 << 20
     /// A text report has one segment for each line.
     package static let segmentsMax = 10_000
     /// Messages, headers and trailers of a batch in one frame, whose sender waits for the answer.

@@ -12,6 +12,15 @@ extension Draft {
             var seen = Set<[UInt8]>()
             elements["identifier"] = .list(identifiers.filter { seen.insert($0.json).inserted })
         }
+        if type == "Observation", let notes = elements["note"]?.items, notes.count > 1 {
+            // A sender may repeat in NTE what SPM says.
+            var seen = Set<String?>()
+            elements["note"] = .list(
+                notes.filter {
+                    $0["text"]?.text?.hasPrefix("Specimen ") != true
+                        || seen.insert($0["text"]?.text).inserted
+                })
+        }
         guard type == "AllergyIntolerance" || type == "Condition" else { return }
         if type == "AllergyIntolerance" { codeDenial(tables) }
         // FHIR's ait-2, con-4 and con-5.

@@ -36,6 +36,14 @@ package struct Draft: Sendable {
 
     var ownIdentifiers: [FHIRValue] { elements["identifier"]?.resolved()?.items ?? [] }
 
+    /// Whether it is a result that may have a parent result, or be one.
+    package var mayBeOfCulture: Bool {
+        let result = FHIRValue.object(elements)
+        return reading != nil
+            && (result.finding != nil || reading?.series.last != "/" || ParentKey(in: result) != nil
+                || result.isSusceptibility)
+    }
+
     /// The identifier values of which a stored version has one.
     package var identifierValues: [String] {
         key.map { [$0] } ?? ownIdentifiers.compactMap { $0["value"]?.text }

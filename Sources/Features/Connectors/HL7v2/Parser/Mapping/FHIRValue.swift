@@ -54,7 +54,8 @@ package enum FHIRValue: JSONWritable, Equatable {
         }
     }
 
-    var members: [String: FHIRValue] {
+    /// The members of an object; empty for anything else.
+    package var members: [String: FHIRValue] {
         if case .object(let members) = self { members } else { [:] }
     }
 
@@ -113,5 +114,27 @@ package enum FHIRValue: JSONWritable, Equatable {
             }
             writer.endObject()
         }
+    }
+
+    /// Everything at a dotted path, through all items of each list.
+    package func all(_ path: String) -> [FHIRValue] {
+        path.split(separator: ".").reduce([self]) { values, name in
+            values.compactMap { $0[String(name)] }.flatMap { value in
+                if case .list(let items) = value { items } else { [value] }
+            }
+        }
+    }
+
+    /// A CodeableConcept in words.
+    package var words: String? { (self["text"] ?? at("coding.display") ?? at("coding.code"))?.text }
+
+    /// The values of a resource's identifiers in one system.
+    package func identifiers(in system: String) -> [String] {
+        all("identifier").filter { $0["system"]?.text == system }.compactMap { $0["value"]?.text }
+    }
+
+    /// An element's first extension with a URL.
+    func extended(by url: String) -> FHIRValue? {
+        all("extension").first { $0["url"]?.text == url }
     }
 }

@@ -8,7 +8,7 @@ extension HL7Message {
     package static let unmappedSegments = "Not mapped"
 
     private static let mappedTypes = MessageMapper.orderTypes.union([
-        "ADT", "ORU", "OUL", "MDM", "SIU", "VXU", "RAS", "RDS",
+        "ADT", "ORU", "OUL", "MDM", "SIU", "VXU", "RAS", "RDS", "DFT",
     ])
 
     /// Whether it becomes more than a document. REF^I15 only asks about a referral.
@@ -17,9 +17,10 @@ extension HL7Message {
 
 /// What has no mapping stays readable as a document, and the sender is told.
 extension MessageMapper {
-    /// Segments about the patient's health or care. OBX is always mapped.
+    /// Segments about the patient's health or care. OBX is mapped, except in DFT.
     private static let clinicalNames: Set = [
-        "ACC", "BPO", "BPX", "BTX", "CON", "DB1", "DEV", "DG1", "GOL", "IAR", "NTE", "OBR", "ODS",
+        "ACC", "BPO", "BPX", "BTX", "CON", "DB1", "DEV", "DG1", "FT1", "GOL", "IAR", "NTE", "OBR",
+        "ODS",
         "ODT", "PCR", "PDA", "PEO", "PTH", "RF1", "RMI", "RXA", "RXD", "RXE", "RXG", "RXO", "RXV",
         "SPM", "VAR",
     ]
@@ -33,9 +34,13 @@ extension MessageMapper {
 
     mutating func keepUnmappedSegments() throws(HL7Error) {
         // These only repeat the order that a document, a dose or an encoded order is for.
-        let repeated = [message.type == "MDM" ? "OBR" : "", message["RXE"] == nil ? "" : "RXO"]
+        let repeated = [
+            ["DFT", "MDM"].contains(message.type) ? "OBR" : "", message["RXE"] == nil ? "" : "RXO",
+        ]
         let segments = message.segments.filter { segment in
-            Self.clinicalNames.contains(segment.name) && !evaluator.used.contains(segment.offset)
+            (Self.clinicalNames.contains(segment.name)
+                || segment.name == "OBX" && message.type == "DFT")
+                && !evaluator.used.contains(segment.offset)
                 && !repeated.contains(segment.name) && !segment.isDeleted
                 && segment.fields.indices.dropFirst(segment.name == "NTE" ? 3 : 2).contains {
                     !segment[$0].text.isEmpty

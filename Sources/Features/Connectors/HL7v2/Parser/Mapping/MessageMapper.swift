@@ -11,8 +11,6 @@ struct MessageMapper {
     private(set) var restriction: String?
     private var keyCounts: [[String]: Int] = [:]
 
-    /// Characters of a parent result that each of its results repeats.
-    private static let parentNameMax = 200
     /// Segments that are a resource each.
     private static let resources = [
         "AL1": "AllergyIntolerance", "IAM": "AllergyIntolerance", "DG1": "Condition",
@@ -66,6 +64,10 @@ struct MessageMapper {
             observations.removeAll { $0.isText || $0.type == "ED" }
         } else if message.type == "SIU" {
             try appointment()
+        } else if message.type == "DFT" {
+            try charges()
+            // These repeat what is billed, whose results come in their own messages.
+            observations = []
         } else if message.type == "REF" {
             try add("Referral", scope.with(groups.general.segments.filter { !$0.isDeleted }))
         } else if message.type == "PPR" {
@@ -145,23 +147,18 @@ struct MessageMapper {
             return series.hasPrefix(start) && series.hasSuffix(suffix)
         }
         let parent = fitting.count == 1 ? fitting[0] : nil
-        let value = parent.flatMap {
-            drafts[$0].elements["valueCodeableConcept"]?["text"]
-                ?? drafts[$0].elements["valueString"]
-        }
-        let name = named[3].text.isEmpty ? value?.text : named[3].text
+        let name =
+            named[3].text.isEmpty
+            ? parent.flatMap { FHIRValue.object(drafts[$0].elements).finding } : named[3].text
+        let own = drafts[end].ownIdentifiers.last?["value"]?.text ?? ""
+        let key = ParentKey(
+            order: [order, request[29][1].first].first { !$0.isEmpty } ?? own, code: named.first,
+            subID: named[2].text)
         for result in results {
-            if let parent {
-                drafts[result].elements["derivedFrom"] = .list([
-                    .object(["reference": .link(.draft(parent))])
-                ])
-            }
-            guard let name else { continue }
-            let note = FHIRValue(texts: [
-                "text": "Parent result: \(name.prefix(Self.parentNameMax))"
-            ])
-            drafts[result].elements["note"] = .list(
-                [note] + (drafts[result].elements["note"]?.items ?? []))
+            var tied = FHIRValue.object(drafts[result].elements)
+            tied["identifier"] = .list(tied.all("identifier") + [key.identifier])
+            tied.tie(to: parent.map { .link(.draft($0)) }, named: name)
+            drafts[result].elements = tied.members
         }
     }
 

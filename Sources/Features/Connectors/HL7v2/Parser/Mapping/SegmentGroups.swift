@@ -32,7 +32,7 @@ struct SegmentGroups {
                 }
         }
         let names = segments.map(\.name)
-        let hasOrders = !["ADT", "MDM", "SIU"].contains(message.type)
+        let hasOrders = !["ADT", "DFT", "MDM", "SIU"].contains(message.type)
         // In OUL^R22 and OML^O33 a specimen stands before its orders.
         let isBySpecimen = names.first { ["SPM", "ORC", "OBR"].contains($0) } == "SPM"
         var (group, isInOrder, followsObservation) = (SegmentGroup(), false, false)

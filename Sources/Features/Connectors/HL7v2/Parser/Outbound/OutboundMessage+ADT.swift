@@ -20,7 +20,8 @@ extension OutboundMessage {
     ) -> [Self] {
         var message = Self(event: old == nil ? "A28" : "A31", of: patient, tables)
         let earlier = old.map(message.demographics)
-        guard earlier != message.demographics(patient) else { return [] }
+        guard earlier != message.demographics(patient) || old?["contact"] != patient["contact"]
+        else { return [] }
         let kept = message.numbers(of: current)
         let lost = (old.map(message.numbers) ?? []).filter {
             !kept.contains($0) && !message.numbers(of: patient).contains($0)
@@ -36,8 +37,20 @@ extension OutboundMessage {
             return change
         }
         message.add("PID", message.demographics(current), over: earlier)
+        message.addContacts(of: current)
         message.add("PV1", [1: "1", 2: "N"])
+        message.addLists(of: current, nil)
         return changes + [message]
+    }
+
+    /// A31, or A08 with a visit, for a changed item of their lists.
+    package init(
+        listing item: FHIRValue, patient: FHIRValue, visit: FHIRValue?, tables: MappingTables
+    ) {
+        self.init(event: visit == nil ? "A31" : "A08", of: item, tables)
+        add("PID", demographics(patient))
+        add("PV1", visit.map(fields(ofVisit:)) ?? [1: "1", 2: "N"])
+        addLists(of: patient, visit)
     }
 
     /// A29.
@@ -95,7 +108,10 @@ extension OutboundMessage {
         case (.present, .planned), (.onLeave, .planned): event = "A11"
         case (let before, .onLeave) where before != .onLeave: event = "A21"
         case (let before, .finished) where before != .finished: event = "A03"
-        case _ where now.allSatisfy({ $0.key == 19 || $0.value == earlier?[$0.key] }): return nil
+        case _
+        where now.allSatisfy({ $0.key == 19 || $0.value == earlier?[$0.key] })
+            && old?["reasonCode"] == visit["reasonCode"]:
+            return nil
         case (.present, .present) where (now[2] == "I") != (earlier?[2] == "I"):
             event = now[2] == "I" ? "A06" : "A07"
         case (.present, .present) where now[3] != earlier?[3]: event = "A02"
@@ -104,6 +120,11 @@ extension OutboundMessage {
         self.init(event: event, of: visit, tables)
         add("PID", demographics(patient))
         add("PV1", now.merging([6: event == "A02" ? earlier?[3] ?? "" : ""]) { $1 }, over: earlier)
+        if visit["reasonCode"] != nil { add("PV2", [3: coded(visit.all("reasonCode"))]) }
+        // The other structures have no place for them.
+        if [nil, "A03", "A05", "A06"].contains(Self.structures[event]) {
+            addLists(of: patient, visit)
+        }
     }
 
     private enum Stage {
@@ -138,6 +159,11 @@ extension OutboundMessage {
         let attender = visit["participant"]?.items.first {
             ["ATND", "PPRF", nil].contains($0.at("type.coding.code")?.text)
         }
+        func doctors(_ role: String) -> String {
+            clinicians(
+                visit.all("participant").filter { $0.at("type.coding.code")?.text == role }
+                    .compactMap { $0["individual"] })
+        }
         let code = visit.at("class.code")?.text
         let kind = ["ACUTE", "NONAC", "SS"].contains(code) ? "IMP" : code
         let isOfTable = visit.at("class.system")?.text == Conversions.tablePrefix + "0004"
@@ -145,16 +171,34 @@ extension OutboundMessage {
             1: "1",
             2: tables.source(of: kind, in: "patient-class")
                 ?? (isOfTable ? text(visit.at("class.code")) : "U"),
-            3: text(place?.at("location.display") ?? place?.at("location.reference")),
+            3: self.place(place?["location"]), 4: self.code(visit.all("type"), table: "0007"),
             7: clinician(attender?["individual"]),
+            8: doctors("REF"), 9: doctors("CON"),
+            10: self.code(visit.all("serviceType"), table: "0069"),
+            14: self.code(visit.all("hospitalization.admitSource"), table: "0023"),
+            17: doctors("ADM"),
+            36: self.code(visit.all("hospitalization.dischargeDisposition"), table: "0112"),
             19: number.map(extended) ?? text(visit["id"]) + "^^^CAIRN^VN",
             44: time(visit.at("period.start")), 45: time(visit.at("period.end")),
         ]
     }
 
+    private mutating func addContacts(of patient: FHIRValue) {
+        for (index, contact) in patient.all("contact").enumerated() {
+            let own = demographics(contact)
+            add(
+                "NK1",
+                [
+                    1: "\(index + 1)", 2: own[5] ?? "", 3: coded(contact.all("relationship").first),
+                    4: own[11] ?? "", 5: own[13] ?? "",
+                    9: time(contact.at("period.end")), 13: display(contact["organization"]),
+                ])
+        }
+    }
+
     private func demographics(_ patient: FHIRValue) -> [Int: String] {
         func inUse(_ name: String) -> [FHIRValue] {
-            (patient[name]?.items ?? []).filter { $0["use"]?.text != "old" }
+            patient.all(name).filter { $0["use"]?.text != "old" }
         }
         let addresses = inUse("address").map { address in
             let lines = (address["line"]?.items ?? []).map(text)
@@ -170,6 +214,10 @@ extension OutboundMessage {
         var fields = identity(of: patient)
         fields[11] = joined(addresses, "~")
         fields[13] = joined(contacts, "~")
+        fields[15] = coded(patient.at("communication.language"))
+        fields[16] =
+            tables.source(of: patient.at("maritalStatus.coding.code")?.text, in: "marital-status")
+            ?? ""
         fields[29] = time(patient["deceasedDateTime"])
         let isDead = patient["deceasedDateTime"] == nil ? text(patient["deceasedBoolean"]) : "true"
         fields[30] = ["true": "Y", "false": "N"][isDead] ?? ""

@@ -12,12 +12,17 @@ extension OutboundMessage {
         "doseAndRate": ["type", "doseQuantity"],
     ]
 
+    /// The systems of an imaging order's details, by their field in IPC.
+    private static let stepSystems = [
+        2: "urn:cairn:dicom:requested-procedure-id", 4: "urn:cairn:dicom:step-id",
+        5: "http://dicom.nema.org/resources/ontology/DCM", 9: "urn:cairn:dicom:station-ae",
+    ]
+
     /// `nil` if the receiver has nothing to do or to change.
     ///
     /// - Throws: if the order says something that the message would lose.
     package init?(
-        order: FHIRValue, was old: FHIRValue?, patient: FHIRValue, visit: FHIRValue?,
-        tables: MappingTables
+        order: FHIRValue, was old: FHIRValue?, patient: FHIRValue, tables: MappingTables
     ) throws(HL7Error) {
         let (before, status) = (Self.status(of: old), Self.status(of: order))
         let control: String
@@ -29,9 +34,9 @@ extension OutboundMessage {
         case ("CM", "CA"): control = "CA"
         default: return nil
         }
-        try self.init(order, control, patient, visit, tables)
+        try self.init(order, control, patient, tables)
         if control == "XO", let old,
-            (try? Self(old, control, patient, visit, tables))?.lines == lines
+            (try? Self(old, control, patient, tables))?.lines == lines
         {
             return nil
         }
@@ -49,7 +54,7 @@ extension OutboundMessage {
     }
 
     private init(
-        _ order: FHIRValue, _ control: String, _ patient: FHIRValue, _ visit: FHIRValue?,
+        _ order: FHIRValue, _ control: String, _ patient: FHIRValue,
         _ tables: MappingTables
     ) throws(HL7Error) {
         let isMedication = order["resourceType"]?.text == "MedicationRequest"
@@ -58,8 +63,8 @@ extension OutboundMessage {
         // An order can always be stopped, whatever it says.
         let lost = unsupported(in: order)
         if status == "SC", let lost { throw HL7Error("HL7 v2 cannot carry the order's \(lost)") }
-        add("PID", identity(of: patient))
-        if let visit { add("PV1", fields(ofVisit: visit).filter { $0.key <= 19 }) }
+        add(patient, visit: order["encounter"])
+        for fields in allergies(of: patient) { add("AL1", fields) }
         let (placer, filler) = (placerNumber(of: order), number("FILL", of: order) ?? "")
         let urgency = order["priority"]?.text
         let priority =
@@ -73,23 +78,79 @@ extension OutboundMessage {
         add(
             "ORC",
             [
-                1: control, 2: placer, 3: filler, 5: status, 7: timing,
+                1: control, 2: placer, 3: filler, 4: order["requisition"].map(entity) ?? "",
+                5: status, 7: timing,
                 9: control == "NW" ? time(order["authoredOn"]) : "", 12: requester,
             ])
-        let reasons = joined((order["reasonCode"]?.items ?? []).map(coded), "~")
-        guard !isMedication else {
-            let steps = lost == nil ? order["dosageInstruction"]?.items ?? [] : []
+        let reasons = coded(order.all("reasonCode"))
+        if isMedication {
+            let steps = lost == nil ? order.all("dosageInstruction") : []
             addMedication(order, steps, priority: priority, reasons: reasons)
+        } else {
+            addRequest(
+                order, [1: "1", 2: placer, 3: filler, 16: requester, 27: timing, 31: reasons])
+        }
+        guard status == "SC" || status == "HD" else {
+            addStudy(of: order)
             return
         }
-        let details = ["bodySite", "orderDetail"].flatMap { order[$0]?.items ?? [] }
-        add(
-            "OBR",
-            [
-                1: "1", 2: placer, 3: filler, 4: coded(order["code"]), 16: requester, 27: timing,
-                31: reasons, 46: joined(details.map(coded), "~"),
-            ])
-        addNotes(of: order, after: details.map(words) + [text(order["patientInstruction"])])
+        let given = ["supportingInfo", "supportingInformation"].flatMap {
+            order.all($0 + ".resource")
+        }
+        try addResults(given.filter { $0["resourceType"]?.text == "Observation" })
+        // ORM has no SPM, but nothing else holds a specimen's number.
+        let specimens = order.all("specimen.resource")
+        if specimens.count > 1 || specimens.contains(where: { ownNumber(of: $0) != nil }) {
+            addSpecimens(specimens)
+        }
+        addStudy(of: order)
+    }
+
+    private mutating func addRequest(_ order: FHIRValue, _ common: [Int: String]) {
+        let details =
+            order.all("bodySite")
+            + order.all("orderDetail").filter {
+                !Self.stepSystems.values.contains($0.at("coding.system")?.text ?? "")
+            }
+        let specimen = order.at("specimen.resource")
+        var fields = common
+        fields[4] = coded(order["code"])
+        fields[7] = time(specimen?.at("collection.collectedDateTime"))
+        fields[15] = source(specimen)
+        fields[18] = accession(of: order)
+        for (field, own) in [19: 2, 20: 4, 24: 5] { fields[field] = steps(own, of: order).first }
+        if fields[24] == nil, order.all("category.coding.code").contains(.string("363679005")) {
+            fields[24] = "RAD"
+        }
+        fields[46] = coded(details)
+        add("OBR", fields)
+        addNotes(details.map(words) + [text(order["patientInstruction"])] + notes(of: order))
+    }
+
+    func accession(of resource: FHIRValue) -> String? {
+        number("ACSN", of: resource)?.components.first
+    }
+
+    /// A field of IPC for each step of an imaging order.
+    private func steps(_ field: Int, of order: FHIRValue) -> [String] {
+        order.all("orderDetail.coding").filter { $0["system"]?.text == Self.stepSystems[field] }.map
+        { text($0["code"]) }
+    }
+
+    /// IHE's ZDS, and IPC for what OBR cannot hold: a station, or several steps.
+    private mutating func addStudy(of order: FHIRValue) {
+        let uid = order.identifiers(in: "urn:dicom:uid").first.map {
+            encoding.escaped(String($0.trimmingPrefix("urn:oid:")))
+        }
+        if let uid { add("ZDS", [1: uid + "^CAIRN^Application^DICOM"]) }
+        let count = Self.stepSystems.keys.map { steps($0, of: order).count }.max() ?? 0
+        for step in 0..<count where count > 1 || !steps(9, of: order).isEmpty {
+            var fields = [1: number("ACSN", of: order) ?? "", 3: uid ?? ""]
+            for field in Self.stepSystems.keys {
+                fields[field] = steps(field, of: order).dropFirst(step).first
+            }
+            add("IPC", fields)
+        }
     }
 
     /// The first element of an order that changes what is to be done, and has no field.
@@ -124,7 +185,7 @@ extension OutboundMessage {
             let texts = [text(step["text"]), text(step["patientInstruction"])]
             let more = (step["additionalInstruction"]?.items ?? []).map(words)
             let next = steps.dropFirst(index + 1).first?["sequence"]
-            let amount = [text(dose?["value"]), joined(unit(dose).components, "&")]
+            let amount = [text(dose?["value"]), nested(unit(dose))]
             add(
                 "TQ1",
                 [
@@ -149,7 +210,7 @@ extension OutboundMessage {
                 11: text(supply?.at("quantity.value")), 12: unit(supply?["quantity"]),
                 13: text(supply?["numberOfRepeatsAllowed"]), 20: reasons,
             ])
-        addNotes(of: order, after: [])
+        addNotes(notes(of: order))
         if let step = steps.first, route(step).values.contains(where: { !$0.isEmpty }) {
             add("RXR", route(step))
         }
@@ -163,7 +224,7 @@ extension OutboundMessage {
     private func repeatPattern(_ step: FHIRValue) -> String? {
         let rule = step.at("timing.repeat")
         guard rule?["period"] != nil || rule?["frequency"] != nil else {
-            return joined(coded(step.at("timing.code")).components, "&")
+            return nested(coded(step.at("timing.code")))
         }
         let units = ["s": "S", "min": "M", "h": "H", "d": "D", "wk": "W", "mo": "L"]
         guard let period = Double(text(rule?["period"])).flatMap({ Int(exactly: $0) }),
@@ -175,21 +236,4 @@ extension OutboundMessage {
         return (["2": "B", "3": "T", "4": "Q"][frequency] ?? frequency) + "ID"
     }
 
-    private mutating func addNotes(of order: FHIRValue, after first: [String]) {
-        let notes = first + (order["note"]?.items ?? []).map { text($0["text"]) }
-        for (index, note) in notes.filter({ !$0.isEmpty }).enumerated() {
-            add("NTE", [1: "\(index + 1)", 3: note])
-        }
-    }
-
-    private func words(_ concept: FHIRValue?) -> String {
-        text(concept?["text"] ?? concept?.at("coding.display") ?? concept?.at("coding.code"))
-    }
-}
-
-extension String {
-    /// Of a field that is already escaped.
-    fileprivate var components: [String] {
-        split(separator: "^", omittingEmptySubsequences: false).map { String($0) }
-    }
 }

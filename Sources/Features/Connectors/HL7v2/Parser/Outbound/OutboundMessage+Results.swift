@@ -1,71 +1,186 @@
 extension OutboundMessage {
     /// A DiagnosticReport as an ORU^R01.
     ///
-    /// - Parameter order: the ServiceRequest that it is based on, for the placer's order number.
+    /// - Throws: if it says something that the message would lose.
     package init(
-        report: FHIRValue, patient: FHIRValue, observations: [FHIRValue], order: FHIRValue?,
-        tables: MappingTables
-    ) {
+        report: FHIRValue, patient: FHIRValue, observations: [FHIRValue], tables: MappingTables
+    ) throws(HL7Error) {
         self.init("ORU^R01^ORU_R01", of: [report] + observations, tables)
-        add("PID", identity(of: patient))
-        let placer = number("PLAC", of: report) ?? order.map(placerNumber) ?? ""
-        let filler = number("FILL", of: report) ?? text(report["id"]) + "^CAIRN"
-        let status = report["status"]?.text ?? ""
+        add(patient, visit: report["encounter"] ?? report.at("basedOn.resource.encounter"))
+        let isWithdrawn = report["status"]?.text == "entered-in-error"
+        if !isWithdrawn { try requireNone(in: report) }
+        var request = fields(ofReport: report)
+        var (parents, specimens) = ([ParentKey?](), [FHIRValue]())
+        for key in observations.map(ParentKey.init(in:)) where !parents.contains(key) {
+            parents.append(key)
+        }
+        for one in ([report] + observations).flatMap({ $0.all("specimen.resource") })
+        where !specimens.contains(one) { specimens.append(one) }
+        request[15] = source(specimens.first)
+        // OBR-26 names one organism, so each has its own OBR.
+        for (index, parent) in (parents.isEmpty ? [nil] : parents).enumerated() {
+            let results = observations.filter { ParentKey(in: $0) == parent }
+            request[1] = "\(index + 1)"
+            request[26] = parent.map { field(ofParent: $0, results.first?["derivedFrom"]) }
+            request[29] = parent.map { "^" + encoding.escaped($0.order) }
+            add("ORC", [1: "RE", 2: request[2] ?? "", 3: request[3] ?? "", 12: request[16] ?? ""])
+            add("OBR", request)
+            if index == 0 {
+                addNotes([text(report["conclusion"])] + report.all("conclusionCode").map(words))
+            }
+            try addResults(results, isWithdrawn: isWithdrawn)
+            let state = isWithdrawn ? "W" : request[25] == "R" ? "P" : request[25] ?? ""
+            for form in report.all("presentedForm") + report.all("media.link.resource.content")
+            where index == 0 {
+                try addAttachment(form, code: report["code"], status: state)
+            }
+            addSpecimens(specimens)
+        }
+    }
+
+    /// The fields of OBR.
+    private func fields(ofReport report: FHIRValue) -> [Int: String] {
+        let (order, status) = (report.at("basedOn.resource"), report["status"]?.text ?? "")
         // HL7 has one code for every change after the final report, and one for a withdrawal.
         let nearest = [
             "amended": "corrected", "appended": "corrected", "entered-in-error": "cancelled",
         ]
-        let section = report["category"]?.items.flatMap { $0["coding"]?.items ?? [] }
-            .first { $0["system"]?.text == Conversions.tablePrefix + "0074" }
-        add("ORC", [1: "RE", 2: placer, 3: filler])
-        add(
-            "OBR",
-            [
-                1: "1", 2: placer, 3: filler, 4: coded(report["code"]), 7: effective(report),
-                22: time(report["issued"]), 24: text(section?["code"]),
-                25: tables.source(of: nearest[status] ?? status, in: "report-status") ?? "R",
-            ])
-        if let conclusion = report["conclusion"] { add("NTE", [1: "1", 3: text(conclusion)]) }
-        var count = 0
-        for observation in observations {
-            addObservation(observation, isWithdrawn: status == "entered-in-error", &count)
-        }
-        for form in report["presentedForm"]?.items ?? [] where form["data"] != nil {
-            let type = (form["contentType"]?.text ?? "").prefix { $0 != ";" }
-            let parts: [String] = type.split(separator: "/").map { String($0) } + ["", ""]
-            let data =
-                [""] + parts.prefix(2).map(encoding.escaped) + ["Base64", text(form["data"])]
-            count += 1
-            let state = status == "entered-in-error" ? "W" : "F"
+        let interpreter = clinician(report.all("resultsInterpreter").first).components.prefix(6)
+        return [
+            2: number("PLAC", of: report) ?? order.map(placerNumber) ?? "",
+            3: fillerNumber(of: report),
+            4: coded(report["code"]), 7: effective(report),
+            8: time(report.at("effectivePeriod.end")),
+            16: requester(of: report), 18: accession(of: report) ?? order.flatMap(accession) ?? "",
+            22: time(report["issued"]), 24: code(report.all("category"), table: "0074"),
+            25: tables.source(of: nearest[status] ?? status, in: "report-status") ?? "R",
+            32: joined(Array(interpreter), "&"),
+        ]
+    }
+
+    /// OBR-26.
+    private func field(ofParent key: ParentKey, _ source: FHIRValue?) -> String {
+        let parent = source?.at("resource")
+        let name = parent?.finding ?? source?.at("display")?.text ?? ""
+        return joined([
+            parent.map { nested(coded($0["code"])) } ?? encoding.escaped(key.code),
+            encoding.escaped(key.subID), encoding.escaped(name),
+        ])
+    }
+
+    /// OBR-15, which receivers before version 2.5 read in place of SPM.
+    func source(_ specimen: FHIRValue?) -> String {
+        joined([
+            nested(coded(specimen?["type"])), "", "",
+            nested(coded(specimen?.at("collection.bodySite"))),
+        ])
+    }
+
+    mutating func addSpecimens(_ specimens: [FHIRValue]) {
+        for (index, specimen) in specimens.enumerated() {
+            let (placer, taken) = (number("PLAC", of: specimen), specimen["collection"])
+            let filler =
+                number("FILL", of: specimen) ?? specimen["accessionIdentifier"].map(entity)
+                ?? (placer == nil ? ownNumber(of: specimen) : nil)
+            let (status, notes, rejected) = (
+                specimen["status"]?.text, notes(of: specimen), "Specimen rejected: "
+            )
             add(
-                "OBX",
-                [1: "\(count)", 2: "ED", 3: coded(report["code"]), 5: joined(data), 11: state])
+                "SPM",
+                [
+                    1: "\(index + 1)", 2: joined([nested(placer), nested(filler)]),
+                    4: coded(specimen["type"]),
+                    7: coded(taken?["method"]), 8: coded(taken?["bodySite"]),
+                    14: joined(notes.filter { !$0.hasPrefix(rejected) }, "~"),
+                    17: time(taken?["collectedDateTime"] ?? taken?.at("collectedPeriod.start")),
+                    18: time(specimen["receivedTime"]),
+                    20: tables.source(of: status, in: "specimen-availability") ?? "",
+                    21: joined(
+                        notes.filter { $0.hasPrefix(rejected) }.map {
+                            "^" + $0.dropFirst(rejected.count)
+                        }, "~"),
+                    23: status == "unsatisfactory" ? "I" : "", 24: coded(specimen.all("condition")),
+                ])
         }
     }
 
-    /// One OBX for its value, and one for each component.
-    private mutating func addObservation(
-        _ observation: FHIRValue, isWithdrawn: Bool, _ count: inout Int
-    ) {
-        let status = isWithdrawn ? "entered-in-error" : observation["status"]?.text
-        let components = observation["component"]?.items ?? []
-        let hasValue = components.isEmpty || !value(observation).type.isEmpty
-        for part in (hasValue ? [observation] : []) + components {
-            let (type, content, quantity) = value(part)
-            let flags = (part["interpretation"]?.items ?? []).map { text($0.at("coding.code")) }
-            count += 1
-            add(
-                "OBX",
-                [
-                    1: "\(count)", 2: type, 3: coded(part["code"]), 5: content, 6: unit(quantity),
-                    7: range(part["referenceRange"]?.items.first), 8: joined(flags, "~"),
+    /// An OBX, numbered from its OBR on.
+    mutating func addResult(_ fields: [Int: String]) {
+        let last = lines.last { $0.hasPrefix("OBX") || $0.hasPrefix("OBR") } ?? ""
+        let number =
+            last.hasPrefix("OBX") ? Int(last.dropFirst(4).prefix(while: \.isNumber)) ?? 0 : 0
+        add("OBX", fields.merging([1: "\(number + 1)"]) { $1 })
+    }
+
+    /// OBX-4 of a result: as it was received, or else its organism's place among the organisms.
+    package static func subID(of result: FHIRValue, among all: [FHIRValue], _ tables: MappingTables)
+        -> String
+    {
+        if let own = result.subID { return own }
+        let source = result.at("derivedFrom.resource")
+        if let own = source?.subID { return own }
+        guard source != nil || result.isOrganism(tables) else { return "" }
+        let ids = all.filter { $0.isOrganism(tables) }.map { $0["id"] }
+        return (ids.firstIndex(of: result["id"]) ?? ids.firstIndex(of: source?["id"])).map {
+            "\($0 + 1)"
+        } ?? ""
+    }
+
+    /// One OBX for each value, and one for each component.
+    mutating func addResults(_ results: [FHIRValue], isWithdrawn: Bool = false) throws(HL7Error) {
+        for result in results {
+            let status = isWithdrawn ? "entered-in-error" : result["status"]?.text
+            if status != "entered-in-error" {
+                try requireNone(of: ["valueSampledData", "component.valueSampledData"], in: result)
+            }
+            var (own, components) = (value(result), result.all("component"))
+            let repeats = components.filter { $0["code"] == result["code"] }.map(value)
+            if own.type.isEmpty, repeats.count == components.count,
+                Set(repeats.map { $0.type + unit($0.quantity) }).count == 1
+            {
+                (own, components) = (
+                    (repeats[0].type, joined(repeats.map(\.content), "~"), repeats[0].quantity), []
+                )
+            }
+            let (performers, subID) = (
+                result.all("performer"), Self.subID(of: result, among: results, tables)
+            )
+            let laboratory = performers.first {
+                $0.at("resource.resourceType")?.text == "Organization"
+            }
+            let hasValue = components.isEmpty || !own.type.isEmpty
+            for (part, value) in (hasValue ? [(result, own)] : [])
+                + components.map({ ($0, value($0)) })
+            {
+                addResult([
+                    2: value.type, 3: coded(part["code"]),
+                    4: joined(subID.components.map(encoding.escaped)), 5: value.content,
+                    6: unit(value.quantity), 7: range(part.all("referenceRange").first),
+                    8: joined(
+                        part.all("interpretation").map { text($0.at("coding.code") ?? $0["text"]) },
+                        "~"),
                     11: tables.source(of: status, in: "observation-status") ?? "R",
-                    14: effective(observation),
+                    14: effective(result),
+                    16: clinicians(performers.filter { $0 != laboratory }),
+                    17: coded(result["method"]),
+                    20: coded(result["bodySite"]), 23: display(laboratory),
                 ])
+            }
+            addNotes(notes(of: result) + remarks(on: result, hasValue: hasValue))
         }
-        for (index, note) in (observation["note"]?.items ?? []).enumerated() {
-            add("NTE", [1: "\(index + 1)", 3: text(note["text"])])
-        }
+    }
+
+    /// What OBX has no field for.
+    private func remarks(on result: FHIRValue, hasValue: Bool) -> [String] {
+        let (ranges, parts) = (result.all("referenceRange"), [result] + result.all("component"))
+        return parts.flatMap { $0.all("dataAbsentReason") }.map { "No value: " + words($0) }
+            + (hasValue ? [] : result.all("interpretation")).map { "Interpretation: " + words($0) }
+            + (ranges.count > 1 ? ranges : []).map {
+                let age = $0.all("age").map { "age " + range($0) }
+                return joined(
+                    ["Reference range: " + range($0)]
+                        + ($0.all("type") + $0.all("appliesTo")).map(words) + age, ", ")
+            }
     }
 
     private func value(_ part: FHIRValue) -> (type: String, content: String, quantity: FHIRValue?) {
@@ -80,12 +195,34 @@ extension OutboundMessage {
         for (name, first, separator, second) in pairs {
             guard let pair = part[name] else { continue }
             let numbers = [first, second].map { text(pair[$0]?["value"]) }
+            let (units, comparator) = (
+                [first, second].map { text(pair[$0]?["unit"] ?? pair[$0]?["code"]) },
+                text(pair[first]?["comparator"])
+            )
+            if name == "valueRange", numbers.contains("") {
+                return (
+                    "SN", (numbers[0].isEmpty ? "<=^" : ">=^") + numbers.joined(),
+                    pair[first] ?? pair[second]
+                )
+            }
+            guard units[0] == units[1] else {
+                return (
+                    "ST",
+                    comparator
+                        + zip(numbers, units).map { joined([$0, $1], " ") }.joined(
+                            separator: " \(separator) "), nil
+                )
+            }
             return (
-                "SN", joined(["", numbers[0], separator, numbers[1]]), pair[first] ?? pair[second]
+                "SN", joined([comparator, numbers[0], separator, numbers[1]]),
+                pair[first] ?? pair[second]
             )
         }
         if let concept = part["valueCodeableConcept"] { return ("CWE", coded(concept), nil) }
         if let moment = part["valueDateTime"] { return ("TS", time(moment), nil) }
+        if let period = part["valuePeriod"] {
+            return ("DR", joined([time(period["start"]), time(period["end"])]), nil)
+        }
         if let number = part["valueInteger"] { return ("NM", text(number), nil) }
         guard let other = part["valueString"] ?? part["valueBoolean"] ?? part["valueTime"] else {
             return ("", "", nil)

@@ -2,6 +2,8 @@ import FHIR
 import LedgerCore
 
 /// A message of version 2.5.1 that is written from FHIR resources.
+///
+/// A Reference in them may hold its target as the member `resource`.
 package struct OutboundMessage: Sendable {
     /// What MSH says of both ends.
     package struct Header: Sendable {
@@ -30,12 +32,17 @@ package struct OutboundMessage: Sendable {
 
     /// The sensitivity classes of its records, for MSH-8.
     package var classes: Set<String> = []
+    /// A sender's own message, which goes in place of a written one.
+    private var original: (bytes: [UInt8], controlID: String)?
+    /// The patient or visit and the segments of each whole list that it carries.
+    package internal(set) var lists: Set<String> = []
 
     /// Such as `ADT^A01`.
     package var type: String { String(structure.prefix("ADT^A01".count)) }
 
     /// The same whenever the same is said of the same versions.
     package var controlID: String {
+        if let original { return original.controlID }
         let all = ([structure, versions] + lines.filter { !$0.hasPrefix("PID") }).joined()
         return String("\(Digest.sha256(Array(all.utf8)))".prefix(Self.controlIDLength))
     }
@@ -50,10 +57,31 @@ package struct OutboundMessage: Sendable {
         changed = "\(HL7Time.text(ms: ms).dropLast(5)).\("\(1_000 + ms % 1_000)".dropFirst())+0000"
     }
 
+    /// A message as it was received, but with CR after each segment, and asking for an answer.
+    package init(original bytes: [UInt8], tables: MappingTables) throws(HL7Error) {
+        let bytes = Charset.withoutMark(bytes).drop { $0 <= 0x20 }
+        guard let header = HL7Message.header(of: Array(bytes)) else {
+            throw HL7Error("the original has no MSH segment")
+        }
+        self.init(header[9].first + "^" + header[9][2].text, of: [], tables)
+        let end = bytes.first(where: HL7Message.isLineEnd) ?? 0x0D
+        var lines = bytes.split(separator: end).map { $0.drop(while: HL7Message.isLineEnd) }.filter
+        { !$0.isEmpty }
+        let modes = [15, 16].map(header.code)
+        if modes != ["", ""], !modes.contains("AL") {
+            let fields = header.fields.enumerated().filter { $0.offset != 1 }.map {
+                [15, 16].contains($0) ? [] : $1
+            }
+            lines[0] = ArraySlice(fields.joined(separator: [header.encoding.field]))
+        }
+        original = (lines.flatMap { $0 + [0x0D] }, header[10].text)
+    }
+
     /// The message, with CR after each segment.
     ///
     /// - Throws: if the header's character set cannot hold the text.
     package func bytes(_ header: Header) throws(HL7Error) -> [UInt8] {
+        if let original { return original.bytes }
         let charset = header.charset.flatMap(Charset.init(name:)) ?? .utf8
         let isASCII = header.charset?.uppercased() == "ASCII"
         let declared =
@@ -88,97 +116,26 @@ package struct OutboundMessage: Sendable {
         lines.append(joined([name] + all, "|"))
     }
 
-    /// The fields of PID that identify a patient.
-    func identity(of patient: FHIRValue) -> [Int: String] {
-        let names = (patient["name"]?.items ?? []).map { name in
-            let given = (name["given"]?.items ?? []).map(text)
-            return joined([
-                text(name["family"] ?? name["text"]), given.first ?? "",
-                given.dropFirst().joined(separator: " "), "", "", "",
-                tables.source(of: name["use"]?.text, in: "name-type") ?? "",
-            ])
+    /// One NTE for each text that is not empty.
+    mutating func addNotes(_ notes: [String]) {
+        for (index, note) in notes.filter({ !$0.isEmpty }).enumerated() {
+            add("NTE", [1: "\(index + 1)", 3: note])
         }
-        return [
-            1: "1", 3: joined(numbers(of: patient), "~"), 5: joined(names, "~"),
-            7: time(patient["birthDate"]),
-            8: tables.source(of: patient["gender"]?.text, in: "sex") ?? "",
-        ]
     }
 
-    /// A patient's identifiers in use, as CX.
-    func numbers(of patient: FHIRValue) -> [String] {
-        let numbers = (patient["identifier"]?.items ?? []).filter {
-            $0["value"] != nil && $0["system"]?.text != "urn:cairn:person"
-                && $0["use"]?.text != "old"
+    /// PID, and PV1 if a Reference holds the visit.
+    mutating func add(_ patient: FHIRValue, visit: FHIRValue?) {
+        add("PID", identity(of: patient))
+        if let visit = visit?["resource"] {
+            add("PV1", fields(ofVisit: visit).filter { $0.key <= 19 })
         }
-        return numbers.isEmpty ? [text(patient["id"]) + "^^^CAIRN^PI"] : numbers.map(extended)
     }
 
-    /// An Identifier as CX.
-    func extended(_ identifier: FHIRValue) -> String {
-        joined([
-            text(identifier["value"]), "", "", joined(authority(identifier), "&"),
-            text(identifier.at("type.coding.code")),
-        ])
-    }
-
-    /// A Reference to a clinician as XCN.
-    func clinician(_ reference: FHIRValue?) -> String {
-        let id = reference?.at("identifier.value") ?? reference?["reference"]
-        return joined([text(id), text(reference?["display"])])
-    }
-
-    func placerNumber(of order: FHIRValue) -> String {
-        number("PLAC", of: order) ?? text(order["id"]) + "^CAIRN"
-    }
-
-    func unit(_ quantity: FHIRValue?) -> String {
-        guard let code = quantity?["code"] else { return text(quantity?["unit"]) }
-        return joined([text(code), text(quantity?["unit"]), system(quantity?["system"])])
-    }
-
-    func coded(_ concept: FHIRValue?) -> String {
-        let parts = (concept?["coding"]?.items ?? []).prefix(2).flatMap {
-            [text($0["code"]), text($0["display"] ?? concept?["text"]), system($0["system"])]
+    /// Refuses a resource with one of these elements, or an unknown one that changes its meaning.
+    func requireNone(of names: [String] = [], in resource: FHIRValue) throws(HL7Error) {
+        for name in names + ["modifierExtension"] where !resource.all(name).isEmpty {
+            throw HL7Error(
+                "HL7 v2 cannot carry the \(resource["resourceType"]?.text ?? "record")'s \(name)")
         }
-        return joined(parts.isEmpty ? ["", text(concept?["text"])] : parts)
-    }
-
-    private func system(_ uri: FHIRValue?) -> String {
-        if let name = tables.source(of: uri?.text, in: "system") { return encoding.escaped(name) }
-        return name(in: uri, after: Conversions.tablePrefix).map { "HL7" + $0 }
-            ?? name(in: uri, after: Conversions.codesPrefix) ?? text(uri)
-    }
-
-    /// An identifier's system as the parts of an HD.
-    private func authority(_ identifier: FHIRValue) -> [String] {
-        guard let uri = identifier["system"] else { return [] }
-        let name =
-            tables.source(of: uri.text, in: "authority").map(encoding.escaped)
-            ?? name(in: uri, after: Conversions.authorityPrefix)
-        if let name { return [name] }
-        return self.name(in: uri, after: "urn:oid:").map { ["", $0, "ISO"] } ?? [
-            "", text(uri), "URI",
-        ]
-    }
-
-    private func name(in uri: FHIRValue?, after prefix: String) -> String? {
-        guard let uri = uri?.text, uri.hasPrefix(prefix) else { return nil }
-        let rest = uri.dropFirst(prefix.count)
-        return encoding.escaped(
-            (try? QueryString.pairs("name=" + rest))?.first?.value ?? String(rest))
-    }
-
-    func number(_ type: String, of resource: FHIRValue) -> String? {
-        resource["identifier"]?.items.first { $0.at("type.coding.code")?.text == type }
-            .map { joined([text($0["value"])] + authority($0)) }
-    }
-
-    func time(_ value: FHIRValue?) -> String { HL7Time.text(fhir: value?.text ?? "") }
-
-    func text(_ value: FHIRValue?) -> String { encoding.escaped(value?.text ?? "") }
-
-    func joined(_ parts: [String], _ separator: String = "^") -> String {
-        parts[..<((parts.lastIndex { !$0.isEmpty } ?? -1) + 1)].joined(separator: separator)
     }
 }

@@ -4,7 +4,7 @@ import HL7v2Parser
 extension HL7v2Feature: EndpointProvider {
     private static let administrators = Permissions.Rule.roles([.administrator])
 
-    package static let endpoints: [Endpoint] = currentEndpoints + formerEndpoints
+    package static let endpoints: [Endpoint] = currentEndpoints + logEndpoints + formerEndpoints
 
     private static let currentEndpoints: [Endpoint] = [
         Endpoint(
@@ -46,6 +46,41 @@ extension HL7v2Feature: EndpointProvider {
             permission: .roles(Permissions.treating),
             summary: "A parked HL7 v2 message, written from the records that the caller may read."
         ) { try await InterfaceHandler($0).messagePage() },
+    ]
+
+    private static let logEndpoints: [Endpoint] = [
+        .json(
+            LogRoutes.list, name: "hl7v2Messages", permission: Permissions.operations,
+            traits: .onRecords,
+            summary: "The HL7 v2 messages that were received and sent, newest first.",
+            query: LogRoutes.parameters.map {
+                .init(name: $0, summary: $1, schema: APISchema.string)
+            }
+        ) { try await LogHandler($0).list() },
+        .json(
+            LogRoutes.read, name: "hl7v2Message", permission: Permissions.operations,
+            traits: .onRecords,
+            summary: "One of them, with its content if the caller may read its records.",
+            problems: [404]
+        ) { try await LogHandler($0).read() },
+        .json(
+            LogRoutes.replay, name: "replayHL7v2Message", permission: administrators,
+            traits: .onRecords,
+            summary: "Stores a received message again, or sends a sent one's record as it is now.",
+            problems: [404, 409, 422]
+        ) { try await LogHandler($0).replay() },
+        .page(
+            LogHandler.path, name: "messageLogPage", permission: Permissions.operations,
+            summary: "The HL7 v2 message log."
+        ) { try await LogHandler($0).listPage() },
+        .page(
+            LogHandler.path + "/{id}", name: "loggedMessagePage",
+            permission: Permissions.operations, summary: "A logged HL7 v2 message and its answer."
+        ) { try await LogHandler($0).messagePage() },
+        .post(
+            LogHandler.path + "/{id}", name: "loggedMessagePageSubmit", permission: administrators,
+            summary: "Replays a logged HL7 v2 message."
+        ) { try await LogHandler($0).submit() },
     ]
 
     /// The same routes under the name "channels", which released clients and bookmarks use.

@@ -41,6 +41,7 @@ extension InterfaceHandler {
                     "The systems that exchange HL7 v2 messages with this node. Nothing is parked."
                 } else { "Messages were not delivered to: \(troubled.joined(separator: ", "))." }
             html.paragraph(lead, style: "lead")
+            html.buttonRow("Message log", LogHandler.path)
             for interface in interfaces {
                 html.section(interface.name, id: "interface-\(interface.name)") {
                     $0.summary(interface, caller)
@@ -70,8 +71,9 @@ extension InterfaceHandler {
             let found = try records.index.found(record: item.record),
             try reader.knows(found)
         else { throw Self.notParked }
-        let composer = MessageComposer(
-            node: node, reader: try reader, topics: interface.settings.topics)
+        var composer = MessageComposer(
+            node: node, reader: try reader, settings: interface.settings)
+        composer.settings.header.charset = nil
         var bytes = [UInt8]()
         do { bytes = try await item.messages(composer).flatMap { try composer.bytes($0) } } catch {
             // The item's reason says why it cannot be written.
@@ -82,15 +84,13 @@ extension InterfaceHandler {
         return await page(title: "Parked message") { html in
             html.paragraph(ConsolePage.sentence(item.event?.reason ?? ""), style: "lead")
             html.facts([("Interface", interface.settings.name), ("Record", found.row.reference)])
-            for segment in bytes.split(separator: 0x0D) {
-                html.element("p") { $0.element("code", String(decoding: segment, as: UTF8.self)) }
-            }
+            html.segments(String(decoding: bytes, as: UTF8.self))
         }
     }
 }
 
 extension InterfaceEvent.Outcome {
-    fileprivate var words: String {
+    var words: String {
         self == .documentOnly ? "stored only as a document" : rawValue
     }
 }

@@ -2,14 +2,16 @@ import CairnKit
 
 /// The interfaces that run at this node.
 final class InterfaceRegistry: BackgroundWorker, BlockObserver, ClosableService, HealthSource {
+    let log: MessageLog
     private let stores: InterfaceStores
     private let clock: @Sendable () -> UInt64
     private let interfaces = Mutex<[String: HL7Interface]>([:])
 
-    /// How often the counts are saved. A crash loses those since the last save.
+    /// How often the counts and the log are saved. A crash loses those since the last save.
     private static let saveInterval = Duration.seconds(5)
 
     init(_ context: NodeContext) throws {
+        log = try MessageLog(context)
         (stores, clock) = (try InterfaceStores(context), context.clock)
     }
 
@@ -37,7 +39,10 @@ final class InterfaceRegistry: BackgroundWorker, BlockObserver, ClosableService,
         for interface in interfaces.withLock({ $0 }).values { interface.note(height: height) }
     }
 
-    func close() { for interface in all { interface.saveActivity() } }
+    func close() {
+        log.save()
+        for interface in all { interface.saveActivity() }
+    }
 
     var healthWarnings: [String] {
         all.compactMap { interface in

@@ -12,6 +12,21 @@ package struct MLLPSettings: Sendable {
         case adt, orders, prescriptions, results
         case laboratoryOrders = "laboratory-orders"
         case imagingOrders = "imaging-orders"
+        case appointments, charges, documents, immunizations
+
+        /// The resource types that its messages are about.
+        var types: [String] {
+            switch self {
+            case .adt: ["Patient", "Encounter"]
+            case .orders, .laboratoryOrders, .imagingOrders: ["ServiceRequest"]
+            case .prescriptions: ["MedicationRequest"]
+            case .results: ["DiagnosticReport"]
+            case .appointments: ["Appointment"]
+            case .charges: ["ChargeItem"]
+            case .documents: ["DocumentReference"]
+            case .immunizations: ["Immunization"]
+            }
+        }
     }
 
     /// The name of the interface that the `--mllp-` options make.
@@ -26,6 +41,10 @@ package struct MLLPSettings: Sendable {
     /// Other interfaces of the same system. What they sent does not go to the receiver.
     package var notFrom: [String] = []
     package var header = OutboundMessage.Header()
+    /// Which records the receiver gets; `nil` for all.
+    private(set) var filter: FHIRPathExpression?
+    /// Whether what arrived as HL7 v2 goes on as the sender's own message.
+    package var sendsOriginals = false
     /// Where to listen. With senders it takes TLS, and without them plain connections.
     package var listen: Address?
     /// The receiver. With authorities it is reached by TLS.
@@ -41,7 +60,7 @@ package struct MLLPSettings: Sendable {
     /// The person as whom the holder of each certificate writes.
     private(set) var senders: [NIOSSLCertificate: Identifier] = [:]
 
-    /// A PEM file lacks the certificate or key that its option needs.
+    /// A PEM file lacks the certificate or key that its option needs, or a filter is faulty.
     package struct Unusable: Error {
         package let reason: String
     }
@@ -72,6 +91,22 @@ package struct MLLPSettings: Sendable {
             return "plainFrom does not tell them apart"
         }
         return nil
+    }
+
+    /// Sets the filter, after the topics. A misspelt element would silently hold back everything.
+    package mutating func setFilter(_ text: String) throws(Unusable) {
+        let expression: FHIRPathExpression
+        do { expression = try FHIRPathExpression(text) } catch {
+            throw Unusable(reason: "\(error)")
+        }
+        var problem = ""
+        for type in topics.flatMap(\.types).sorted() {
+            do {
+                try expression.check(contextType: type, allowsChoiceNames: true)
+                return filter = expression
+            } catch { problem = "\(error)" }
+        }
+        throw Unusable(reason: problem)
     }
 
     /// Sets the node's certificate chain and its key, both in PEM.

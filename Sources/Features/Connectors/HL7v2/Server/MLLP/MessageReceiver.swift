@@ -40,7 +40,7 @@ struct MessageReceiver: Sendable {
         }
         let batch: HL7Batch
         do { batch = try HL7Batch(parsing: frame.bytes) } catch {
-            return refusal(error, nil).messages(answering: nil, controlID: controlID, nowMs: nowMs)
+            return refusal(error, nil)
                 .flatMap(MLLPFramer.framed)
         }
         var answers = [[[UInt8]]]()
@@ -56,21 +56,34 @@ struct MessageReceiver: Sendable {
     private func acknowledgements(_ frame: MLLPFramer.Frame) async -> [[UInt8]] {
         var header: Segment?
         let acknowledgement: Acknowledgement
+        var entries = [LogEntry]()
         do {
             guard !frame.isTooLarge else { throw HL7Message.tooLarge }
             let message = try HL7Message(
                 parsing: frame.bytes, charset: interface.settings.options["charset"] ?? "")
             header = message.header
             guard message.type != "ACK" else { return [] }
-            acknowledgement = try await store(message, frame.bytes)
+            acknowledgement = try await store(message, frame.bytes, &entries)
         } catch {
-            header = header ?? HL7Message.header(of: frame.bytes)
-            acknowledgement = refusal(error, header)
+            return refusal(error, header ?? HL7Message.header(of: frame.bytes))
         }
-        return acknowledgement.messages(answering: header, controlID: controlID, nowMs: nowMs)
+        return answers(acknowledgement, header, logging: entries)
     }
 
-    private func store(_ message: HL7Message, _ bytes: [UInt8]) async throws
+    private func answers(
+        _ acknowledgement: Acknowledgement, _ header: Segment?, logging entries: [LogEntry]
+    ) -> [[UInt8]] {
+        let answers = acknowledgement.messages(
+            answering: header, controlID: controlID, nowMs: nowMs)
+        for var entry in entries {
+            entry.describe(header)
+            node.hl7Log.add(entry, answer: answers.last.flatMap { try? HL7Message(parsing: $0) })
+        }
+        return answers
+    }
+
+    private func store(_ message: HL7Message, _ bytes: [UInt8], _ entries: inout [LogEntry])
+        async throws
         -> Acknowledgement
     {
         let input = ImportInput(
@@ -80,45 +93,37 @@ struct MessageReceiver: Sendable {
             let outcome = try await node.services[IntakeService.self].take(
                 part, node.hl7Importer, as: try user.reader(at: node))
             warnings += outcome.warnings
+            entries.append(try LogEntry(outcome, over: interface, node.records))
             guard let queued = outcome.queued else { continue }
             let place = part.place.map { " (\($0))" } ?? ""
             reasons.append("Stored in the intake queue\(place). \(queued.reason)")
         }
         // A resent message writes nothing, but its first copy may not be backed up.
         try await node.engine.guards.barrier?.flush()
-        let type = Self.type(message.header)
-        if !reasons.isEmpty {
-            // The queue's reason may quote the message.
-            interface.count(.queued, type, problem: "it waits in the intake queue")
-        } else if warnings.contains(where: { $0.hasPrefix(HL7Message.documentOnly) }) {
-            interface.count(.documentOnly, type, problem: "its content is not mapped to resources")
-        } else {
-            let isPartial = warnings.contains { $0.hasPrefix(HL7Message.unmappedSegments) }
+        if let worst = entries.first(where: { $0.outcome == .queued }) ?? entries.first {
             interface.count(
-                .stored, type, problem: isPartial ? "some segments are not mapped" : nil)
+                worst.outcome, message.header.messageType,
+                problem: worst.isResend ? nil : worst.reason)
         }
         return reasons.isEmpty
             ? Acknowledgement(.accepted, warnings) : Acknowledgement(.held, reasons)
     }
 
-    /// MSH-9, as far as it looks like codes: a shifted field could hold anything.
-    private static func type(_ header: Segment?) -> String? {
-        let codes = [1, 2].compactMap { header?[9][$0].text }.prefix { code in
-            code.utf8.count == 3 && code.allSatisfy { $0.isUppercase || $0.isNumber }
-        }
-        return codes.isEmpty ? nil : codes.joined(separator: "^")
-    }
-
-    private func refusal(_ error: any Error, _ header: Segment?) -> Acknowledgement {
+    private func refusal(_ error: any Error, _ header: Segment?) -> [[UInt8]] {
         let known = error as? NodeError
         let reason = (error as? HL7Error)?.description ?? known?.message ?? "an internal error"
         // A sender that asks for no acknowledgement would never learn of it.
         interface.count(
-            .refused, Self.type(header), problem: known?.loggedReason ?? reason)
+            .refused, header?.messageType, problem: known?.loggedReason ?? reason)
         interface.logger.warning(
             "an HL7 v2 message was not stored",
             metadata: ["sender": "\(user.workstation)", "why": "\(reason)"])
         let isFinal = error is HL7Error || [.forbidden, .unprocessable].contains(known?.code)
-        return Acknowledgement(isFinal ? .rejected : .failed, ["Not stored: \(reason)."])
+        let entry = LogEntry(
+            timeMs: nowMs, interface: interface.settings.name, direction: .in, outcome: .refused,
+            reason: known?.loggedReason ?? reason)
+        return answers(
+            Acknowledgement(isFinal ? .rejected : .failed, ["Not stored: \(reason)."]), header,
+            logging: [entry])
     }
 }

@@ -21,19 +21,22 @@ struct ChangeFeed {
     let settings: MLLPSettings
 
     /// Within a transaction, what others refer to goes first.
-    private static let types: [(name: String, topics: Set<MLLPSettings.Topic>)] = [
-        ("Patient", [.adt]), ("Encounter", [.adt]),
-        ("ServiceRequest", [.orders, .laboratoryOrders, .imagingOrders]),
-        ("MedicationRequest", [.prescriptions]), ("DiagnosticReport", [.results]),
-        ("Observation", [.results]),
-    ]
+    /// Cursors hold their places, so new ones go last.
+    private static let types =
+        [
+            "Patient", "Encounter", "ServiceRequest", "MedicationRequest", "DiagnosticReport",
+            "Observation",
+            "Appointment", "DocumentReference", "Immunization", "ChargeItem", "Provenance",
+        ] + MessageComposer.listTypes
     /// Reports and panels that one result is part of.
     private static let parentsMax = 100
     /// Between the commit of a message and the merge or move that it asks for.
     private static let moveDelayMsMax = Int64(Duration.seconds(60).ms)
 
     private var index: RecordIndex { node.records.index }
-    private var plain: MessageComposer { MessageComposer(node: node, reader: nil) }
+    private var plain: MessageComposer {
+        MessageComposer(node: node, reader: nil, settings: settings)
+    }
 
     /// Ordered by position.
     func changes(in height: UInt64) throws -> [Change] {
@@ -51,7 +54,11 @@ struct ChangeFeed {
     func changes(
         in transactions: [UnverifiedTransaction], where counts: (Digest) throws -> Bool
     ) throws -> [Change] {
-        let wanted = Self.types.map { $0.topics.isDisjoint(with: settings.topics) ? nil : $0.name }
+        let watched =
+            settings.topics.flatMap(\.types) + (settings.sendsOriginals ? ["Provenance"] : [])
+            + (settings.topics.contains(.results) ? ["Observation"] : [])
+            + (settings.topics.contains(.adt) ? MessageComposer.listTypes : [])
+        let wanted = Self.types.map { watched.contains($0) ? $0 : nil }
         var (changes, seen) = ([Change](), Set<Digest>())
         for (number, transaction) in transactions.enumerated() {
             let writes = (try? RecordsCommand.writes(transaction.intent.command)) ?? []
@@ -68,7 +75,8 @@ struct ChangeFeed {
             else { continue }
             for case (let place, let row?) in rows.enumerated() {
                 guard let rank = wanted.firstIndex(of: row.type),
-                    row.type != "Observation" || row.version > 1
+                    row.type != "Observation" || row.version > 1,
+                    row.type != "Provenance" || Self.isImport(row)
                 else { continue }
                 changes.append(
                     Change(
@@ -102,7 +110,7 @@ struct ChangeFeed {
         }
     }
 
-    /// Whether a change of a record is not for the receiver: it came from there, or it is a visit
+    /// Whether a change of a record is not for the receiver: it came from there, it goes as its original, or it is a visit
     /// or an order that an imported document only tells of.
     func isExcluded(_ change: Change, of row: VersionRow) async throws -> Bool {
         if settings.isImplicit {
@@ -112,8 +120,17 @@ struct ChangeFeed {
         guard let imported = change.transaction.first(where: Self.isImport),
             let provenance = try await plain.read(imported.type, imported.fhirID, "1")
         else { return try await isOwnMove(change.row) }
-        if provenance.at("activity.coding.code")?.text == "hl7v2" { return isOwn(provenance) }
-        return !["Patient", "DiagnosticReport"].contains(row.type)
+        if provenance.at("activity.coding.code")?.text == "hl7v2" {
+            guard !isOwn(provenance) else { return true }
+            guard settings.sendsOriginals, row.type != "Provenance" else { return false }
+            do { return try await !plain.originals(of: imported).isEmpty } catch let error
+                as NodeError where error.code == .unprocessable
+            {
+                // The original is parked with that reason.
+                return true
+            }
+        }
+        return !["AllergyIntolerance", "DiagnosticReport", "Patient"].contains(row.type)
     }
 
     private static func isImport(_ row: VersionRow) -> Bool {
@@ -134,7 +151,7 @@ struct ChangeFeed {
         let new = try await plain.read(row.type, row.fhirID, "\(row.version)")
         if row.type == "Patient" { return (Self.id(new?.survivor), new) }
         let old = try await plain.read(row.type, row.fhirID, "\(row.version - 1)")
-        let (from, to) = (Self.id(old?["subject"]), Self.id(new?["subject"]))
+        let (from, to) = (Self.id(old?.subject), Self.id(new?.subject))
         if let from, let to, from != to { return (to, try await plain.read("Patient", from)) }
         return row.type == "Encounter" && old?.numbers != new?.numbers ? (from, old) : nil
     }
@@ -159,15 +176,9 @@ struct ChangeFeed {
             }
         for imported in imports {
             guard let provenance = try await plain.read(imported.type, imported.fhirID),
-                isOwn(provenance),
-                let original = Self.id(provenance.at("entity.what")),
-                try index.current(type: "Binary", fhirID: original)?.deleted == false
+                isOwn(provenance) || settings.sendsOriginals && settings.topics.contains(.adt),
+                let bytes = try await plain.original(of: imported)
             else { continue }
-            let file = try await node.records.file(id: original)
-            var bytes = [UInt8]()
-            for try await piece in try node.records.stream(file, range: 0..<file.sizeBytes) {
-                bytes += piece
-            }
             let merges =
                 (try? HL7Message(parsing: bytes))?.segments.filter { $0.name == "MRG" } ?? []
             if merges.flatMap({ $0.repetitions(field) }).contains(where: {

@@ -12,6 +12,10 @@ package struct InterfaceSender: Service {
     private let retries: RetryQueue<String>
     /// A report whose results change together is sent once.
     private var lastDelivered: String?
+    /// The lists in the last message. The changes of their items need no other.
+    private var lastLists = Set<String>()
+    /// Of the transaction that is being sent; without one during a resend.
+    private var lists: (transaction: String?, snapshot: ListSnapshot) = (nil, ListSnapshot())
     /// The newest version of each record of which an older one went out. All up to it follow, even
     /// the receiver's own, or the receiver would be left with the older state.
     private var overtaken: [Identifier: UInt32] = [:]
@@ -134,6 +138,7 @@ package struct InterfaceSender: Service {
 
     /// - Returns: `false` if there was nothing to send.
     private mutating func send(_ change: ChangeFeed.Change) async throws -> Bool {
+        if lists.transaction != change.shortID { lists = (change.shortID, ListSnapshot()) }
         let isResult = change.row.type == "Observation"
         var isSent = false
         for row in isResult ? try feed.reports(of: change) : [change.row] {
@@ -155,7 +160,7 @@ package struct InterfaceSender: Service {
 
     private mutating func resend() async throws {
         while let id = interface.nextResend {
-            lastDelivered = nil
+            (lastDelivered, lastLists, lists) = (nil, [], (nil, ListSnapshot()))
             if let item = try interface.parked(id) { _ = try await deliver(item) }
             interface.endResend(id)
         }
@@ -169,12 +174,13 @@ package struct InterfaceSender: Service {
         let newest = try node.records.index.found(record: item.record)?.row.version ?? 0
         do {
             let due = try await item.messages(composer(nil))
-            guard !due.isEmpty, due.map(\.controlID) != [lastDelivered] else {
+            guard try !isNeedless(due, item) else {
                 guard item.event != nil else { return false }
                 try newest > item.version
                     ? interface.park(item) : interface.unpark(interface.id(of: item.record))
                 return false
             }
+            lastLists = []
             if newest > item.version { overtaken[item.record] = newest }
             for attempt in 1...Self.attemptsMax {
                 refusal = try await transmit(item)
@@ -191,6 +197,7 @@ package struct InterfaceSender: Service {
         if let refusal {
             var item = item
             item.controlID = refusal.message?.controlID
+            if refusal.message == nil { node.hl7Log.add(entry(item, .parked, refusal.reason)) }
             item.event = interface.count(.parked, refusal.message?.type, problem: refusal.reason)
             try interface.park(item)
             interface.log("an HL7 v2 message was parked", ["why": "\(refusal.reason)"])
@@ -202,26 +209,53 @@ package struct InterfaceSender: Service {
         return true
     }
 
+    private func isNeedless(_ due: [OutboundMessage], _ item: ParkedMessage) throws -> Bool {
+        guard !due.isEmpty, let type = try node.records.index.found(record: item.record)?.row.type
+        else { return true }
+        // A sender may use one control id for many messages.
+        guard MessageComposer.listTypes.contains(type) else {
+            return type != "Provenance" && due.map(\.controlID) == [lastDelivered]
+        }
+        return try due.allSatisfy { lastLists.isSuperset(of: $0.lists) }
+            || user.reader(at: node).rolesHide(type)
+    }
+
+    /// An entry for the message log.
+    private func entry(
+        _ item: ParkedMessage, _ outcome: InterfaceEvent.Outcome, _ reason: String? = nil
+    ) -> LogEntry {
+        var entry = LogEntry(
+            timeMs: Int64(clamping: node.records.clock()), interface: interface.settings.name,
+            direction: .out, outcome: outcome)
+        (entry.record, entry.known, entry.version, entry.reason) = (
+            item.record, item.known, item.version, reason
+        )
+        return entry
+    }
+
     private func composer(_ reader: RecordReader?) -> MessageComposer {
-        MessageComposer(node: node, reader: reader, topics: interface.settings.topics)
+        MessageComposer(
+            node: node, reader: reader, settings: interface.settings, snapshot: lists.snapshot,
+            isResend: lists.transaction == nil)
     }
 
     /// Each message has its own connection, because some receivers close it after one.
     private mutating func transmit(_ item: ParkedMessage) async throws -> Refusal? {
         let reader = try user.reader(at: node).sending(to: Receiver(.hl7, interface.settings.name))
         if let row = try node.records.index.version(record: item.record, item.version),
-            try await !reader.heldOrders(among: [row]).isEmpty
+            try await !reader.heldOrders(among: [row] + composer(nil).targets(of: row)).isEmpty
         {
             return Refusal(
                 reason:
                     "on hold for a safety alert; resend it once a prescriber has overridden that")
         }
         let (composer, settings) = (composer(reader), interface.settings)
-        var open = [OutboundMessage]()
+        var (open, sent) = ([OutboundMessage](), entry(item, .failed))
         repeat {
             // Connected first, so that attempts during an outage leave no audit events.
             let answer: HL7Message? = try await MLLPClient.with(address, settings) { client in
                 if open.isEmpty {
+                    sent = entry(item, .failed)
                     do { open = try await item.messages(composer) } catch {
                         try await reader.trail.settle(reader.request)
                         throw error
@@ -229,8 +263,15 @@ package struct InterfaceSender: Service {
                     try await reader.trail.settle(reader.request)
                 }
                 guard let message = open.first else { return nil }
-                return try await client.acknowledgement(
-                    of: composer.bytes(message, settings.header))
+                let bytes = try composer.bytes(message)
+                sent.describe(sending: bytes)
+                do { return try await client.acknowledgement(of: bytes) } catch {
+                    // Only the first of the attempts during an outage.
+                    if interface.failure == nil {
+                        node.hl7Log.add(sent.ending(.failed, error.loggedReason))
+                    }
+                    throw error
+                }
             }
             guard let answer else {
                 // A report that changed meanwhile goes with that change.
@@ -238,7 +279,12 @@ package struct InterfaceSender: Service {
                 return Refusal(reason: "the interface's user may not read the record, or export it")
             }
             let message = open.removeFirst()
-            if let refusal = Self.refusal(of: message, in: answer) { return refusal }
+            let refusal = Self.refusal(of: message, in: answer)
+            node.hl7Log.add(
+                sent.ending(refusal == nil ? .delivered : .refused, refusal?.reason), answer: answer
+            )
+            if let refusal { return refusal }
+            lastLists = message.lists
             lastDelivered = message.controlID
             interface.count(.delivered, message.type)
         } while !open.isEmpty

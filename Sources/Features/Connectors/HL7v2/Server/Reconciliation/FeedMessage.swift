@@ -15,6 +15,7 @@ struct FeedMessage: Sendable {
     let source: Source
     let controlID: String
     let zone: SenderZone
+    let tables: MappingTables
     /// Whether the sender repeats all results of a report each time.
     let isSnapshot: Bool
     /// Whether a filler calls off a test outside a report.
@@ -28,7 +29,7 @@ struct FeedMessage: Sendable {
         changes = try MessageChanges(message, tables: tables)
         merged = mapped.merged.map { $0.withoutPlaceholders.compactMap { $0.stated() } }
         (patient, warnings, self.zone) = (mapped.patient.withoutPlaceholders, mapped.warnings, zone)
-        restriction = mapped.restriction
+        (restriction, self.tables) = (mapped.restriction, tables)
         event = mapped.isRegistration ? message.event : nil
         // The visit is still the other patient's. A draft that is only looked up keeps its place.
         drafts =

@@ -32,6 +32,7 @@ struct MessageTransaction {
         try await transaction.findStored()
         let before = transaction.contents
         try await transaction.write()
+        try await transaction.tieToOrganisms()
         transaction.settleEndings(since: before)
         try await transaction.reviewCancellations()
         try await transaction.replaceLists(of: patient, survivor: context.patient)

@@ -80,6 +80,7 @@ enum SummaryNarrative {
             parts.append(value.map { "\(words(component["code"]) ?? ""): \($0)" })
         }
         parts += resource.items("interpretation").map { words($0).map(translatedTerm) }
+        parts.append(Reading(resource: resource).parentResult)
         parts.append(
             words(resource["criticality"]).map { localized("criticality \(translatedTerm($0))") })
         parts += resource.items("reaction").flatMap { $0.items("manifestation") }.map(words)

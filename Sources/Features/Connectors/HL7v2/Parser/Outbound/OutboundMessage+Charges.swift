@@ -1,0 +1,55 @@
+extension OutboundMessage {
+    /// A ChargeItem as a DFT^P03; `nil` if there is nothing to post. A billing system adds up what
+    /// it gets, so a change reverses the former amount and posts the new one.
+    package init?(charge: FHIRValue, was old: FHIRValue?, patient: FHIRValue, tables: MappingTables)
+        throws(HL7Error)
+    {
+        self.init("DFT^P03^DFT_P03", of: [charge], tables)
+        let posted = [old, charge].map {
+            ["billable", "billed"].contains($0?["status"]?.text) ? $0 : nil
+        }
+        guard posted[0].map(fields(ofCharge:)) != posted[1].map(fields(ofCharge:)) else {
+            return nil
+        }
+        if posted[1] != nil {
+            try requireNone(of: ["factorOverride", "occurrenceTiming"], in: charge)
+        }
+        add("EVN", [1: "P03", 2: changed])
+        add(patient, visit: charge["context"])
+        for case (let index, let item?) in posted.enumerated() {
+            var fields = fields(ofCharge: item)
+            let version = item.at("meta.versionId")?.text ?? "1"
+            fields[1] = posted[0] == nil ? "1" : "\(index + 1)"
+            fields[2] =
+                (ownNumber(of: item)?.components.first ?? text(item["id"]))
+                + (version == "1" ? "" : "-" + version)
+            if index == 0 { fields[6] = fields[6] == "CG" ? "CD" : "CG" }
+            add("FT1", fields)
+            addNotes(notes(of: item))
+        }
+    }
+
+    /// The fields of FT1.
+    private func fields(ofCharge charge: FHIRValue) -> [Int: String] {
+        let amounts = [charge["quantity"], charge["priceOverride"]]
+        let sizes = amounts.map { String(text($0?["value"]).trimmingPrefix("-")) }
+        let codes = ["procedure", "modifier"].map { name in
+            coded(
+                charge.all("extension").filter { $0["url"]?.text == "urn:cairn:hl7v2:" + name }
+                    .compactMap { $0["valueCodeableConcept"] })
+        }
+        let period = charge["occurrencePeriod"]
+        return [
+            4: joined([
+                time(charge["occurrenceDateTime"] ?? period?["start"]), time(period?["end"]),
+            ]), 5: time(charge["enteredDate"]),
+            6: amounts.contains { $0?.isNegative == true } ? "CD" : "CG", 7: coded(charge["code"]),
+            10: sizes[0],
+            11: joined([sizes[1], text(amounts[1]?["currency"])], "&"),
+            13: display(charge["costCenter"]),
+            19: coded(charge.all("reason")), 20: clinicians(charge.all("performer.actor")),
+            21: requester(of: charge),
+            25: codes[0], 26: codes[1],
+        ]
+    }
+}

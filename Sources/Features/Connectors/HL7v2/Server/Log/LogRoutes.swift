@@ -1,0 +1,51 @@
+import CairnKit
+import HL7v2Parser
+
+enum LogRoutes {
+    static let list = Route<NoBody, LoggedMessageList>(.get, "/api/v1/hl7v2/messages")
+    static let read = Route<NoBody, LoggedMessage>(.get, list.pattern + "/{id}")
+    static let replay = Route<NoBody, ReplayOutcome>(.post, read.pattern + "/replay")
+
+    static let parameters: KeyValuePairs = [
+        "interface": "An interface's name.", "direction": "in or out.",
+        "type": "The start of MSH-9, such as ORU.",
+        "outcome": "Such as queued, refused or delivered.", "control_id": "MSH-10.",
+        "number": "A patient's, visit's or order's number, or a Patient's id.",
+        "date": "A day in UTC, or another FHIR dateTime.",
+        "before": "The id of the last message of the page before.",
+    ]
+}
+
+struct LoggedMessageList: Codable {
+    let messages: [LoggedMessage]
+    let more: Bool
+}
+
+struct LoggedMessage: Codable {
+    enum CodingKeys: String, CodingKey {
+        case id, time, interface, direction, outcome, reason, type, answer, content,
+            acknowledgement, notice
+        case controlID = "control_id"
+    }
+
+    let id: Int
+    let time, interface: String
+    let direction: LogEntry.Direction
+    let outcome: InterfaceEvent.Outcome
+    let reason, type, controlID, answer: String?
+    /// Only for one message, and a caller who may read its records.
+    var content, acknowledgement: String?
+    /// Why the content is missing, or differs from what was sent.
+    var notice: String?
+
+    init(_ number: Int, _ entry: LogEntry) {
+        (id, time, interface) = (number, Instant.format(entry.timeMs), entry.interface)
+        (direction, outcome, reason) = (entry.direction, entry.outcome, entry.reason)
+        (type, controlID, answer) = (entry.type, entry.controlID, entry.answer)
+    }
+}
+
+struct ReplayOutcome: Codable {
+    /// The new entry of a received message. A sent one gets its own when it has gone out.
+    let message: LoggedMessage?
+}

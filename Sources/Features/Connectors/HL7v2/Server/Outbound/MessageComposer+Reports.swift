@@ -1,0 +1,116 @@
+import CairnKit
+import HL7v2Parser
+
+extension MessageComposer {
+    /// A report's results, each before its members, and whether all may be read.
+    private func results(of report: FHIRValue, _ patient: FHIRValue) async throws -> (
+        all: [FHIRValue], isComplete: Bool
+    ) {
+        var (observations, open) = ([FHIRValue](), report["result"]?.items ?? [])
+        var (seen, isComplete) = (Set<String?>(), true)
+        while !open.isEmpty {
+            let reference = open.removeFirst()
+            guard seen.insert(reference["reference"]?.text).inserted else { continue }
+            guard seen.count <= HL7Limits.resourcesMax else {
+                throw NodeError(
+                    .unprocessable, "the report has more than \(HL7Limits.resourcesMax) results")
+            }
+            let observation = try await observation(reference, in: report, patient)
+            isComplete = isComplete && observation != nil
+            observations += observation.map { [$0] } ?? []
+            open = (observation?["hasMember"]?.items ?? []) + open
+        }
+        return (observations, isComplete)
+    }
+
+    /// A DiagnosticReport with its results as they are now.
+    func result(_ report: FHIRValue, _ patient: FHIRValue) async throws -> OutboundMessage {
+        let (stored, isComplete) = try await results(of: report, patient)
+        var (report, observations) = (try await inlined(report), [FHIRValue]())
+        for result in stored {
+            var result = result
+            result["contained"] = result["contained"] ?? report["contained"]
+            (result["basedOn"], result["encounter"]) = (nil, nil)
+            observations.append(try await tied(inlined(result), among: stored, patient))
+        }
+        let changes: Set<String?> = ["amended", "corrected", "entered-in-error"]
+        if !isComplete, !["cancelled", "entered-in-error"].contains(report["status"]?.text) {
+            report["status"] = .string("partial")
+        } else if report["status"]?.text == "final",
+            observations.contains(where: { changes.contains($0["status"]?.text) })
+        {
+            report["status"] = .string("corrected")
+        }
+        let message = try OutboundMessage(
+            report: report, patient: patient, observations: observations, tables: tables)
+        return try labelled(message, [report, patient] + observations)
+    }
+
+    /// A result that holds its organism, and has a key for OBR-26 if OBX-4 cannot tie it to that.
+    private func tied(_ result: FHIRValue, among all: [FHIRValue], _ patient: FHIRValue)
+        async throws -> FHIRValue
+    {
+        func holder(of member: FHIRValue?) -> FHIRValue? {
+            let names = ["#", "Observation/"].map {
+                FHIRValue.string($0 + (member?["id"]?.text ?? ""))
+            }
+            return all.first { $0.all("hasMember.reference").contains(where: names.contains) }
+        }
+        var (result, panel) = (result, holder(of: result))
+        let source = try await follow(
+            (result.all("derivedFrom") + (panel?.all("derivedFrom") ?? [])).first,
+            to: "Observation", in: result)
+        if panel?.finding == nil { panel = holder(of: panel) }
+        guard let parent = source ?? panel, parent.finding != nil,
+            try await isOwn(parent, in: result),
+            result.isSusceptibility || parent.isOrganism(tables) || ParentKey(in: result) != nil
+        else { return result }
+        result.tie(to: nil, named: parent.finding)
+        result["derivedFrom"] = .object(["resource": parent])
+        guard ParentKey(in: result) == nil, !all.contains(where: { $0["id"] == parent["id"] }),
+            result.subID == nil || result.isolate != parent.isolate,
+            let row = try rows("DiagnosticReport", "result", parent).first,
+            let culture = try await read(row.type, row.fhirID)
+        else { return result }
+        let filler = culture.numbers.first { $0.at("type.coding.code")?.text == "FILL" }
+        let key = ParentKey(
+            order: filler?["value"]?.text ?? row.fhirID,
+            code: parent.at("code.coding.code")?.text ?? "",
+            subID: OutboundMessage.subID(
+                of: parent, among: try await results(of: culture, patient).all, tables))
+        result["identifier"] = .list(result.all("identifier") + [key.identifier])
+        return result
+    }
+
+    /// One of a report's results. If it was deleted or moved to another patient, it is withdrawn.
+    private func observation(_ reference: FHIRValue, in report: FHIRValue, _ patient: FHIRValue)
+        async throws -> FHIRValue?
+    {
+        func belongs(_ result: FHIRValue) async throws -> Bool {
+            guard let subject = result.at("subject.reference"),
+                subject != report.at("subject.reference"),
+                subject.text?.hasPrefix("Patient/") == true
+            else { return true }
+            return try await survivor(result["subject"], in: result)?["id"] == patient["id"]
+        }
+        if let result = try await follow(reference, to: "Observation", in: report),
+            try await belongs(result)
+        {
+            return result
+        }
+        guard
+            case .relative("Observation", let id, nil)? = reference["reference"]?.text.map(
+                ReferenceTarget.init),
+            let row = try node.records.index.found(type: "Observation", fhirID: id)?.row
+        else { return nil }
+        for version in (1..<row.version).reversed() {
+            guard var earlier = try await read(row.type, id, "\(version)") else { return nil }
+            guard try await belongs(earlier) else { continue }
+            earlier["status"] = .string("entered-in-error")
+            earlier["meta"]?["lastUpdated"] = .string(Instant.format(row.lastUpdatedMs))
+            return earlier
+        }
+        return nil
+    }
+
+}
