@@ -55,6 +55,12 @@ struct ConfigSection: Sendable {
         try value(key, "true or false, without quotes") { $0.bool }
     }
 
+    func integer(_ key: String, in range: ClosedRange<Int>) throws -> Int? {
+        try value(key, "a number from \(range.lowerBound) to \(range.upperBound)") {
+            $0.integer.flatMap { range.contains($0) ? $0 : nil }
+        }
+    }
+
     func strings(_ key: String) throws -> [String]? {
         try value(key, "a list of one or more strings") { list in
             let all = list.elements.map(\.string)

@@ -85,7 +85,7 @@ package struct DICOMOptions: ParsableArguments, Sendable {
         try usePEM(section, "cert", "a certificate in PEM, and key its unencrypted key") {
             try settings.setIdentity(chain: $0, key: key ?? [])
         }
-        let known = ["user", "plainFrom", "clientCert", "allow", "sendTo", "ca", "plain"]
+        let known = ["user", "plainFrom", "clientCert", "allow", "sendTo", "ca", "plain", "forward", "priors"]
         for entry in try section.sections("peers", known: known) {
             guard DICOMSettings.isTitle(entry.name) else {
                 throw section.failure(
@@ -102,9 +102,10 @@ package struct DICOMOptions: ParsableArguments, Sendable {
     }
 
     private static func peer(_ entry: ConfigSection) throws -> DICOMSettings.Peer {
-        for key in ["plainFrom", "clientCert", "allow"] { try require(entry, key, needs: ["user"]) }
-        for key in ["ca", "plain"] { try require(entry, key, needs: ["sendTo"]) }
-        try require(entry, "user", needs: ["clientCert", "plainFrom"])
+        for key in ["plainFrom", "clientCert", "allow", "forward", "priors"] { try require(entry, key, needs: ["user"]) }
+        for key in ["ca", "plain", "forward", "priors"] { try require(entry, key, needs: ["sendTo"]) }
+        try require(entry, "user", needs: ["clientCert", "plainFrom", "forward"])
+        try require(entry, "priors", needs: ["clientCert", "plainFrom"])
         var peer = DICOMSettings.Peer()
         (peer.user, peer.plainFrom) = (try entry.person("user"), try entry.addressList("plainFrom"))
         try usePEM(entry, "clientCert") { try peer.setCertificate($0) }
@@ -116,6 +117,7 @@ package struct DICOMOptions: ParsableArguments, Sendable {
                 throw entry.failure("allow", "may list only: \(all)", hint: guide)
             }
         }
+        try readRules(entry, into: &peer)
         guard let address = try entry.address("sendTo") else { return peer }
         guard !address.host.contains(":"), address.host.count <= hostLengthMax, address.port > 0
         else {
@@ -132,6 +134,19 @@ package struct DICOMOptions: ParsableArguments, Sendable {
         }
         peer.sendTo = (address.host, address.port)
         return peer
+    }
+
+    private static func readRules(_ entry: ConfigSection, into peer: inout DICOMSettings.Peer) throws {
+        peer.priorsMax = try entry.integer("priors", in: 1...100)
+        guard peer.priorsMax == nil || peer.services.contains(.store) else {
+            throw entry.failure("priors", "needs store in allow", hint: guide)
+        }
+        guard let rule = try entry.section("forward", known: ["modalities", "from"]) else { return }
+        let (modalities, senders) = (try rule.strings("modalities"), try rule.strings("from"))
+        guard senders?.allSatisfy(DICOMSettings.isTitle) ?? true else {
+            throw rule.failure("from", "must list AE titles", hint: titleRule)
+        }
+        peer.forwarding = (modalities?.map { $0.uppercased() }, senders)
     }
 
     private static func require(_ section: ConfigSection, _ key: String, needs others: [String])

@@ -12,7 +12,13 @@ package struct LargeFile: Sendable {
     /// What is in memory at once while it is copied.
     private static let pieceBytes = 1 << 20
 
-    func forEachPiece(_ take: ([UInt8]) async throws -> Void) async throws {
+    /// - Parameter key: needed only by a file that is imported.
+    package init(sizeBytes: Int, key: String = "", read: @escaping @Sendable (Range<Int>) async throws -> [UInt8]) {
+        (self.sizeBytes, self.key, self.read) = (sizeBytes, key, read)
+    }
+
+    /// Reads all of it, in order.
+    package func forEachPiece(_ take: ([UInt8]) async throws -> Void) async throws {
         for start in stride(from: 0, to: sizeBytes, by: Self.pieceBytes) {
             try await take(try await read(start..<min(start + Self.pieceBytes, sizeBytes)))
         }

@@ -74,6 +74,18 @@ package struct Refiling: Sendable {
         stored = try await records.open(try records.index.current(record: row.record) ?? row)
     }
 
+    /// Stores a file ahead of the commit that names it, and returns its reference.
+    ///
+    /// - Parameter old: the reference that it replaces, by which a repeated attempt finds it.
+    package func upload(_ file: LargeFile, mediaType: String, replacing old: String) async throws -> String {
+        var input = ImportInput([], source: "")
+        input.large = file
+        let name = Filing.name(Array(old.utf8) + patient.rawBytes)
+        let copy = Original(name: name, mediaType: mediaType, sizeBytes: file.sizeBytes)
+        try await copy.upload(input, records, WriteRequest(caller: caller))
+        return copy.reference
+    }
+
     /// The entry of a Provenance that ties files to the records which they contain.
     func provenance(of files: [String], _ targets: [String]) -> JSONObject {
         let facts = ["\(stored.row.record)", stored.row.etag] + files + targets

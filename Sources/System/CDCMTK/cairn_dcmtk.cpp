@@ -156,10 +156,13 @@ void cairn_association_reject(cairn_association *self, bool is_calling) {
 }
 
 bool cairn_association_propose(
-    cairn_association *self, uint8_t id, const char *abstract_syntax, const char *syntax) {
+    cairn_association *self, uint8_t id, const char *abstract_syntax, const char *syntax,
+    bool is_provider) {
+    T_ASC_SC_ROLE role = is_provider ? ASC_SC_ROLE_SCP : ASC_SC_ROLE_DEFAULT;
     return (self->parameters ||
             ASC_createAssociationParameters(&self->parameters, ASC_MAXIMUMPDUSIZE).good()) &&
-           ASC_addPresentationContext(self->parameters, id, abstract_syntax, &syntax, 1).good();
+           ASC_addPresentationContext(self->parameters, id, abstract_syntax, &syntax, 1, role)
+               .good();
 }
 
 bool cairn_association_request(
@@ -201,14 +204,15 @@ int cairn_association_read(cairn_association *self, cairn_fragment *fragment) {
 }
 
 bool cairn_association_write(
-    cairn_association *self, uint8_t context, bool is_command, const uint8_t *bytes, size_t count) {
+    cairn_association *self, uint8_t context, bool is_command, const uint8_t *bytes, size_t count,
+    bool is_last) {
     if (!self->is_established) return false;
     size_t sent = 0;
     do {
         size_t length = std::min<size_t>(count - sent, self->handle->sendPDVLength);
         DUL_PDV value = {
-            length, context, is_command ? DUL_COMMANDPDV : DUL_DATASETPDV, sent + length == count,
-            const_cast<uint8_t *>(bytes + sent)};
+            length, context, is_command ? DUL_COMMANDPDV : DUL_DATASETPDV,
+            is_last && sent + length == count, const_cast<uint8_t *>(bytes + sent)};
         DUL_PDVLIST list = {1, nullptr, 0, {}, &value};
         if (DUL_WritePDVs(&self->handle->DULassociation, &list).bad()) return false;
         sent += length;

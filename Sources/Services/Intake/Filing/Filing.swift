@@ -47,7 +47,7 @@ struct Filing {
             if item == nil { item = try await importer.read(input) }
         } catch let error as Unmappable { problem = error.reason }
         var key =
-            input.large?.key
+            (item?.key == nil ? input.large?.key : nil)
             ?? Self.key(of: item?.key.map { Array($0.utf8) } ?? input.bytes, importer.format)
         let turn = await intake.turns.take(["input \(key)"] + (item?.locks ?? []))
         defer { turn.end() }

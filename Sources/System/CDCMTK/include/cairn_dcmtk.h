@@ -60,9 +60,10 @@ bool cairn_association_acknowledge(cairn_association *association);
 /// Rejects it for its calling or its called AE title.
 void cairn_association_reject(cairn_association *association, bool is_calling);
 
+/// With `is_provider` it asks for the SCP role.
 bool cairn_association_propose(
     cairn_association *association, uint8_t id, const char *abstract_syntax,
-    const char *transfer_syntax);
+    const char *transfer_syntax, bool is_provider);
 /// Connects to HOST:PORT, and negotiates.
 bool cairn_association_request(
     cairn_association *association, const char *address, const char *calling, const char *called);
@@ -71,10 +72,10 @@ void cairn_association_release(cairn_association *association);
 
 /// Returns 1 for a fragment, 0 once the peer has released the association, and -1 for a failure.
 int cairn_association_read(cairn_association *association, cairn_fragment *fragment);
-/// Sends a whole command or data set.
+/// Sends a command or a data set, or the next piece of one.
 bool cairn_association_write(
     cairn_association *association, uint8_t context, bool is_command, const uint8_t *bytes,
-    size_t count);
+    size_t count, bool is_last);
 
 #pragma clang assume_nonnull end
 #ifdef __cplusplus

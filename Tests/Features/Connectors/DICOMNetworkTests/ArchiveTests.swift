@@ -139,6 +139,8 @@ import Testing
         (#""peers":{"A":{"user":"ID","clientCert":"a.pem"}}"#, "needs dicom.cert"),
         (#""peers":{"A":{"user":"ID","plainFrom":["192.0.2.1"],"allow":["all"]}}"#, "list only"),
         (#""peers":{"A":{"sendTo":"192.0.2.1:104"}}"#, "needs either ca"),
+        (#""peers":{"A":{"user":"ID","forward":{}}}"#, "A.forward needs sendTo"),
+        (#""peers":{"A":{"user":"ID","plainFrom":["::1"],"sendTo":"a:1","priors":0}}"#, "1 to 100"),
     ])
     func unsafeSettingsAreRefused(json: String, problem: String) {
         let error = #expect(throws: CommandFailure.self) {

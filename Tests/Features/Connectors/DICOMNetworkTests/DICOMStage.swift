@@ -14,13 +14,16 @@ import Threads
 /// A hospital that listens for DICOM, and a folder in which the tools of others run.
 struct DICOMStage {
     let network: TestNetwork
-    var member: TestMember { network[0] }
+    var member: TestMember { network[place] }
     /// The user of all peers.
     let radiographer: TestPerson
     let folder: String
     /// Where the peers VIEWER and SECURE receive.
     let receiverPort: Int
     var port = 0
+    /// Of the member that listens.
+    var place = 0
+    var configured: DICOMSettings?
 
     private static let root = URL(filePath: #filePath).appending(path: "../../../../..")
         .standardized.path
@@ -46,7 +49,7 @@ struct DICOMStage {
     }
 
     static func with(
-        others: [String] = [],
+        others: [String] = [], listens: Bool = true,
         _ change: (inout DICOMSettings) -> Void = { _ in },
         _ body: (DICOMStage) async throws -> Void
     ) async throws {
@@ -60,15 +63,29 @@ struct DICOMStage {
             defer { try? FileManager.default.removeItem(atPath: stage.folder) }
             var settings = try await stage.enrolPeers()
             change(&settings)
-            let logger = Logger(label: "dicom") { _ in SwiftLogNoOpLogHandler() }
-            let listener = try DICOMListener(settings, node: stage.member.node, logger: logger)
-            stage.port = listener.port
-            try await withThrowingTaskGroup(of: Void.self) { group in
-                group.addTask { try await listener.run() }
-                try await body(stage)
-                group.cancelAll()
-            }
+            stage.configured = settings
+            if listens { try await stage.listening(body) } else { try await body(stage) }
         }
+    }
+
+    /// Runs a listener on the node as it is now.
+    func listening(_ body: (DICOMStage) async throws -> Void) async throws {
+        let logger = Logger(label: "dicom") { _ in SwiftLogNoOpLogHandler() }
+        let listener = try DICOMListener(try #require(configured), node: member.node, logger: logger)
+        var stage = self
+        stage.port = listener.port
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { try await listener.run() }
+            try await body(stage)
+            group.cancelAll()
+        }
+    }
+
+    /// Imports an HL7 v2 message. A higher number is a later one.
+    func send(_ type: String, _ number: Int, _ segments: String) async throws {
+        let message = "MSH|^~\\&|RIS|H|CAIRN|H|2019030112\(10 + number)00+0100||\(type)|M\(number)|P|2.3.1\n" + segments
+        let reply = try await member.administrator.send("POST", "/api/v1/imports", body: Array(message.utf8))
+        #expect(reply.status == 200, "\(reply.text)")
     }
 
     private func enrolPeers() async throws -> DICOMSettings {
@@ -130,11 +147,11 @@ struct DICOMStage {
         }
     }
 
-    /// Runs Tests/Interop/dimse.py.
-    func interop() async throws {
+    /// Runs a script of Tests/Interop.
+    func interop(_ script: String = "dimse", _ arguments: String...) async throws {
         let python = try #require(try await Self.python)
         let result = try await Self.run(
-            [python, Self.root + "/Tests/Interop/dimse.py", "\(port)", "\(receiverPort)"],
+            [python, Self.root + "/Tests/Interop/\(script).py", "\(port)", "\(receiverPort)"] + arguments,
             in: folder)
         #expect(result.status == 0, "\(result.output)")
     }

@@ -94,14 +94,20 @@ package struct OrderReader: Sendable {
     /// Visits the visible orders on radiology's worklist that are known to be for imaging, with
     /// their names in the catalogue. A visitor that shows one MUST `note` the read.
     ///
+    /// - Parameters:
+    ///   - clauses: narrow them.
+    ///   - marks: chooses, in their place, among the orders that name no department.
     /// - Returns: whether it visited all.
     package func forEachImagingOrder(
+        where clauses: [IndexClause] = [], unassigned marks: IndexClause? = nil,
         _ visit: (FoundRecord, StoredVersion, String?) async throws -> Void
     ) async throws -> Bool {
         let catalogue = access.testCatalogue
+        let known = IndexClause.any(IndexClause.marks(of: [.radiology], catalogue))
+        let chosen = marks.map { [$0, .missing(parameter: "category", true), .not(known)] }
         let found = try reader.find(
             "ServiceRequest",
-            IndexClause.waiting + [.any(IndexClause.marks(of: [.radiology], catalogue))],
+            clauses + IndexClause.waiting + (chosen ?? [known]),
             sort: .lastUpdatedDescending, limit: Self.imagingOrdersMax)
         var isWhole = found.count < Self.imagingOrdersMax
         for one in found.reversed() {

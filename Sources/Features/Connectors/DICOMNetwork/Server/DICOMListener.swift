@@ -8,6 +8,9 @@ package final class DICOMListener: Service {
     let node: CairnNode
     let logger: Logger
     let memory = InstanceMemory()
+    let commitments: CommitmentReporter
+    private let unlisted: UnlistedOrders
+    private let followers: [RuleFollower]
     private let socket: ListeningSocket
     /// The address of each open connection.
     private let open = Mutex<[String]>([])
@@ -23,6 +26,15 @@ package final class DICOMListener: Service {
     /// Starts to listen. Connections wait until `run` is called, which must follow.
     package init(_ settings: DICOMSettings, node: CairnNode, logger: Logger) throws {
         (self.settings, self.node, self.logger) = (settings, node, logger)
+        (commitments, unlisted) = (CommitmentReporter(settings, node), UnlistedOrders(logger: logger))
+        node.services.add(unlisted, as: (any HealthSource).self)
+        followers = try settings.peers.flatMap { [memory] title, peer in
+            let link = PeerLink(title: title, peer: peer, settings: settings, node: node)
+            let rules: [(any PeerRule)?] = [
+                peer.forwarding.map { Forwarder(link, $0, memory) }, peer.priorsMax.map { Prefetcher(link: link, studiesMax: $0) },
+            ]
+            return try rules.compactMap { try $0.map(RuleFollower.init) }
+        }
         socket = try ListeningSocket(host: settings.listen.host, port: settings.listen.port)
         let unknown = UnknownUsers(settings: settings, people: node.people)
         node.services.add(unknown, as: (any HealthSource).self)
@@ -41,6 +53,9 @@ package final class DICOMListener: Service {
             metadata: ["port": "\(port)", "title": "\(settings.title)"])
         await cancelWhenGracefulShutdown { [self] in
             await withDiscardingTaskGroup { group in
+                group.addTask { await self.commitments.run() }
+                group.addTask { await self.unlisted.watch(self.settings, self.node) }
+                for follower in followers { group.addTask { await follower.run() } }
                 while let (connection, address) = await socket.next() {
                     guard admit(address) else {
                         close(connection)
@@ -75,14 +90,7 @@ package final class DICOMListener: Service {
                 let requester = try await association.accept(
                     connection, from: address, settings.serverContext(),
                     nowSeconds: Int(node.records.clock() / 1_000))
-                while let request = try await association.receive() {
-                    // It may cross the last response to its request.
-                    if request.kind == .cancel { continue }
-                    try await Exchange(
-                        listener: self, association: association, requester: requester,
-                        request: request
-                    ).answer()
-                }
+                try await RequestLoop(listener: self, association: association, requester: requester).run()
             }
         } catch {
             guard !Task.isCancelled else { return }

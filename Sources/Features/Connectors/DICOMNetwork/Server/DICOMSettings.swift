@@ -11,6 +11,9 @@ package struct DICOMSettings: Sendable {
         case store, worklist, query, retrieve
     }
 
+    /// Which new instances a peer gets. `nil` stands for any.
+    package typealias Forwarding = (modalities: [String]?, senders: [String]?)
+
     /// An enrolled application entity.
     package struct Peer: Sendable {
         /// As whom it reads and writes; `nil` if it only receives.
@@ -19,8 +22,12 @@ package struct DICOMSettings: Sendable {
         package var plainFrom: AddressList?
         /// All, unless the operator names some.
         package var services = Set(Service.allCases)
-        /// Where C-MOVE sends to it.
+        /// Where the node calls it.
         package var sendTo: Address?
+        /// `nil` if it gets none unasked.
+        package var forwarding: Forwarding?
+        /// How many of a patient's studies are fetched from it for an imaging order.
+        package var priorsMax: Int?
         fileprivate var certificate: NIOSSLCertificate?
         fileprivate var authorities: [NIOSSLCertificate] = []
 
@@ -32,7 +39,7 @@ package struct DICOMSettings: Sendable {
             certificate = try DICOMSettings.certificates(pem)[0]
         }
 
-        /// Has C-MOVE use TLS, and trust these authorities.
+        /// Has the node call with TLS, and trust these authorities.
         package mutating func setAuthorities(_ pem: [UInt8]) throws {
             authorities = try DICOMSettings.certificates(pem)
         }

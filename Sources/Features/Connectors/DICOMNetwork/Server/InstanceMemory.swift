@@ -12,11 +12,6 @@ final class InstanceMemory: Sendable {
     func reserve(_ bytes: Int, for association: Association) throws {
         try held.withLock { held in
             held[ObjectIdentifier(association)] = nil
-            guard bytes <= DICOMLimits.instanceBytesMax else {
-                throw Refusal(
-                    .unableToProcess,
-                    "The instance exceeds \(DICOMLimits.instanceBytesMax >> 20) MiB")
-            }
             guard held.values.reduce(bytes, +) <= Self.bytesMax else {
                 throw Refusal(.outOfResources, "Too many large transfers at once; try again")
             }

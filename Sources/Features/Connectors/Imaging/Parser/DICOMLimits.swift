@@ -2,6 +2,10 @@
 package enum DICOMLimits {
     /// One instance, also after inflation. It is in memory while it is read.
     package static let instanceBytesMax = 256 << 20
+    /// One that is streamed. An Attachment's size has 31 bits.
+    package static let streamedBytesMax = 2_000 << 20
+    /// What a streamed instance may have before its largest value, and after it.
+    package static let outlineBytesMax = 32 << 20
     /// Nested sequences. Structured reports, the deepest objects, stay below 20.
     package static let depthMax = 30
     /// Elements, items and fragments of one instance. Each takes 64 bytes of memory.

@@ -38,28 +38,37 @@ package struct ImageArchive: Sendable {
         package let sopClass, uid: String
         /// In which it needs no conversion.
         package let syntax: TransferSyntax
-        fileprivate let file: StoredFile
-        fileprivate let reader: RecordReader
-        fileprivate let survivor: [DICOMTag: String]?
+        let file: LargeFile
+        var survivor: [DICOMTag: String]?
 
-        package var sizeBytes: Int { file.sizeBytes }
+        /// The memory to reserve for sending it.
+        package var workingBytes: Int { file.workingBytes }
 
         /// - Parameter wanted: the stored syntax, or explicit or implicit little endian.
-        package func dataSet(in wanted: TransferSyntax) async throws -> [UInt8] {
-            var bytes = try await reader.head(of: file, bytes: file.sizeBytes)
-            if let survivor { bytes = try DICOMFile(checking: bytes).renamed(to: survivor) }
-            if wanted != syntax, syntax != .explicitLittleEndian {
-                bytes = try await PixelTools.uncompressed(bytes, from: syntax)
+        package func dataSet(in wanted: TransferSyntax) async throws -> LargeFile {
+            var file = try await file.naming(survivor)
+            if wanted != syntax || !file.isStreamed {
+                var bytes = try await file.whole()
+                if wanted != syntax, syntax != .explicitLittleEndian {
+                    bytes = try await PixelTools.uncompressed(bytes, from: syntax)
+                }
+                if wanted != syntax, wanted == .implicitLittleEndian {
+                    bytes = try await PixelTools.run("dcmconv", ["+ti"], bytes)
+                }
+                file = LargeFile(bytes)
             }
-            if wanted != syntax, wanted == .implicitLittleEndian {
-                bytes = try await PixelTools.run("dcmconv", ["+ti"], bytes)
+            let head = try await file.read(0..<file.workingBytes)
+            let start = try DICOMFile.dataSetStart(in: head, SystemLibraries())
+            return LargeFile(sizeBytes: file.sizeBytes - start) { [file] in
+                try await file.read($0.lowerBound + start..<$0.upperBound + start)
             }
-            return try DICOMFile.dataSet(of: bytes, SystemLibraries())
         }
     }
 
-    private let reader: RecordReader
+    let reader: RecordReader
 
+    /// Keys that no file has: the view, the URL, a patient's counts and the available syntaxes.
+    private static let unmatched: Set<DICOMTag> = [0x0008_0053, .retrieveURL, 0x0020_1200, 0x0020_1202, 0x0020_1204, 0x0008_3002]
     private static let ofPatient = Set(Attributes.ofPatient + [.sex])
 
     package init(_ reader: RecordReader) { self.reader = reader }
@@ -67,8 +76,8 @@ package struct ImageArchive: Sendable {
     /// Returns once a file is durable: `nil` if it is filed, or else why it is not served.
     ///
     /// - Parameter uid: the SOPInstanceUID that the sender announced.
-    package func store(_ file: [UInt8], uid: String, source: String) async throws -> String? {
-        let (instance, services) = (try IncomingInstance(file), reader.access.services)
+    package func store(_ file: LargeFile, uid: String, source: String) async throws -> String? {
+        let (instance, services) = (try await IncomingInstance(reading: file), reader.access.services)
         guard instance.uid == uid else {
             throw DICOMError("SOPInstanceUID differs between the command and the data set")
         }
@@ -86,20 +95,24 @@ package struct ImageArchive: Sendable {
 
     /// The entities of a level that match, with those of the keys that they have.
     package func find(_ keys: TextDataSet, at level: Level) async throws -> Matches {
-        let searched: AttributeQuery.Level =
-            level == .image ? .instance : level == .series ? .series : .study
-        var (matches, parameters) = (Matches(), [(name: String, value: String)]())
-        for (tag, key) in keys.attributes {
-            if key.type != .sq, AttributeQuery.Level(of: tag) <= searched || tag == .modality {
-                parameters.append((tag.hex, key.text))
-            } else {
-                parameters.append(("includefield", tag.hex))
-                matches.ignoresKeys = matches.ignoresKeys || !key.isUniversal
-            }
+        let asked: AttributeQuery.Level = level == .image ? .instance : level == .series ? .series : .study
+        let all = try AttributeMatch.all(in: keys, joinsTimes: false)
+        var used = all.filter { !Self.unmatched.contains($0.tag) && !$0.tag.isPrivate }
+        var matches = Matches()
+        matches.ignoresKeys = used.count < all.count
+        // An unknown value matches (PS3.4 section C.2.2.1.2). For a name or a number that would
+        // offer other patients' studies.
+        for place in used.indices where [.studyDate, .studyTime].contains(used[place].tag) {
+            used[place].matchesEmpty = true
         }
+        // An entity matches a key of a lower level if one of its parts does.
+        let searched = used.map { AttributeQuery.Level(of: $0.tag) }.reduce(asked, max)
         let wanted = Set(keys.attributes.keys).union([level.uniqueKey]).subtracting([.retrieveURL])
-        var patients = Set<[String?]>()
-        let isCut = try await search(parameters, searched) { attributes, study, _ in
+        var query = try AttributeQuery(used, including: wanted, level: searched)
+        query.takesFirstInstance = level != .image
+        var (patients, seen) = (Set<[String?]>(), Set<[String?]>())
+        let isCut = try await search(query, searched) { attributes, study, _ in
+            guard searched == asked || seen.insert([study.uid, attributes[level.uniqueKey]]).inserted else { return }
             var kept = attributes.keeping(wanted)
             if level == .patient {
                 // After a merge, the studies of two Patients have the same details.
@@ -107,9 +120,9 @@ package struct ImageArchive: Sendable {
                 let names = [own, Attributes.ofPatient.map { attributes[$0] }]
                 defer { patients.formUnion(names) }
                 guard patients.isDisjoint(with: names) else { return }
-                kept = kept.keeping(Self.ofPatient)
+                kept = kept.keeping(Self.ofPatient.union(used.map(\.tag)))
             }
-            matches.found.append(TextDataSet(json: kept.byTag))
+            matches.found.append(used.narrowing(TextDataSet(json: kept.byTag)))
         }
         matches.gap = isCut ? "There may be more matches; narrow the query" : nil
         return matches
@@ -119,7 +132,7 @@ package struct ImageArchive: Sendable {
     package func instances(_ keys: TextDataSet, at level: Level) async throws -> [Instance]? {
         guard let own = keys.attributes[level.uniqueKey]?.text,
             own.contains(where: { !",\\".contains($0) }),
-            !own.contains(where: "*?".contains)
+            !own.contains(where: "*?\"".contains)
         else { throw DICOMError("\(level.uniqueKey.text) is required, without wildcards") }
         let tags =
             Level.allCases.prefix { $0 != level }.map(\.uniqueKey) + [
@@ -128,7 +141,7 @@ package struct ImageArchive: Sendable {
         var named: [(sopClass: String, study: Study, instance: Study.Instance)] = []
         var patients = Set<String?>()
         let isCut = try await search(
-            tags.map { ($0.hex, keys.attributes[$0]?.text ?? "") }, .instance
+            AttributeQuery(tags.map { ($0.hex, keys.attributes[$0]?.text ?? "") }, level: .instance, within: []), .instance
         ) {
             attributes, study, instance in
             patients.insert(attributes[.issuerOfPatientID])
@@ -138,6 +151,11 @@ package struct ImageArchive: Sendable {
             throw DICOMError("several issuers have this PatientID; add IssuerOfPatientID")
         }
         guard !isCut else { return nil }
+        return try await instances(named)
+    }
+
+    /// Decides about their files, and audits the reads.
+    func instances(_ named: [(sopClass: String, study: Study, instance: Study.Instance)]) async throws -> [Instance] {
         var instances: [Instance] = []
         var (last, survivor): (VersionRow?, [DICOMTag: String]?) = (nil, nil)
         for (sopClass, study, instance) in named {
@@ -151,7 +169,7 @@ package struct ImageArchive: Sendable {
                 Instance(
                     sopClass: sopClass, uid: instance.uid,
                     syntax: isInflated ? .explicitLittleEndian : instance.file.syntax,
-                    file: try await reader.studies.stored(instance.file), reader: reader,
+                    file: LargeFile(try await reader.studies.stored(instance.file), reader.records),
                     survivor: survivor
                 ))
         }
@@ -160,11 +178,10 @@ package struct ImageArchive: Sendable {
 
     /// Returns whether results were cut off.
     private func search(
-        _ parameters: [(name: String, value: String)], _ level: AttributeQuery.Level,
+        _ query: AttributeQuery, _ level: AttributeQuery.Level,
         take: (Attributes, Study, Study.Instance?) -> Void
     ) async throws -> Bool {
-        let query = try AttributeQuery(parameters, level: level, within: [])
-        return try await StudySearch(reader: reader, root: "").run(query, level, take: take)
+        try await StudySearch(reader: reader, root: "").run(query, level, take: take)
             != .complete
     }
 }

@@ -20,8 +20,6 @@ extension Exchange {
         }
     }
 
-    /// What an instance can be converted to, the better one first.
-    private static let fallbacks = [TransferSyntax.explicitLittleEndian, .implicitLittleEndian]
     /// So many fit into one attribute.
     private static let failedUIDsMax = 1_000
 
@@ -60,26 +58,9 @@ extension Exchange {
     }
 
     private func move(_ progress: inout Progress, to title: String) async throws {
-        // A context for each syntax, so that the destination does not choose among them.
-        let pairs =
-            Self.fallbacks.flatMap { syntax in progress.remaining.map { [$0.sopClass, syntax.uid] }
-            }
-            + progress.remaining.map { [$0.sopClass, $0.syntax.uid] }
-        var seen = Set<[String]>()
-        let proposed = pairs.filter { seen.insert($0).inserted }.prefix(
-            PresentationContext.countMax
-        )
-        .enumerated().map { place, pair in
-            PresentationContext(
-                id: UInt8(2 * place + 1), sopClass: pair[0], syntax: TransferSyntax(pair[1]),
-                isOutbound: true)
-        }
+        let proposed = PresentationContext.proposals(progress.remaining.map { ($0.sopClass, $0.syntax.uid) })
         do {
-            try await Association.with(listener.settings.current) { destination in
-                try await destination.request(title, proposing: proposed)
-                try await transfer(&progress, over: destination)
-                await destination.release()
-            }
+            try await Association.calling(title, proposed, listener.settings) { try await transfer(&progress, over: $0) }
         } catch let error as AssociationError {
             progress.reason =
                 report(Refusal(.subOperationsFailed, "Sending to \(title): \(error)")).reason
@@ -91,17 +72,14 @@ extension Exchange {
     private func transfer(_ progress: inout Progress, over target: Association) async throws {
         while !progress.isCancelled, let instance = progress.remaining.first {
             do {
-                let status = try await send(instance, over: target, &progress)
-                switch status {
-                case 0: progress.completed += 1
-                case 1, 0xb000...0xbfff: progress.warnings += 1
-                default:
-                    throw Refusal(
-                        .warning, "The receiver answered with status \(String(status, radix: 16))")
-                }
+                let result = try await target.store(
+                    instance, id: progress.remaining.startIndex + 1, listener.memory, for: (request, requester.title))
+                if result.hasWarning { progress.warnings += 1 } else { progress.completed += 1 }
+                progress.isCancelled = result.isCancelled
             } catch  where !(error is AssociationError || Task.isCancelled) {
                 progress.failed.append(instance.uid)
                 progress.reason = report(error).reason
+                progress.isCancelled = (error as? Refusal)?.status == .cancelled
             }
             progress.remaining.removeFirst()
             if try await association.isCancelled(request) { progress.isCancelled = true }
@@ -109,40 +87,6 @@ extension Exchange {
                 try await association.send(response(.pending, progress))
             }
         }
-    }
-
-    /// Returns the receiver's status.
-    private func send(
-        _ instance: ImageArchive.Instance, over target: Association, _ progress: inout Progress
-    ) async throws -> Int {
-        let offered = await target.contexts.filter {
-            $0.isOutbound && $0.sopClass == instance.sopClass
-        }
-        let usable = ([instance.syntax] + Self.fallbacks).flatMap { syntax in
-            offered.filter { $0.syntax == syntax }
-        }
-        guard let context = usable.first else {
-            throw Refusal(.warning, "The receiver takes no such SOP class or transfer syntax")
-        }
-        try listener.memory.reserve(instance.sizeBytes, for: association)
-        let dataSet = try await instance.dataSet(in: context.syntax)
-        try listener.memory.reserve(dataSet.count, for: association)
-        var store = Message(context: context)
-        store.command.set(.affectedClass, .ui, instance.sopClass)
-        store.command.set(.affectedInstance, .ui, instance.uid)
-        (store[.commandField], store[.priority]) = (Message.Kind.store.rawValue, 0)
-        store[.messageID] = progress.remaining.startIndex + 1
-        if request.kind == .move {
-            store.command.set(.originatorTitle, .ae, requester.title)
-            store[.originatorID] = request[.messageID]
-        }
-        try await target.send(store, dataSet)
-        while let message = try await target.receive() {
-            if message.answers(store), let status = message[.status] { return status }
-            guard message.kind == .cancel, target === association else { break }
-            if message[.respondedID] == request[.messageID] { progress.isCancelled = true }
-        }
-        throw AssociationError("the peer did not answer a C-STORE request")
     }
 
     private func response(_ status: Status, _ progress: Progress) -> Message {

@@ -9,34 +9,47 @@ struct Exchange: Sendable {
     let requester: Association.Requester
     let request: Message
 
-    /// A list of a thousand UIDs fits.
-    private static let identifierBytesMax = 64 << 10
+    /// References to some 35,000 instances, which is more than a study holds.
+    private static let referencesBytesMax = 4 << 20
 
     /// What audit events and Provenance name as the place.
-    private var workstation: String {
+    var workstation: String {
         let destination = request.kind == .move ? request.command[.moveDestination] : nil
-        return "DICOM \(requester.title) \(requester.address)"
+        return requester.workstation
             + (destination.map { " to \($0)" } ?? "")
     }
 
+    /// - Returns: the storage commitment that it has accepted, and whose report is now owed.
     /// - Throws: what ends the association. Other failures become the status.
-    func answer() async throws {
+    func answer() async throws -> Commitment? {
         guard let service = ServiceClass(request.context.sopClass),
-            service.request.kind == request.kind
+            service.request.kinds.contains(request.kind)
         else { throw AssociationError("a command does not belong to its SOP class") }
         defer { listener.memory.release(association) }
         do {
+            if let needed = service.request.service, !requester.peer.services.contains(needed) {
+                try await association.readDataSet(of: request) { _ in }
+                throw Refusal(.notAuthorized, "This AE title is not enrolled for: \(needed.rawValue)")
+            }
             switch service {
             case .verification: try await association.send(request.response(.success))
             case .storage: try await store()
             case .find: try await findImages(try await identifier())
             case .worklist: try await findSteps(try await identifier())
             case .move, .get: try await retrieve(try await identifier())
+            case .performedStep: try await record(try await identifier(Self.referencesBytesMax))
+            case .commitment:
+                let commitment = try Commitment(request, await identifier(Self.referencesBytesMax), from: requester)
+                _ = try reader()
+                try await association.send(request.response(.success))
+                return commitment
             }
         } catch  where !(error is AssociationError || Task.isCancelled) {
             let refusal = report(error)
-            try await association.send(request.response(refusal.status, refusal.reason))
+            let isNormalized = service == .performedStep || service == .commitment
+            try await association.send(request.response(isNormalized ? refusal.status.normalized : refusal.status, refusal.reason))
         }
+        return nil
     }
 
     /// Logs a failure, since few scanners show the comment of a response.
@@ -78,59 +91,36 @@ struct Exchange: Sendable {
                 carriesOutOrder: ServiceClass(request.context.sopClass) == .worklist)
         }
         let result: Result<Value, any Error>
-        do { result = .success(try await body(reader)) } catch { result = .failure(error) }
-        try await reader.trail.settle(reader.request)
+        do { result = .success(try await reader.settling(body)) } catch { result = .failure(error) }
         if request.kind != .store { await reader.waitForStep(since: start) }
         return try result.get()
     }
 
-    /// With the roles that the user has now.
     func reader() throws -> RecordReader {
-        let node = listener.node
-        if let sealed = node.sealedRecords { throw sealed }
-        guard node.role?.isPrimary ?? true else {
-            throw NodeError(.unavailable, "this node is a replica; call the primary")
-        }
-        guard let user = requester.peer.user, let known = try node.people.person(user) else {
-            throw Refusal(.notAuthorized, "The user of this AE title is not enrolled")
-        }
-        let caller = Caller(
-            person: user, member: known.member, roles: known.knownRoles,
-            tier: requester.fingerprint == nil ? .bearer : .bound, key: nil,
-            evidence: requester.fingerprint ?? .zero)
-        return try node.services[IntakeService.self].reader(for: caller, workstation: workstation)
+        try listener.node.reader(for: requester.peer, requester.fingerprint, at: workstation)
     }
 
-    /// The request's data set, if the peer may use the service.
-    private func dataSet(after header: [UInt8] = [], admit: @Sendable (Int) throws -> Void)
-        async throws -> [UInt8]
-    {
-        let service = ServiceClass(request.context.sopClass)?.request.service
-        return try await association.dataSet(of: request, after: header) { size in
-            if let service, !requester.peer.services.contains(service) {
-                throw Refusal(
-                    .notAuthorized, "This AE title is not enrolled for: \(service.rawValue)")
-            }
-            try admit(size)
-        }
+    private func identifier(_ bytesMax: Int = Association.identifierBytesMax) async throws -> TextDataSet {
+        try await association.attributes(of: request, bytesMax: bytesMax)
     }
 
-    private func identifier() async throws -> TextDataSet {
-        let bytes = try await dataSet { size in
-            guard size > Self.identifierBytesMax else { return }
-            throw Refusal(
-                .unableToProcess, "The identifier exceeds \(Self.identifierBytesMax >> 10) KiB")
+    /// N-CREATE and N-SET of a performed procedure step.
+    private func record(_ attributes: TextDataSet) async throws {
+        var response = request.response(.success)
+        // The scanner may leave the UID to the node.
+        let uid = response.command[.affectedInstance] ?? "2.25.\(UInt128.random(in: 1...UInt128.max))"
+        response.command.set(.affectedInstance, .ui, uid)
+        try await reader().settling { reader in
+            try await PerformedStep(uid: uid, attributes: attributes, reader: reader, source: workstation)
+                .record(isNew: request.kind == .create)
         }
-        return try TextDataSet(bytes, request.context.syntax)
+        try await association.send(response)
     }
 
-    /// C-STORE. The instance is only ever in memory and in the vault.
+    /// C-STORE.
     private func store() async throws {
-        let (context, uid) = (request.context, request.command[.affectedInstance] ?? "")
-        let header = DICOMWriter.header(sopClass: context.sopClass, instance: uid, context.syntax)
-        let file = try await dataSet(after: header) {
-            try listener.memory.reserve($0, for: association)
-        }
+        let uid = request.command[.affectedInstance] ?? ""
+        let file = try await association.file(of: request, listener.node, listener.memory)
         let waiting = try await audited { reader in
             try await ImageArchive(reader).store(file, uid: uid, source: workstation)
         }

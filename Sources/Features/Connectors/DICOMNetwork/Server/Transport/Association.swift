@@ -1,5 +1,6 @@
 import CDCMTK
 import CairnKit
+import Glibc
 import Imaging
 import ImagingParser
 import NIOCore
@@ -14,12 +15,17 @@ actor Association {
         let peer: DICOMSettings.Peer
         /// Of its certificate; `nil` without TLS.
         let fingerprint: Digest?
+
+        /// What audit events and Provenance name as the place.
+        var workstation: String { "DICOM \(title) \(address)" }
     }
 
     /// For TLS and negotiation together, and for a release.
     private static let negotiationTime = Duration.seconds(15)
     /// Commands have some 200 bytes.
     private static let commandBytesMax = 4 << 10
+    /// Of an instance, read and sent at once.
+    private static let pieceBytes = 8 << 20
 
     /// The accepted ones.
     private(set) var contexts: [PresentationContext] = []
@@ -129,7 +135,7 @@ actor Association {
             try stream.secure(with: try NIOSSLClientHandler(context: tls, serverHostname: name))
         }
         for one in proposed {
-            try check(cairn_association_propose(handle, one.id, one.sopClass, one.syntax.uid))
+            try check(cairn_association_propose(handle, one.id, one.sopClass, one.syntax.uid, ServiceClass(one.sopClass) == .commitment))
         }
         stream.allow(Self.negotiationTime)
         try check(
@@ -159,33 +165,48 @@ actor Association {
         } catch is DICOMError { throw AssociationError("a command is malformed") }
     }
 
-    /// The data set that follows a command, appended to `header`.
-    ///
-    /// - Parameter admit: gets the size so far. If it throws, the rest is read and dropped.
-    func dataSet(
-        of message: Message, after header: [UInt8] = [], admit: @Sendable (Int) throws -> Void
-    ) throws -> [UInt8] {
+    /// Hands over the pieces of the data set that follows a command. Once `take` throws, the rest
+    /// is read and dropped.
+    func readDataSet(of message: Message, _ take: ([UInt8]) throws -> Void) throws {
         guard message.hasDataSet else { throw Refusal(.unableToProcess, "The data set is missing") }
-        var (bytes, refusal) = (header, (any Error)?.none)
+        var refusal: (any Error)?
         let context = try read(isCommand: false) { piece in
             guard refusal == nil else { return }
-            do {
-                try admit(bytes.count + piece.count)
-                bytes += piece
-            } catch { (bytes, refusal) = ([], error) }
+            do { try take(Array(piece)) } catch { refusal = error }
         }
         try check(context == message.context)
         if let refusal { throw refusal }
-        return bytes
+    }
+
+    /// Whether the peer sends something within a time.
+    func hasInput(within time: Duration) throws -> Bool {
+        stream.allow(settings.idleTime)
+        return try stream.hasInput() || SocketStream.wait(stream.socket, for: POLLIN, until: .now + time)
+    }
+
+    func send(_ message: Message, streaming dataSet: LargeFile) async throws {
+        var message = message
+        message.hasDataSet = true
+        let (id, command, size) = (message.context.id, message.bytes, dataSet.sizeBytes)
+        try check(cairn_association_write(handle, id, true, command, command.count, true))
+        for start in stride(from: 0, to: size, by: Self.pieceBytes) {
+            let end = min(start + Self.pieceBytes, size)
+            var piece: [UInt8]
+            // Only an abort can end half a data set.
+            do { piece = try await dataSet.read(start..<end) } catch { throw AssociationError(error.loggedReason) }
+            // A deflated data set may have an odd length, which a fragment must not have.
+            if piece.count % 2 == 1 { piece.append(0) }
+            try check(cairn_association_write(handle, id, false, piece, piece.count, end == size))
+        }
     }
 
     func send(_ message: Message, _ dataSet: [UInt8]? = nil) throws {
         var message = message
         message.hasDataSet = dataSet != nil
         let (id, command) = (message.context.id, message.bytes)
-        try check(cairn_association_write(handle, id, true, command, command.count))
+        try check(cairn_association_write(handle, id, true, command, command.count, true))
         guard let dataSet else { return }
-        try check(cairn_association_write(handle, id, false, dataSet, dataSet.count))
+        try check(cairn_association_write(handle, id, false, dataSet, dataSet.count, true))
     }
 
     /// Whether a C-CANCEL has arrived for the request that is being answered.

@@ -1,3 +1,4 @@
+import CairnKit
 import ImagingParser
 
 /// A DIMSE command (PS3.7 annex E). Its data set, if any, follows on the association.
@@ -9,6 +10,10 @@ struct Message: Sendable {
         case find = 0x0020
         case move = 0x0021
         case echo = 0x0030
+        case eventReport = 0x0100
+        case set = 0x0120
+        case action = 0x0130
+        case create = 0x0140
         case cancel = 0x0fff
     }
 
@@ -22,6 +27,8 @@ struct Message: Sendable {
 
     /// `nil` for a response, and for a request of another kind.
     var kind: Kind? { self[.commandField].flatMap(Kind.init) }
+
+    var isResponse: Bool { (self[.commandField] ?? 0) & Self.responseBit != 0 }
 
     var hasDataSet: Bool {
         get { self[.dataSetType] ?? Self.noDataSet != Self.noDataSet }
@@ -49,7 +56,8 @@ struct Message: Sendable {
     func response(_ status: Status, _ comment: String? = nil) -> Message {
         var response = Message(context: context)
         response.command.set(.affectedClass, .ui, context.sopClass)
-        response.command.attributes[.affectedInstance] = command.attributes[.affectedInstance]
+        response.command.attributes[.affectedInstance] = command.attributes[.affectedInstance] ?? command.attributes[.requestedInstance]
+        response.command.attributes[.actionType] = command.attributes[.actionType]
         response[.commandField] = (self[.commandField] ?? 0) | Self.responseBit
         (response[.respondedID], response[.status]) = (self[.messageID] ?? 0, status.rawValue)
         if let comment {
@@ -60,10 +68,29 @@ struct Message: Sendable {
     }
 }
 
+extension Message {
+    /// A request of the node.
+    init(_ kind: Kind, id: Int, instance: String? = nil, on context: PresentationContext) {
+        self.init(context: context)
+        command.set(.affectedClass, .ui, context.sopClass)
+        if let instance { command.set(.affectedInstance, .ui, instance) }
+        (self[.commandField], self[.messageID]) = (kind.rawValue, id & 0xffff)
+        if kind != .eventReport { self[.priority] = 0 }
+    }
+}
+
 /// The status of a response (PS3.7 annex C, PS3.4 sections B.2.3 and C.4).
 enum Status: Int {
     case success = 0x0000
+    case invalidValue = 0x0106
+    case processingFailure = 0x0110
+    case duplicateInstance = 0x0111
+    case noSuchInstance = 0x0112
+    case invalidArgument = 0x0115
+    case invalidInstance = 0x0117
+    case noSuchAction = 0x0123
     case notAuthorized = 0x0124
+    case resourceLimitation = 0x0213
     case outOfResources = 0xa700
     case tooManyMatches = 0xa701
     case subOperationsFailed = 0xa702
@@ -74,13 +101,19 @@ enum Status: Int {
     case cancelled = 0xfe00
     case pending = 0xff00
     case pendingWithIgnoredKeys = 0xff01
+
+    /// The same for the DIMSE-N services, which have other codes.
+    var normalized: Status {
+        [.outOfResources: .resourceLimitation, .doesNotMatchClass: .invalidValue, .unableToProcess: .processingFailure][self] ?? self
+    }
 }
 
 /// A request fails, and the association goes on.
-struct Refusal: Error {
+struct Refusal: LoggableError, CustomStringConvertible {
     let status: Status
     /// For the peer and the log, without patient data. The peer gets 64 characters.
     let reason: String
+    var description: String { reason }
 
     init(_ status: Status, _ reason: String) { (self.status, self.reason) = (status, reason) }
 }
@@ -96,6 +129,9 @@ extension DICOMTag {
     static let status: Self = 0x0000_0900
     static let errorComment: Self = 0x0000_0902
     static let affectedInstance: Self = 0x0000_1000
+    static let requestedInstance: Self = 0x0000_1001
+    static let eventType: Self = 0x0000_1002
+    static let actionType: Self = 0x0000_1008
     static let remainingCount: Self = 0x0000_1020
     static let completedCount: Self = 0x0000_1021
     static let failedCount: Self = 0x0000_1022

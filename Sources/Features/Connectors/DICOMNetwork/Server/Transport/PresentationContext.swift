@@ -10,11 +10,25 @@ struct PresentationContext: Hashable, Sendable {
 
     /// The identifiers are the odd numbers of one byte.
     static let countMax = 128
+    /// What an instance can be converted to, the better one first.
+    static let fallbacks = [TransferSyntax.explicitLittleEndian, .implicitLittleEndian]
+
+    /// One for each stored syntax and each fallback, so that the peer does not choose among them.
+    static func proposals(_ kinds: [(sopClass: String, syntax: String)]) -> [Self] {
+        let pairs = fallbacks.flatMap { syntax in kinds.map { [$0.sopClass, syntax.uid] } } + kinds.map { [$0, $1] }
+        var seen = Set<[String]>()
+        return pairs.filter { seen.insert($0).inserted }.prefix(countMax).enumerated().map { place, pair in
+            Self(id: UInt8(2 * place + 1), sopClass: pair[0], syntax: TransferSyntax(pair[1]), isOutbound: true)
+        }
+    }
+
+    /// Those for services that send no instances.
+    static func proposals(classes: String...) -> [Self] { proposals(classes.map { ($0, fallbacks[0].uid) }) }
 }
 
 /// What a SOP class is for (PS3.4).
 enum ServiceClass {
-    case verification, storage, find, move, get, worklist
+    case verification, storage, find, move, get, worklist, performedStep, commitment
 
     private static let standard = "1.2.840.10008."
 
@@ -32,19 +46,23 @@ enum ServiceClass {
         case "5.1.4.1.2.1.2", "5.1.4.1.2.2.2": self = .move
         case "5.1.4.1.2.1.3", "5.1.4.1.2.2.3": self = .get
         case "5.1.4.31": self = .worklist
+        case "3.1.2.3.3": self = .performedStep
+        case "1.20.1": self = .commitment
         default: return nil
         }
     }
 
-    /// The request that it takes, and what a peer must be allowed for that.
-    var request: (kind: Message.Kind, service: DICOMSettings.Service?) {
+    /// The requests that it takes, and what a peer must be allowed for them.
+    var request: (kinds: [Message.Kind?], service: DICOMSettings.Service?) {
         switch self {
-        case .verification: (.echo, nil)
-        case .storage: (.store, .store)
-        case .find: (.find, .query)
-        case .move: (.move, .retrieve)
-        case .get: (.get, .retrieve)
-        case .worklist: (.find, .worklist)
+        case .verification: ([.echo], nil)
+        case .storage: ([.store], .store)
+        case .commitment: ([.action], .store)
+        case .find: ([.find], .query)
+        case .move: ([.move], .retrieve)
+        case .get: ([.get], .retrieve)
+        case .worklist: ([.find], .worklist)
+        case .performedStep: ([.create, .set], .worklist)
         }
     }
 

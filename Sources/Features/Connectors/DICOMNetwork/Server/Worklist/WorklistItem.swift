@@ -9,21 +9,23 @@ struct WorklistItem {
     /// Its name in the catalogue of orders.
     let listedName: String?
 
-    private static let modalitySystem = "http://dicom.nema.org/resources/ontology/DCM"
+    static let modalitySystem = "http://dicom.nema.org/resources/ontology/DCM"
     private static let detailPrefix = "urn:cairn:dicom:"
     private static let schemes = [
         "http://loinc.org": "LN", "http://snomed.info/sct": "SCT",
         "http://www.ama-assn.org/go/cpt": "C4", modalitySystem: "DCM",
     ]
-    /// By a word in the name of an examination.
-    private static let modalities = [
-        "ct": ["CT"], "mr": ["MR"], "mri": ["MR"], "us": ["US"], "ultrasound": ["US"],
-        "x-ray": ["DX", "CR"], "xr": ["DX", "CR"], "pet": ["PT"], "spect": ["NM"],
-        "mammography": ["MG"], "mammogram": ["MG"],
-    ]
 
     private var json: JSONView { order.json }
-    private var title: String? { json["code"]?.concept ?? listedName }
+    var title: String? { json["code"]?.concept ?? listedName }
+
+    /// Whether each step has a modality or a station.
+    var isRoutable: Bool { steps(nowMs: 0).allSatisfy { $1[.modality] ?? $1[.stationTitle] != nil } }
+
+    /// Tells a step from all others, in the Procedure that performs it.
+    func key(_ procedure: TextDataSet, _ step: TextDataSet) -> String {
+        "\(order.row.record)/\(procedure[.procedureID] ?? "")/\(step[.stepID] ?? "")"
+    }
 
     /// A requested procedure without its patient, for each step. A step's modality has all the
     /// values that would do, and none if it is unknown.
@@ -49,15 +51,15 @@ struct WorklistItem {
             let accession = number(accessions)
             procedure.set(.accessionNumber, .sh, accession)
             procedure.set(.study, .ui, number(studies))
-            procedure.set(0x0040_1001, .sh, own[3] ?? details[3].first ?? accession)
-            step.attributes[.modality] = .init(.cs, own[0].map { [$0] } ?? namedModalities)
+            procedure.set(.procedureID, .sh, own[3] ?? details[3].first ?? accession)
+            step.attributes[.modality] = .init(.cs, own[0].map { [$0] } ?? (details[0].count == 1 ? details[0] : namedModalities))
             step.set(.stationTitle, .ae, own[1])
             step.set(.startDate, .da, String(start.prefix(8)))
             step.set(.startTime, .tm, String(start.dropFirst(8)))
             step.set(0x0040_0006, .pn, nil)
             step.set(0x0040_0007, .lo, title ?? "Unnamed order")
-            step.set(0x0040_0009, .sh, own[2] ?? (count == 1 ? accession : "\(place + 1)"))
-            step.set(0x0040_0020, .cs, "SCHEDULED")
+            step.set(.stepID, .sh, own[2] ?? (count == 1 ? accession : "\(place + 1)"))
+            step.set(.stepStatus, .cs, "SCHEDULED")
             return (procedure, step)
         }
     }
@@ -66,7 +68,7 @@ struct WorklistItem {
         let priorities = ["stat": "STAT", "asap": "HIGH", "urgent": "HIGH", "routine": "ROUTINE"]
         let requester = json.reference("requester")?.display?.replacing(/[\^=]/, with: " ")
         var set = TextDataSet()
-        set.set(0x0008_0090, .pn, requester)
+        set.set(.referrer, .pn, requester)
         set.set(0x0032_1032, .pn, requester)
         set.set(0x0032_1060, .lo, title ?? "Unnamed order")
         set.attributes[0x0032_1064] = .init(.sq, items: Array(codes.prefix(1)))
@@ -88,9 +90,10 @@ struct WorklistItem {
         }
     }
 
-    private var namedModalities: [String] {
-        (listedName ?? title ?? "").lowercased().matches(of: /x-ray|\w+/)
-            .flatMap { Self.modalities[String($0.0)] ?? [] }
+    var namedModalities: [String] {
+        let section = json.extensions("urn:cairn:service-section").first?["valueString"]?.string
+        let names = [listedName, title] + json.codings("code").map(\.display) + [section]
+        return names.lazy.compactMap { $0.map(ModalityNames.modalities) }.first { !$0.isEmpty } ?? []
     }
 
     /// `YYYYMMDDHHMMSS` on the scanner's clock: as the order writes it, but UTC in the node's time
@@ -119,5 +122,9 @@ extension DICOMTag {
     static let stationTitle: Self = 0x0040_0001
     static let startDate: Self = 0x0040_0002
     static let startTime: Self = 0x0040_0003
+    static let referrer: Self = 0x0008_0090
+    static let stepID: Self = 0x0040_0009
+    static let stepStatus: Self = 0x0040_0020
+    static let procedureID: Self = 0x0040_1001
     static let steps: Self = 0x0040_0100
 }

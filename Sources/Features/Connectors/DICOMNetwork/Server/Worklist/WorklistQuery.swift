@@ -5,81 +5,73 @@ import Orders
 
 /// The keys of a modality worklist query (PS3.4 annex K).
 struct WorklistQuery: Sendable {
-    private let ofProcedure: [AttributeMatch]
-    private var ofStep: [AttributeMatch]
-    /// A range of dates with a range of times is one period (PS3.4 table K.6-1).
-    private var period: AttributeMatch?
+    private let ofItem, ofStep: [AttributeMatch]
+    private let wanted: Set<DICOMTag>
+    private let ignoresKeys: Bool
     private let station: String
 
+    /// The station's name and location. Orders leave them open, so any would do.
+    private static let open: Set<DICOMTag> = [0x0040_0010, 0x0040_0011]
+    private static let stepKeys: Set<DICOMTag> = [
+        .modality, .stationTitle, .startDate, .startTime, 0x0040_0006, 0x0040_0007, .stepID, .stepStatus,
+    ]
+    private static let itemKeys = PatientFacts.tags.union([
+        .patientName, .patientID, .issuerOfPatientID, .birthDate, .sex, .accessionNumber, .study, .procedureID,
+        0x0032_1032, 0x0032_1060, 0x0032_1064, 0x0040_1002, 0x0040_1003, 0x0040_2016, 0x0040_2017,
+    ])
+
     /// - Parameter station: the AE title that asks.
+    /// - Throws: `Refusal` for a key that it cannot match. Ignoring that would list other patients.
     init(_ keys: TextDataSet, station: String) throws {
-        func matches(_ keys: TextDataSet) throws -> [AttributeMatch] {
-            try keys.attributes.filter { !$1.isUniversal && $0 != .steps }
-                .map { try AttributeMatch($0, $1.type, $1.text, isFuzzy: false) }
+        let all = try AttributeMatch.all(in: keys, joinsTimes: true).flatMap { $0.tag == .steps ? $0.inner : [$0] }
+        (ofItem, ofStep) = (all.filter { Self.itemKeys.contains($0.tag) }, all.filter { Self.stepKeys.contains($0.tag) })
+        let others = Set(all.map(\.tag)).subtracting(Self.itemKeys).subtracting(Self.stepKeys)
+        if let tag = others.subtracting(Self.open).filter({ !$0.isPrivate }).min() {
+            throw Refusal(.unableToProcess, "The worklist cannot match on \(tag.text); leave it empty")
         }
-        let step = keys.attributes[.steps]?.items.first ?? TextDataSet()
-        (ofProcedure, ofStep, self.station) = (try matches(keys), try matches(step), station)
-        let ends = [step[.startDate], step[.startTime]].map {
-            $0?.split(separator: "-", omittingEmptySubsequences: false) ?? []
-        }
-        if ends.allSatisfy({ $0.count == 2 }) {
-            let range = zip(ends[0], ends[1]).map { $0.isEmpty ? "" : "\($0)\($1.prefix(6))" }
-            period = try AttributeMatch(
-                .startDate, .dt, range.joined(separator: "-"), isFuzzy: false)
-            ofStep.removeAll { $0.tag == .startTime }
-        }
+        (wanted, ignoresKeys, self.station) = (Set(keys.attributes.keys), !others.isEmpty, station)
     }
 
-    /// Only orders and patients that the reader may see are looked at, and those that match are
-    /// audited.
+    /// Only records that the reader may see are looked at, and those of a match are audited.
     func matches(_ reader: RecordReader) async throws -> ImageArchive.Matches {
         var matches = ImageArchive.Matches()
         let nowMs = Int64(clamping: reader.records.clock())
+        let early = ofItem.filter { !PatientFacts.tags.contains($0.tag) }
         let isWhole = try await reader.orders.forEachImagingOrder { found, stored, name in
-            let order = try ImagingOrder(stored)
-            for (procedure, step) in WorklistItem(order: order, listedName: name).steps(
-                nowMs: nowMs)
-            {
-                let step = assigned(step)
-                let start = [step[.startDate], step[.startTime]].compactMap { $0 }.joined()
-                guard Self.test(step, ofStep), period?.matches([start]) ?? true,
-                    Self.test(procedure, ofProcedure),
-                    let patient = try await ImagingOrderMatcher(reader).patient(of: order)
+            let listed = WorklistItem(order: try ImagingOrder(stored), listedName: name)
+            for (var item, scheduled) in listed.steps(nowMs: nowMs) {
+                guard let status = try PerformedStep.status(of: listed.key(item, scheduled), reader) else { continue }
+                var step = assigned(scheduled)
+                step.set(.stepStatus, .cs, status)
+                guard ofStep.match(step), early.filter({ item.attributes[$0.tag] != nil }).match(item),
+                    let patient = try await ImagingOrderMatcher(reader).patient(of: listed.order)
                 else { continue }
-                var item = patient.attributes
-                guard Self.test(item, ofProcedure), try reader.note(.opening, found),
-                    try reader.note(.opening, patient.found)
-                else { continue }
-                item.attributes.merge(procedure.attributes) { own, _ in own }
-                item.attributes[.steps] = .init(.sq, items: [step])
+                item.attributes.merge(patient.attributes.attributes) { $1 }
+                guard early.match(item) else { continue }
+                var facts = try PatientFacts(listed.order.json, found, patient.found, reader)
+                try await facts.add(wanted, to: &item)
+                guard ofItem.match(item), try facts.sources.allSatisfy({ try reader.note(.opening, $0) }) else { continue }
+                item[items: .steps] = [step]
                 matches.found.append(item)
-                matches.ignoresKeys = [(item, ofProcedure), (step, ofStep)].contains { set, keys in
-                    keys.contains { $0.type == .sq || set.attributes[$0.tag] == nil }
-                }
             }
         }
+        matches.ignoresKeys = ignoresKeys
         matches.gap = isWhole ? nil : "Orders are missing: too many are open, or one is unreadable"
         return matches
     }
 
-    /// Gives a step the modality and the station that are asked for, where the order leaves them
-    /// open. Scanners refuse an item without them.
-    private func assigned(_ step: TextDataSet) -> TextDataSet {
-        var step = step
+    /// Scanners refuse a step without a station or a modality. Any station may take a step that
+    /// names none, but only the named station one that has no modality.
+    private func assigned(_ scheduled: TextDataSet) -> TextDataSet {
+        var step = scheduled
         for (tag, type, fallback) in [
             (DICOMTag.modality, ValueRepresentation.cs, "OT"), (.stationTitle, .ae, station),
         ] {
             let (own, key) = (step.attributes[tag]?.values ?? [], ofStep.first { $0.tag == tag })
-            let asked = key?.isExact == true ? key?.alternatives.first : nil
-            step.set(
-                tag, type,
-                own.first { key?.matches([$0]) == true } ?? own.first ?? asked ?? fallback)
+            let isOpen = tag == .stationTitle ? scheduled[.modality] != nil : scheduled[.stationTitle] == station
+            let asked = isOpen && key?.isExact == true ? key?.alternatives.first : nil
+            step.set(tag, type, own.first { key?.matches([$0]) == true } ?? own.first ?? asked ?? fallback)
         }
         return step
-    }
-
-    /// Tests the keys that a data set has.
-    private static func test(_ set: TextDataSet, _ keys: [AttributeMatch]) -> Bool {
-        keys.allSatisfy { key in set.attributes[key.tag].map { key.matches($0.values) } ?? true }
     }
 }

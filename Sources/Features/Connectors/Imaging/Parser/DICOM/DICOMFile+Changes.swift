@@ -5,13 +5,17 @@ package struct RejectionNote: Sendable {
     /// SOPInstanceUIDs by StudyInstanceUID.
     package private(set) var instances: [String: Set<String>] = [:]
 
-    private static let sopClass = "1.2.840.10008.5.1.4.1.1.88.59"
+    /// Key Object Selection Document Storage.
+    package static let sopClass = "1.2.840.10008.5.1.4.1.1.88.59"
     /// By the document's title (PS3.16 CID 7010).
     private static let reasons = [
         "113001": "for quality reasons", "113037": "for patient safety reasons",
         "113038": "because of an incorrect modality worklist entry",
         "113039": "because their retention period has expired",
     ]
+
+    /// The code of the title whose `reason` a text gives.
+    package static func code(in text: String) -> String? { reasons.first { text.contains($1) }?.key }
 
     /// `nil` for any other instance.
     package init?(_ file: DICOMFile) {

@@ -1,7 +1,8 @@
 /// Where the frames of an image are (PS3.5 sections 8.1 and A.4).
 extension DICOMFile {
     private var pixels: DICOMElement? {
-        DICOMTag.allPixelData.lazy.compactMap { dataSet[$0] }.first { _ in true }
+        if let omitted, DICOMTag.allPixelData.contains(omitted.tag) { return omitted }
+        return DICOMTag.allPixelData.lazy.compactMap { dataSet[$0] }.first { _ in true }
     }
 
     /// The number of frames; 0 without pixel data.
@@ -71,16 +72,17 @@ extension DICOMFile {
         guard let table = items.first, let first = fragments.first else { return nil }
         if count == 1 { return [fragments] }
         if count == fragments.count { return fragments.map { [$0] } }
+        let offsets = excerpts[table.lowerBound] ?? Array(bytes[table])
         let starts = Set(
             (0..<table.count / 4).map {
-                Int(bytes.word(at: table.lowerBound + 4 * $0, size: 4, isBigEndian: false))
+                Int(offsets.word(at: 4 * $0, size: 4, isBigEndian: false))
             })
         var frames: [[Range<Int>]] = []
         for fragment in fragments {
             // Without an offset table, a frame begins with the start marker of JPEG or JPEG 2000.
             let begins =
                 starts.isEmpty
-                ? [[0xff, 0xd8, 0xff], [0xff, 0x4f, 0xff]].contains(bytes[fragment].prefix(3))
+                ? [[0xff, 0xd8, 0xff], [0xff, 0x4f, 0xff]].contains(excerpts[fragment.lowerBound] ?? Array(bytes[fragment].prefix(3)))
                 : starts.contains(fragment.lowerBound - first.lowerBound)
             if begins || frames.isEmpty { frames.append([]) }
             frames[frames.count - 1].append(fragment)

@@ -41,7 +41,8 @@ extension DICOMFile {
     package func renamed(to patient: [DICOMTag: String]) -> [UInt8] {
         let tags: [DICOMTag] = [.patientName, .patientID, .issuerOfPatientID, .birthDate, .sex]
         // The issuer's qualifiers describe the former id.
-        return written(from: bytes, for: patient) { tags.contains($0) || $0 == 0x0010_0024 }
+        let keepsID = [.patientID, .issuerOfPatientID].allSatisfy { text($0) == patient[$0] }
+        return written(from: bytes, for: patient) { tags.contains($0) || $0 == .issuerQualifiers && !keepsID }
             ?? bytes
     }
 

@@ -5,8 +5,12 @@ package struct DICOMFile: Sendable {
     package let syntax: TransferSyntax
     package let dataSet: DataSet
     let environment: any DICOMEnvironment
+    /// Of a `DICOMOutline`: the value that `bytes` lack, with its places in the whole file.
+    var omitted: DICOMElement?
+    /// Its offset table and the first bytes of each fragment, by those places.
+    var excerpts: [Int: [UInt8]] = [:]
 
-    private static let prefixEnd = 132
+    static let prefixEnd = 132
 
     /// Whether bytes begin with the preamble and the prefix `DICM`.
     package static func hasPrefix(_ head: [UInt8]) -> Bool {

@@ -27,6 +27,9 @@ package struct DICOMTag: Hashable, Comparable, Sendable, ExpressibleByIntegerLit
     /// Such as `(0020,000D)`.
     package var text: String { "(\(hex.prefix(4)),\(hex.suffix(4)))" }
 
+    /// Whether a vendor defines it.
+    package var isPrivate: Bool { group & 1 == 1 }
+
     var group: UInt32 { value >> 16 }
     var element: UInt32 { value & 0xffff }
 
@@ -43,6 +46,9 @@ package struct DICOMTag: Hashable, Comparable, Sendable, ExpressibleByIntegerLit
     package static let timezoneOffset: Self = 0x0008_0201
     package static let studyDescription: Self = 0x0008_1030
     package static let seriesDescription: Self = 0x0008_103e
+    package static let referencedClass: Self = 0x0008_1150
+    package static let referencedInstance: Self = 0x0008_1155
+    package static let referencedInstances: Self = 0x0008_1199
     package static let retrieveURL: Self = 0x0008_1190
     package static let patientName: Self = 0x0010_0010
     package static let patientID: Self = 0x0010_0020

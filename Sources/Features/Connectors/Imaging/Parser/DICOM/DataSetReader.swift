@@ -37,6 +37,11 @@ struct DataSetReader {
     private let bytes: [UInt8]
     private let environment: any DICOMEnvironment
     private(set) var position: Int
+    /// Whether the bytes are only the start of a file, so that reading ends at `bulk`.
+    var isPartial = false
+    /// The pixel data, or else the top-level binary value that runs past the end. Its fragments
+    /// are not read.
+    private(set) var bulk: DICOMElement?
     private var count = 0
     private var hasSignedPixels = false
 
@@ -85,6 +90,7 @@ struct DataSetReader {
             }
             elements.append(try element(tag, encoding, end: end, depth: depth))
             elements[elements.count - 1].extent = start..<position
+            if bulk != nil { break }
         }
         return DataSet(elements)
     }
@@ -104,9 +110,13 @@ struct DataSetReader {
         }
         var element = DICOMElement(
             tag: tag, type: type, isBigEndian: encoding.isBigEndian, range: position..<position)
-        if length == Self.undefinedLength, tag == .pixelData {
+        let isDelimited = length == Self.undefinedLength
+        if isPartial, depth == 0, tag == .pixelData || type.isBinary && !isDelimited && length > end - position {
+            if isDelimited { element.fragments = [] } else { element.range = position..<position + length }
+            bulk = element
+        } else if isDelimited, tag == .pixelData {
             (element.type, element.fragments) = (.ob, try fragments(encoding, end: end))
-        } else if length == Self.undefinedLength {
+        } else if isDelimited {
             guard type == .sq || type == .un else {
                 throw problem("element \(tag.text) has an undefined length but is no sequence")
             }

@@ -77,6 +77,17 @@ package struct TextDataSet: Sendable {
     /// The first value of an attribute.
     package subscript(tag: DICOMTag) -> String? { attributes[tag]?.values.first }
 
+    /// The items of a sequence. Setting none leaves it out.
+    package subscript(items tag: DICOMTag) -> [TextDataSet] {
+        get { attributes[tag]?.items ?? [] }
+        set { attributes[tag] = newValue.isEmpty ? nil : Attribute(.sq, items: newValue) }
+    }
+
+    /// With one value for each attribute, as `set` takes them.
+    package init(_ values: [(DICOMTag, ValueRepresentation, String?)]) {
+        for (tag, type, text) in values { set(tag, type, text) }
+    }
+
     /// Sets one value, as one line that is cut to the length that its type allows.
     package mutating func set(_ tag: DICOMTag, _ type: ValueRepresentation, _ text: String?) {
         let line = text?.unicodeScalars.prefix([.ae, .cs, .sh].contains(type) ? 16 : 64)
@@ -137,15 +148,11 @@ package struct TextDataSet: Sendable {
 }
 
 extension DICOMFile {
-    /// A file without its preamble and meta information, as C-STORE sends it.
-    package static func dataSet(of file: [UInt8], _ environment: any DICOMEnvironment) throws
-        -> [UInt8]
-    {
-        guard hasPrefix(file) else { throw DICOMError("the prefix DICM is missing") }
-        var reader = DataSetReader(file, from: 132, environment)
+    /// Where a file's preamble and meta information end, which C-STORE does not send.
+    package static func dataSetStart(in head: [UInt8], _ environment: any DICOMEnvironment) throws -> Int {
+        guard hasPrefix(head) else { throw DICOMError("the prefix DICM is missing") }
+        var reader = DataSetReader(head, from: prefixEnd, environment)
         _ = try reader.meta()
-        // A deflated data set may have an odd length, which a fragment must not have.
-        return Array(file[reader.position...])
-            + repeatElement(0, count: (file.count - reader.position) % 2)
+        return reader.position
     }
 }

@@ -42,7 +42,10 @@ package struct MultipartReader: Sendable {
         buffer += piece
         var (parts, start) = ([Part](), 0)
         while place != .epilogue, let found = nextDelimiter() {
-            if place == .parts { parts.append(try Self.part(buffer[start..<found])) }
+            if place == .parts {
+let (headers, content) = try Self.part(buffer[start..<found])
+parts.append(Part(headers: headers, bytes: Array(content)))
+}
             start = found + delimiter.count
             (place, searched) = (buffer[start] == UInt8(ascii: "-") ? .epilogue : .parts, start)
         }
@@ -52,6 +55,15 @@ package struct MultipartReader: Sendable {
             throw DICOMError("a part exceeds \(DICOMLimits.instanceBytesMax >> 20) MiB")
         }
         return parts
+    }
+
+    /// Takes what has arrived of an incomplete part's content. `read` then gives only the rest.
+    package mutating func drain() throws -> [UInt8] {
+        guard place == .parts, searched > DICOMLimits.partHeaderBytesMax else { return [] }
+        let content = try Self.part(buffer[..<searched]).content
+        buffer.removeSubrange(content.indices)
+        searched -= content.count
+        return Array(content)
     }
 
     /// Checks that the body was complete.
@@ -79,7 +91,7 @@ package struct MultipartReader: Sendable {
     }
 
     /// - Parameter bytes: from the end of one boundary to the LF before the next.
-    private static func part(_ bytes: ArraySlice<UInt8>) throws -> Part {
+    private static func part(_ bytes: ArraySlice<UInt8>) throws -> (headers: [String: String], content: ArraySlice<UInt8>) {
         var (start, name, headers) = (bytes.startIndex, "", [String: String]())
         let head = bytes.prefix(DICOMLimits.partHeaderBytesMax)
         while let end = head[start...].firstIndex(of: 0x0a) {
@@ -88,7 +100,7 @@ package struct MultipartReader: Sendable {
             if line.isEmpty, start > bytes.startIndex {
                 let content = bytes[(end + 1)...]
                 let lineBreak = hasCR && content.last == 0x0d ? 1 : 0
-                return Part(headers: headers, bytes: Array(content.dropLast(lineBreak)))
+                return (headers, content.dropLast(lineBreak))
             }
             if line.first == 0x20 || line.first == 0x09 {
                 headers[name]? += String(decoding: line.trimmed, as: UTF8.self)
@@ -99,7 +111,7 @@ package struct MultipartReader: Sendable {
             start = end + 1
         }
         // It has no content, so whoever reads it refuses this part alone.
-        guard bytes.count > head.count else { return Part(headers: headers, bytes: []) }
+        guard bytes.count > head.count else { return (headers, []) }
         throw DICOMError("a part's header exceeds \(DICOMLimits.partHeaderBytesMax) bytes")
     }
 }

@@ -10,7 +10,7 @@ struct AttributeQuery {
         init(of tag: DICOMTag) {
             let isStudy =
                 Attributes.ofStudy.contains(tag)
-                || [.modalitiesInStudy, .studySeries, .studyInstances].contains(tag)
+                || [.modalitiesInStudy, .studySeries, .studyInstances, .availability, .classesInStudy].contains(tag)
             let isSeries = Attributes.ofSeries.contains(tag) || tag == .seriesInstances
             self = isStudy ? .study : isSeries ? .series : .instance
         }
@@ -24,6 +24,8 @@ struct AttributeQuery {
     /// The names of parameters that are not supported.
     private(set) var ignored: [String] = []
     let isFuzzy: Bool
+    /// Whether one matching instance stands for its series.
+    var takesFirstInstance = false
 
     /// More than any viewer's search form has.
     private static let keysMax = 50
@@ -64,11 +66,24 @@ struct AttributeQuery {
             default: try match(name, value, level)
             }
         }
+        do { matches = try AttributeMatch.joining(matches, always: true) } catch let error as DICOMError {
+            throw NodeError(.badRequest, error.description)
+        }
+    }
+
+    /// The keys of a C-FIND request.
+    init(_ keys: [AttributeMatch], including tags: Set<DICOMTag>, level: Level) throws {
+        guard keys.count <= Self.keysMax else { throw DICOMError("a query may have at most \(Self.keysMax) keys") }
+        try self.init([], level: level, within: [])
+        (matches, included) = (keys, tags)
     }
 
     /// Whether attributes match all keys of one level.
     func matches(_ attributes: Attributes, at level: Level) -> Bool {
-        matches.allSatisfy { Level(of: $0.tag) != level || $0.matches(attributes.values($0.tag)) }
+        matches.allSatisfy { key in
+            Level(of: key.tag) != level
+                || key.matches(in: TextDataSet(json: attributes.keeping([key.tag, key.date ?? key.tag]).byTag))
+        }
     }
 
     private mutating func match(_ name: String, _ value: String, _ level: Level) throws {
@@ -111,6 +126,8 @@ struct AttributeQuery {
 }
 
 extension DICOMTag {
+    static let availability: Self = 0x0008_0056
+    static let classesInStudy: Self = 0x0008_0062
     static let studySeries: Self = 0x0020_1206
     static let studyInstances: Self = 0x0020_1208
     static let seriesInstances: Self = 0x0020_1209

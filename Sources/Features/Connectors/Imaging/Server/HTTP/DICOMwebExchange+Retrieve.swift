@@ -40,41 +40,55 @@ extension DICOMwebExchange {
                 }
             }
             choice?.survivor = survivor
-            guard let choice else {
+            guard var choice else {
                 throw Self.notAcceptable(#"multipart/related; type="\#(type)"; transfer-syntax=*"#)
             }
-            parts.append((choice, try await reader.studies.stored(choice.file)))
+            let stored = try await reader.studies.stored(choice.file)
+            if stored.isStreamed, choice.isConverted {
+                guard choice.isDefault else { throw LargeFile.onlyAsStored }
+                choice.isConverted = false
+            }
+            parts.append((choice, stored))
         }
-        if let (choice, stored) = parts.first, parts.count == 1,
+        if let (choice, stored) = parts.first, parts.count == 1, !stored.isStreamed,
             choice.isRewritten || !choice.isMultipart
         {
             // While nothing has been sent, a failed conversion can still be the status.
             let (bytes, sent) = try await content(choice, stored)
             return respond([bytes], type, sent)
         }
-        let largest = parts.filter(\.choice.isRewritten).map(\.stored.sizeBytes).max() ?? 0
-        try await call.accessContext.lease?.reserve(2 * largest)
-        let multipart = Self.multipart()
-        let body = ResponseBody { [parts] writer in
+        return try await stream(parts)
+    }
+
+    private func stream(_ parts: [(choice: Choice, stored: StoredFile)]) async throws -> Response {
+        let sizes = parts.filter(\.choice.isRewritten).map { LargeFile($0.stored, reader.records).workingBytes }
+        try await call.accessContext.lease?.reserve(2 * (sizes.max() ?? 0))
+        let (type, first) = (InstanceFile.mediaType, parts[0].choice)
+        let multipart = first.isMultipart ? Self.multipart() : nil
+        let body = ResponseBody { writer in
+            func write(_ bytes: [UInt8]?) async throws {
+                if let bytes { try await writer.write(ByteBuffer(bytes: bytes)) }
+            }
             for (choice, stored) in parts {
-                let converted = choice.isRewritten ? try await content(choice, stored) : nil
+                let converted = choice.isRewritten && !stored.isStreamed ? try await content(choice, stored) : nil
                 let syntax = (converted?.sent ?? choice).syntax
-                let head = multipart.head("\(type); transfer-syntax=\(syntax.uid)")
-                try await writer.write(ByteBuffer(bytes: head))
+                try await write(multipart?.head("\(type); transfer-syntax=\(syntax.uid)"))
                 if let converted {
-                    try await writer.write(ByteBuffer(bytes: converted.bytes))
+                    try await write(converted.bytes)
+                } else if choice.isRewritten {
+                    try await LargeFile(stored, reader.records).naming(choice.survivor).forEachPiece(write)
                 } else {
                     for try await piece in try reader.stream(stored, range: 0..<stored.sizeBytes) {
-                        try await writer.write(ByteBuffer(bytes: piece))
+                        try await write(piece)
                     }
                 }
-                try await writer.write(ByteBuffer(bytes: multipart.tail))
+                try await write(multipart?.tail)
             }
-            try await writer.write(ByteBuffer(bytes: multipart.end))
+            try await write(multipart?.end)
             try await writer.finish(nil)
         }
         return Response.file(
-            mediaType: multipart.contentType(parts: type), status: .ok, headers: [:],
+            mediaType: multipart?.contentType(parts: type) ?? first.file.contentType, status: .ok, headers: [:],
             body: handlers.transfer(body, call))
     }
 
@@ -258,8 +272,9 @@ extension DICOMwebExchange {
             .frames(of: choice.file, sizeBytes: stored.sizeBytes)
         if let numbers, !isDecoded, numbers.allSatisfy({ $0 <= ranges.count }) {
             let pieces = numbers.map { ranges[$0 - 1] }
-            try await call.accessContext.lease?.reserve(
-                2 * pieces.joined().reduce(0) { $0 + $1.count })
+            let size = pieces.joined().reduce(0) { $0 + $1.count }
+            guard size <= DICOMLimits.instanceBytesMax else { throw LargeFile.onlyAsStored }
+            try await call.accessContext.lease?.reserve(2 * size)
             var frames: [[UInt8]] = []
             for frame in pieces {
                 var bytes: [UInt8] = []

@@ -5,6 +5,8 @@ import ImagingParser
 extension DICOMwebExchange {
     /// Parts of one request. The response has an item for each.
     private static let partsMax = 20_000
+    /// A longer part leaves the multipart reader in pieces.
+    private static let drainedBytes = 4 << 20
 
     func store() async throws -> Response {
         let responseType = try jsonType()
@@ -19,14 +21,14 @@ extension DICOMwebExchange {
             }
             (pending, pendingBytes) = ([], 0)
         }
-        try await forEachPart(held: { pendingBytes }) { bytes in
+        try await forEachPart(held: { pendingBytes }) { file in
             count += 1
             guard count <= Self.partsMax else {
                 throw NodeError(.tooLarge, "a request may have at most \(Self.partsMax) parts")
             }
-            guard let instance = try report.read(bytes, part: count) else { return }
+            guard let instance = try await report.read(file, part: count) else { return }
             pending.append(instance)
-            pendingBytes += instance.sizeBytes
+            pendingBytes += instance.large?.workingBytes ?? instance.sizeBytes
             // A signature covers the whole body, so nothing of it counts before its end.
             if !call.body.isSigned, pendingBytes >= InstanceStore.batchBytesMax * 9 / 10 {
                 try await flush()
@@ -38,7 +40,7 @@ extension DICOMwebExchange {
     }
 
     /// - Parameter held: how many bytes of earlier parts are still in memory.
-    private func forEachPart(held: () -> Int, _ take: ([UInt8]) async throws -> Void) async throws {
+    private func forEachPart(held: () -> Int, _ take: (LargeFile) async throws -> Void) async throws {
         let usual = InstanceStore.batchBytesMax
         func reserve(_ bytes: Int) async throws {
             guard bytes <= DICOMLimits.instanceBytesMax + usual else {
@@ -50,14 +52,23 @@ extension DICOMwebExchange {
         }
         do {
             var multipart = try multipartReader()
-            var whole: [UInt8] = []
+            var buffer = InstanceBuffer(node)
+            func finishPart() async throws {
+                let file = try buffer.finish()
+                try await reserve(held() + file.workingBytes)
+                try await take(file)
+            }
             try await reserve(min(call.body.announcedBytes ?? usual, usual))
             try await handlers.receive(call) { piece in
-                if multipart == nil { whole += piece }
-                for part in try multipart?.read(piece) ?? [] { try await take(part.bytes) }
-                try await reserve(held() + (multipart?.heldBytes ?? whole.count))
+                if multipart == nil { try buffer.append(piece) }
+                for part in try multipart?.read(piece) ?? [] {
+                    try buffer.append(part.bytes)
+                    try await finishPart()
+                }
+                if multipart?.heldBytes ?? 0 > Self.drainedBytes { try buffer.append(multipart?.drain() ?? []) }
+                try await reserve(held() + buffer.heldBytes + (multipart?.heldBytes ?? 0))
             }
-            if let multipart { try multipart.finish() } else { try await take(whole) }
+            if let multipart { try multipart.finish() } else { try await finishPart() }
         } catch let error as DICOMError {
             throw NodeError(.badRequest, error.description, hint: "send the request again")
         }
@@ -101,9 +112,9 @@ private struct StoreReport {
     init(exchange: DICOMwebExchange) { self.exchange = exchange }
 
     /// The instance in a part; `nil` if it is refused.
-    mutating func read(_ bytes: [UInt8], part: Int) throws -> IncomingInstance? {
+    mutating func read(_ content: LargeFile, part: Int) async throws -> IncomingInstance? {
         do {
-            let instance = try IncomingInstance(bytes)
+            let instance = try await IncomingInstance(reading: content)
             guard exchange.call.arguments.allSatisfy({ $0 == instance.study }) else {
                 add(
                     .failed(NodeError(.conflict, "it belongs to another study than the URL's")),
@@ -112,7 +123,7 @@ private struct StoreReport {
             }
             return instance
         } catch let error as NodeError where error.code == .unprocessable {
-            let file = try? DICOMFile(bytes, SystemLibraries())
+            let file = try? DICOMFile(await content.whole(), SystemLibraries())
             var item = Self.item(file?.text(.sopClass), file?.text(.sopInstance))
             item.set(0x0008_1197, .us, [Reason.cannotUnderstand.rawValue])
             item.set(0x0040_a160, .ut, ["part \(part): \(error.message)"])

@@ -65,6 +65,7 @@ struct DICOMwebExchange: RouteHandler {
 
     /// A whole file, once there is memory for it and for what is made of it.
     func bytes(_ file: StoredFile) async throws -> [UInt8] {
+        guard !file.isStreamed else { throw LargeFile.onlyAsStored }
         try await call.accessContext.lease?.reserve(2 * file.sizeBytes)
         return try await reader.head(of: file, bytes: file.sizeBytes)
     }

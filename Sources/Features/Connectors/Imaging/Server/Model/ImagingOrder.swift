@@ -5,7 +5,7 @@ package import ImagingParser
 /// the order again. Numbers that the order does not state follow from its record's identifier.
 package struct ImagingOrder: Sendable {
     package let json: JSONView
-    let row: VersionRow
+    package let row: VersionRow
 
     static let type = "ServiceRequest"
     /// UIDs that are one number of 128 bits (PS3.5 annex B.2).
@@ -87,22 +87,15 @@ package struct OrderedPatient: Sendable {
         return set
     }
 
-    private var name: String? {
-        let current = ["official", "usual", nil].flatMap { use in
-            json.names.filter { $0.json["use"]?.string == use }
-        }
-        guard let name = current.first ?? json.names.first else { return nil }
-        let parts = [name.family ?? name.text ?? ""] + name.given.prefix(2)
-        return parts.map { $0.replacing(/[\^=]/, with: " ") }.joined(separator: "^")
-    }
+    private var name: String? { json.currentName?.dicomName }
 
     /// Scanners often drop the issuer, and change letters that they cannot show.
     ///
     /// - Parameter isUnique: whether the order is certain. If not, more than the id must agree.
-    fileprivate func isNamed(in instance: IncomingInstance, isUnique: Bool) -> Bool {
-        let hasName = instance.attributes[.patientName]?.lowercased() == name?.lowercased()
-        let births = [attributes[.birthDate], instance.attributes[.birthDate]].compactMap { $0 }
-        return instance.attributes[.patientID].map(numbers.contains) == true
+    package func isNamed(in other: TextDataSet, isUnique: Bool) -> Bool {
+        let hasName = other[.patientName]?.lowercased().prefix { $0 != "=" }.split(separator: "^") == name?.lowercased().split(separator: "^")
+        let births = [attributes[.birthDate], other[.birthDate]].compactMap { $0 }
+        return other[.patientID].map(numbers.contains) == true
             && Set(births).count < 2 && (isUnique || hasName || births.count == 2)
     }
 }
@@ -141,7 +134,7 @@ package struct ImagingOrderMatcher: Sendable {
         var ids = Set<String>()
         for order in try await orders(named: instance) {
             guard let patient = try await patient(of: order), patient.found.data.share == nil,
-                patient.isNamed(in: instance, isUnique: order.isUniquelyNamed(in: instance))
+                patient.isNamed(in: TextDataSet(json: instance.attributes.byTag), isUnique: order.isUniquelyNamed(in: instance))
             else { continue }
             ids.insert(patient.found.row.fhirID)
         }

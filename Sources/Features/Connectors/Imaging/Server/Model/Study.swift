@@ -27,6 +27,9 @@ struct Study: Sendable {
         let file: InstanceFile
         /// An instance that is sent again with other bytes keeps each file. Oldest first.
         let files: [InstanceFile]
+        let json: JSONView
+
+        var sopClass: String { String((json["sopClass"]?["code"]?.string ?? "").trimmingPrefix("urn:oid:")) }
     }
 
     init(_ stored: StoredVersion) throws { self.init(stored.row, try stored.parsed()) }
@@ -43,7 +46,7 @@ struct Study: Sendable {
             let instances = ordered(series.json.items("instance")).compactMap { uid, json in
                 let files = json.extensions(InstanceFile.url).compactMap(InstanceFile.init)
                 return files.last.map {
-                    Instance(series: series.uid, uid: uid, file: $0, files: files)
+                    Instance(series: series.uid, uid: uid, file: $0, files: files, json: json)
                 }
             }
             return instances.isEmpty

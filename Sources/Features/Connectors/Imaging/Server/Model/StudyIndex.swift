@@ -18,8 +18,8 @@ enum StudyIndex {
 
     /// Studies that have DICOM attributes and may match.
     ///
-    /// - Parameter merged: the subjects whose studies may match under another Patient's details.
-    static func clauses(for matches: [AttributeMatch], isFuzzy: Bool, merged: [Identifier])
+    /// - Parameter renamed: the studies that may match under their patient's current details.
+    static func clauses(for matches: [AttributeMatch], isFuzzy: Bool, renamed: IndexClause?)
         -> [IndexClause]
     {
         let narrowing = matches.compactMap { match -> IndexClause? in
@@ -32,21 +32,24 @@ enum StudyIndex {
                     parameter: name, anyOf: match.alternatives.map { .anySystem(code: $0) })
             }
             guard tags.contains(match.tag), !(isFuzzy && match.type == .pn) else { return nil }
-            let starts = match.alternatives.map {
-                code(match.tag, literalStart(of: $0, match.type))
+            var starts = match.alternatives.map { literalStart(of: $0, match.type) }
+            guard !starts.isEmpty, !starts.contains("") else { return nil }
+            // Old files have punctuation in their dates.
+            if match.type == .da { starts += starts.flatMap { ["\($0.prefix(4)).", "\($0.prefix(4))-"] } }
+            let codes = starts.map { code(match.tag, $0) }
+            var any = [IndexClause.token(parameter: parameter, anyOf: codes.map { match.isExact ? .noSystem(code: $0) : .prefix($0) })]
+            if match.matchesEmpty {
+                any.append(.token(parameter: parameter, anyOf: [.prefix(code(match.tag, ""))], negated: true))
             }
-            let clause = IndexClause.token(
-                parameter: parameter,
-                anyOf: starts.map { match.isExact ? .noSystem(code: $0) : .prefix($0) })
-            let isWidened = !merged.isEmpty && Attributes.ofPatient.contains(match.tag)
-            return isWidened ? .any([clause, .subject(anyOf: merged)]) : clause
+            if let renamed, Attributes.ofPatient.contains(match.tag) { any.append(renamed) }
+            return .anyOf(any)
         }
         return narrowing + [.missing(parameter: parameter, false)]
     }
 
     static func literalStart(of pattern: String, _ type: ValueRepresentation) -> String {
-        guard type == .da else { return String(pattern.prefix { !"*?^".contains($0) }) }
-        let ends = pattern.split(separator: "-", omittingEmptySubsequences: false)
+        guard type == .da else { return String(pattern.prefix { !(type == .pn ? "*?^= " : "*?").contains($0) }) }
+        let ends = pattern.filter { $0 != "." }.split(separator: "-", omittingEmptySubsequences: false)
         return String(zip(ends[0], ends[ends.count - 1]).prefix { $0 == $1 }.map(\.0))
     }
 
@@ -133,7 +136,7 @@ struct StudyReader {
     /// Decides about an instance's file, and audits the read.
     func stored(_ file: InstanceFile) async throws -> StoredFile {
         let stored = try await reader.file(id: Attachments.file(at: file.content)?.id ?? "")
-        guard stored.sidecar.form.isFile, stored.sizeBytes <= DICOMLimits.instanceBytesMax else {
+        guard stored.sidecar.form.isFile else {
             throw NodeError(.notFound, "the ImagingStudy names a Binary that is no DICOM file")
         }
         return stored

@@ -50,7 +50,7 @@ struct StudySearch {
     {
         let merges = MergedPatients(reader: reader)
         var clauses = StudyIndex.clauses(
-            for: query.matches, isFuzzy: query.isFuzzy, merged: try merges.subjects(for: query))
+            for: query.matches, isFuzzy: query.isFuzzy, renamed: try merges.studies(for: query))
         for match in query.matches where match.tag == .sopInstance && match.isExact {
             clauses.insert(try reader.records.studies.clause(instances: match.alternatives), at: 0)
         }
@@ -63,7 +63,11 @@ struct StudySearch {
             for found in rows.found where !page.hasMore {
                 let study = try await reader.records.studies.study(found)
                 guard study.isServed else { continue }
-                let identities = try await merges.identities(attributes(of: study), of: found)
+                var own = attributes(of: study)
+                if query.included?.contains(.classesInStudy) == true {
+                    own.set(.classesInStudy, .ui, Set(study.instances.map(\.sopClass)).sorted())
+                }
+                let identities = try await merges.identities(own, of: found)
                 guard let attributes = identities.first(where: { query.matches($0, at: .study) }),
                     try await reader.studies.serves(study), seen.insert(study.uid).inserted
                 else { continue }
@@ -122,9 +126,12 @@ struct StudySearch {
             let instances = series.instances.filter { one in
                 byUID.allSatisfy { $0.matches([one.uid]) }
             }
+            var isDone = false
             try await forEachMetadata(instances, of: study) { instance, json in
+                guard !isDone else { return }
                 var own = Attributes(json: json)
                 guard !page.hasMore, query.matches(own, at: .instance) else { return }
+                isDone = query.takesFirstInstance
                 own = kept.map(own.keeping) ?? own
                 own.set(.retrieveURL, .ur, [url([study.uid, series.uid, instance.uid])])
                 own.set(0x0008_3002, .ui, Set(instance.files.map(\.syntax.uid)).sorted())
@@ -140,7 +147,7 @@ struct StudySearch {
         attributes.set(.modalitiesInStudy, .cs, Set(modalities).sorted())
         attributes.set(.studySeries, .is, [study.series.count])
         attributes.set(.studyInstances, .is, [study.instances.count])
-        attributes.set(0x0008_0056, .cs, ["ONLINE"])
+        attributes.set(.availability, .cs, ["ONLINE"])
         attributes.set(.retrieveURL, .ur, [url([study.uid])])
         return attributes
     }

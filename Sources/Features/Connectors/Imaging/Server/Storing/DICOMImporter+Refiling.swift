@@ -47,7 +47,11 @@ extension DICOMImporter: Refiler {
                 parts.append((json, JSONObject(["url": Self.withheldURL, "valueBoolean": true])))
                 continue
             }
-            let file = InstanceFile(instance, content: RandomUUID.urn(), metadata: metadata)
+            var content = RandomUUID.urn()
+            if let large = instance.large {
+                content = try await refiling.upload(large, mediaType: InstanceFile.mediaType, replacing: old.content)
+            }
+            let file = InstanceFile(instance, content: content, metadata: metadata)
             parts.append((json, file.asExtension))
             added.append((instance, file.content))
             sizeBytes += instance.sizeBytes
@@ -75,7 +79,7 @@ extension DICOMImporter: Refiler {
         }
         next.add("note", notes)
         let binary = JSONObject(["contentType": InstanceFile.mediaType])
-        var entries = added.map { JSONObject.creating("Binary", binary, fullURL: $0.url) }
+        var entries = added.filter { $0.instance.large == nil }.map { JSONObject.creating("Binary", binary, fullURL: $0.url) }
         if !added.isEmpty {
             entries.append(MetadataFile.entry(added.map(\.instance), fullURL: metadata))
         }
@@ -90,9 +94,9 @@ extension DICOMImporter: Refiler {
     {
         do {
             let file = try await records.file(id: Self.id(old.content))
-            guard file.sizeBytes <= DICOMLimits.instanceBytesMax else { return nil }
-            let bytes = try await records.head(of: file, bytes: file.sizeBytes)
-            return try DICOMFile(checking: bytes).refiled(for: patient).map(IncomingInstance.init)
+            let next = try await LargeFile(file, records).rewritten { $0.refiled(for: patient) }
+            guard let next else { return nil }
+            return try await IncomingInstance(reading: next)
         } catch let error as NodeError
             where [.gone, .notFound, .unprocessable].contains(error.code)
         {

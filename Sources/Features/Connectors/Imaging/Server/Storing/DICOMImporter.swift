@@ -14,7 +14,7 @@ struct DICOMImporter: Importer {
 
     let format = ImportFormat(
         name: "dicom", title: "DICOM instance", mediaType: InstanceFile.mediaType, isText: false,
-        bytesMax: DICOMLimits.instanceBytesMax)
+        bytesMax: DICOMLimits.streamedBytesMax, readsRanges: true)
 
     /// A study's locks. An addendum takes only those of its instances, so that several can share a
     /// commit. Any other change takes all.
@@ -35,7 +35,19 @@ struct DICOMImporter: Importer {
     }
 
     func read(_ input: ImportInput) async throws -> ImportItem {
-        try await item(try IncomingInstance(input.bytes), isChosen: input.patient != nil)
+        try await item(try await instance(input), isChosen: input.patient != nil)
+    }
+
+    private func instance(_ input: ImportInput) async throws -> IncomingInstance {
+        guard let large = input.large else { return try IncomingInstance(input.bytes) }
+        do { return try await IncomingInstance(streaming: large) } catch let error as NodeError
+            where error.code == .unprocessable && !large.isStreamed
+        {
+            // Such as a deflated one. No memory is reserved for it, so they are read in turn.
+            let turn = await turns.take(["whole file"])
+            defer { turn.end() }
+            return try await IncomingInstance(reading: large)
+        }
     }
 
     /// - Parameter isChosen: whether a person chose the patient.

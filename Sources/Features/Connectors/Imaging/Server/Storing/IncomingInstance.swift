@@ -3,7 +3,9 @@ import ImagingParser
 
 /// A file that was checked, with all that is stored about it.
 struct IncomingInstance: Sendable {
-    let bytes: [UInt8]
+    /// Empty if it is `large`.
+    private(set) var bytes: [UInt8] = []
+    private(set) var large: LargeFile?
     let syntax: TransferSyntax
     let study, series, uid, sopClass: String
     let number: Int?
@@ -22,13 +24,31 @@ struct IncomingInstance: Sendable {
     private let issuer: String?
 
     /// Identifies a patient of whom the files say too little, by the study.
-    private static let unidentified = "urn:cairn:dicom-study"
+    static let unidentified = "urn:cairn:dicom-study"
     /// Precedes an issuer's name that is no URI or OID, as it does an HL7 v2 assigning authority.
     static let authorityPrefix = "urn:cairn:authority:"
 
     /// - Throws: `unprocessable`, with the reason.
     init(_ bytes: [UInt8]) throws {
-        let file = try DICOMFile(checking: bytes)
+        try self.init(try DICOMFile(checking: bytes), Digest.sha256(bytes))
+        self.bytes = bytes
+    }
+
+    /// The same for a file of any size.
+    init(reading file: LargeFile) async throws {
+        self = file.isStreamed ? try await Self(streaming: file) : try Self(await file.whole())
+    }
+
+    /// The same without holding its pixels.
+    init(streaming file: LargeFile) async throws {
+        let outline = try await file.outline()
+        var hash = SHA256()
+        try await file.forEachPiece { hash.update(data: $0) }
+        try self.init(outline.file, Digest(hash.finalize()))
+        large = file
+    }
+
+    private init(_ file: DICOMFile, _ hash: Digest) throws {
         func uid(_ tag: DICOMTag, _ name: String) throws -> String {
             guard let uid = file.text(tag), DICOMFile.isUID(uid.utf8) else {
                 throw DICOMError("\(name) \(tag.text) is missing or invalid")
@@ -48,8 +68,8 @@ struct IncomingInstance: Sendable {
             attributes = Attributes(
                 json: try DICOMJSON(file, only: summary, base64: Base64.encode).bytes)
         } catch let error as DICOMError { throw NodeError(malformed: error) }
-        (self.bytes, syntax, number) = (bytes, file.syntax, file.integer(.instanceNumber))
-        digest = String("\(Digest.sha256(bytes))".prefix(32))
+        (syntax, number) = (file.syntax, file.integer(.instanceNumber))
+        digest = String("\(hash)".prefix(32))
         frames = syntax == .deflated ? [] : file.frameRanges ?? []
         issuer = Self.issuer(file)
         (rejection, revision) = (RejectionNote(file), file.revision)
@@ -58,7 +78,7 @@ struct IncomingInstance: Sendable {
         classes = Set(file.restrictions.flatMap { ["r", named[$0] ?? "r"] })
     }
 
-    var sizeBytes: Int { bytes.count + metadata.bytes.count }
+    var sizeBytes: Int { (large?.sizeBytes ?? bytes.count) + metadata.bytes.count }
 
     /// The Patient that the file describes.
     var patient: JSONObject {
@@ -84,12 +104,14 @@ struct IncomingInstance: Sendable {
         }
     }
 
-    /// FHIR has no time of day without a zone, so that is the date alone unless the file has one.
     var started: String? {
-        guard let date = Self.date(attributes[.studyDate]) else { return nil }
-        guard let zone = attributes[.timezoneOffset], let stated = attributes[.studyTime] else {
-            return date
-        }
+        Self.dateTime(attributes[.studyDate], attributes[.studyTime], zone: attributes[.timezoneOffset])
+    }
+
+    /// FHIR has no time of day without a zone, so that is the date alone unless there is one.
+    static func dateTime(_ day: String?, _ stated: String?, zone: String?) -> String? {
+        guard let date = Self.date(day) else { return nil }
+        guard let zone, let stated else { return date }
         let time = Array(stated.prefix { $0 != "." }.filter { $0 != ":" } + "000000")
         let clock = [0, 2, 4].map { String(time[$0...$0 + 1]) }.joined(separator: ":")
         let moment = "\(date)T\(clock)\(zone.prefix(3)):\(zone.dropFirst(3))"
@@ -125,7 +147,7 @@ struct IncomingInstance: Sendable {
     }
 
     /// From `YYYYMMDD`, or the older `YYYY.MM.DD`.
-    private static func date(_ text: String?) -> String? {
+    static func date(_ text: String?) -> String? {
         guard let digits = text?.filter({ $0 != "." && $0 != "-" }), digits.count == 8 else {
             return nil
         }

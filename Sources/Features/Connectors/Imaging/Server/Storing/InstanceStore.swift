@@ -53,10 +53,10 @@ struct InstanceStore: Sendable {
         return outcomes
     }
 
-    /// Stores those before the next rejection note if their study is filed with a patient, and
+    /// Stores those before the next rejection note or streamed file if their study is filed with a patient, and
     /// otherwise the first.
     private func storeSome(_ instances: [IncomingInstance]) async throws -> [Outcome] {
-        let (first, batch) = (instances[0], Array(instances.prefix { $0.rejection == nil }))
+        let (first, batch) = (instances[0], Array(instances.prefix { $0.rejection == nil && $0.large == nil }))
         if try await append(batch) { return batch.map { _ in .stored } }
         var rejected = RejectedInstances(nil)
         let turn = await importer.turns.take(DICOMImporter.locks(study: first.study))
@@ -80,6 +80,7 @@ struct InstanceStore: Sendable {
 
     private func file(_ instance: IncomingInstance) async throws -> Outcome {
         var input = ImportInput(instance.bytes, source: source)
+        input.large = instance.large
         if try reader.records.studies.find(uid: instance.study, in: .whole).isEmpty {
             input.patient = try await ImagingOrderMatcher(reader).orderedPatient(of: instance)
         }
