@@ -207,7 +207,8 @@ def forwarded():
                     ContentSequence=[item(ReferencedSOPSequence=[reference("2.25.1.3")])]))
         note = arrived.get(timeout=120)
         same(note.ConceptNameCodeSequence[0].CodeValue, "113038")
-        same([one.ReferencedSOPSequence[0] for one in note.ContentSequence], [reference("2.25.1.3")])
+        same([one.ReferencedSOPSequence[0] for one in note.ContentSequence],
+             [reference("2.25.1.3")])
     assert arrived.empty()
 
 
@@ -231,6 +232,16 @@ def priors():
         same({one.StudyInstanceUID for one in found}, {"2.25.22", "2.25.23"})
     finally:
         pacs.kill()
+
+
+def referral():
+    with associated("CT1") as link:
+        (order,) = find(link, WORKLIST, PatientID="", StudyInstanceUID="", Allergies="")
+        step = item(PerformedProcedureStepStatus="IN PROGRESS", PatientID=order.PatientID,
+                    ScheduledStepAttributesSequence=[item(StudyInstanceUID=order.StudyInstanceUID)])
+        same(link.send_n_create(step, STEP, "2.25.9")[0], item(Status=0))
+        link.send_n_set(item(PerformedProcedureStepStatus="COMPLETED"), STEP, "2.25.9")
+        same(listed(link), [])
 
 
 def offline():

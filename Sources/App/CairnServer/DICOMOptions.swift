@@ -85,7 +85,10 @@ package struct DICOMOptions: ParsableArguments, Sendable {
         try usePEM(section, "cert", "a certificate in PEM, and key its unencrypted key") {
             try settings.setIdentity(chain: $0, key: key ?? [])
         }
-        let known = ["user", "plainFrom", "clientCert", "allow", "sendTo", "ca", "plain", "forward", "priors"]
+        let known = [
+            "user", "plainFrom", "clientCert", "allow", "sendTo", "ca", "plain", "forward",
+            "priors",
+        ]
         for entry in try section.sections("peers", known: known) {
             guard DICOMSettings.isTitle(entry.name) else {
                 throw section.failure(
@@ -102,8 +105,12 @@ package struct DICOMOptions: ParsableArguments, Sendable {
     }
 
     private static func peer(_ entry: ConfigSection) throws -> DICOMSettings.Peer {
-        for key in ["plainFrom", "clientCert", "allow", "forward", "priors"] { try require(entry, key, needs: ["user"]) }
-        for key in ["ca", "plain", "forward", "priors"] { try require(entry, key, needs: ["sendTo"]) }
+        for key in ["plainFrom", "clientCert", "allow", "forward", "priors"] {
+            try require(entry, key, needs: ["user"])
+        }
+        for key in ["ca", "plain", "forward", "priors"] {
+            try require(entry, key, needs: ["sendTo"])
+        }
         try require(entry, "user", needs: ["clientCert", "plainFrom", "forward"])
         try require(entry, "priors", needs: ["clientCert", "plainFrom"])
         var peer = DICOMSettings.Peer()
@@ -136,7 +143,9 @@ package struct DICOMOptions: ParsableArguments, Sendable {
         return peer
     }
 
-    private static func readRules(_ entry: ConfigSection, into peer: inout DICOMSettings.Peer) throws {
+    private static func readRules(_ entry: ConfigSection, into peer: inout DICOMSettings.Peer)
+        throws
+    {
         peer.priorsMax = try entry.integer("priors", in: 1...100)
         guard peer.priorsMax == nil || peer.services.contains(.store) else {
             throw entry.failure("priors", "needs store in allow", hint: guide)

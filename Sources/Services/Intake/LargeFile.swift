@@ -13,7 +13,10 @@ package struct LargeFile: Sendable {
     private static let pieceBytes = 1 << 20
 
     /// - Parameter key: needed only by a file that is imported.
-    package init(sizeBytes: Int, key: String = "", read: @escaping @Sendable (Range<Int>) async throws -> [UInt8]) {
+    package init(
+        sizeBytes: Int, key: String = "",
+        read: @escaping @Sendable (Range<Int>) async throws -> [UInt8]
+    ) {
         (self.sizeBytes, self.key, self.read) = (sizeBytes, key, read)
     }
 

@@ -77,7 +77,9 @@ package struct Refiling: Sendable {
     /// Stores a file ahead of the commit that names it, and returns its reference.
     ///
     /// - Parameter old: the reference that it replaces, by which a repeated attempt finds it.
-    package func upload(_ file: LargeFile, mediaType: String, replacing old: String) async throws -> String {
+    package func upload(_ file: LargeFile, mediaType: String, replacing old: String) async throws
+        -> String
+    {
         var input = ImportInput([], source: "")
         input.large = file
         let name = Filing.name(Array(old.utf8) + patient.rawBytes)

@@ -71,7 +71,8 @@ struct DICOMStage {
     /// Runs a listener on the node as it is now.
     func listening(_ body: (DICOMStage) async throws -> Void) async throws {
         let logger = Logger(label: "dicom") { _ in SwiftLogNoOpLogHandler() }
-        let listener = try DICOMListener(try #require(configured), node: member.node, logger: logger)
+        let listener = try DICOMListener(
+            try #require(configured), node: member.node, logger: logger)
         var stage = self
         stage.port = listener.port
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -83,8 +84,11 @@ struct DICOMStage {
 
     /// Imports an HL7 v2 message. A higher number is a later one.
     func send(_ type: String, _ number: Int, _ segments: String) async throws {
-        let message = "MSH|^~\\&|RIS|H|CAIRN|H|2019030112\(10 + number)00+0100||\(type)|M\(number)|P|2.3.1\n" + segments
-        let reply = try await member.administrator.send("POST", "/api/v1/imports", body: Array(message.utf8))
+        let message =
+            "MSH|^~\\&|RIS|H|CAIRN|H|2019030112\(10 + number)00+0100||\(type)|M\(number)|P|2.3.1\n"
+            + segments
+        let reply = try await member.administrator.send(
+            "POST", "/api/v1/imports", body: Array(message.utf8))
         #expect(reply.status == 200, "\(reply.text)")
     }
 
@@ -151,7 +155,8 @@ struct DICOMStage {
     func interop(_ script: String = "dimse", _ arguments: String...) async throws {
         let python = try #require(try await Self.python)
         let result = try await Self.run(
-            [python, Self.root + "/Tests/Interop/\(script).py", "\(port)", "\(receiverPort)"] + arguments,
+            [python, Self.root + "/Tests/Interop/\(script).py", "\(port)", "\(receiverPort)"]
+                + arguments,
             in: folder)
         #expect(result.status == 0, "\(result.output)")
     }

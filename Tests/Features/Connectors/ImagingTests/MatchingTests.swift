@@ -14,14 +14,16 @@ import Testing
         (.da, "20200102-20200101", "20200101", nil),
         (.dt, "20240301190000-0500", "20240302010000+0100", true),
         (.dt, "2024030119-0500-2024030120-0500", "20240301193000+0100", false),
-        (.dt, "2023-2024", "20241231", true), (.dt, "20240101-", "2024", true), (.dt, "20*", "", nil),
+        (.dt, "2023-2024", "20241231", true), (.dt, "20240101-", "2024", true),
+        (.dt, "20*", "", nil),
         (.is, "007", "7", true), (.is, "1*", "1", nil), (.fd, "1", "1.0", true),
         (.sh, #"A\B"#, "B", true), (.lo, #""""#, "", true), (.lo, #""""#, "A", false),
     ]
 
     @Test func aKeyMatchesOrIsRefused() {
         for (type, key, value, expected) in Self.cases {
-            let keys = try? AttributeMatch.joining([AttributeMatch(.rows, type, key, isFuzzy: false)], always: false)
+            let keys = try? AttributeMatch.joining(
+                [AttributeMatch(.rows, type, key, isFuzzy: false)], always: false)
             #expect(keys?[0].matches([value]) == expected, "\(key) on \(value)")
         }
     }

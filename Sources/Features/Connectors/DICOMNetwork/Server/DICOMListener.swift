@@ -26,12 +26,15 @@ package final class DICOMListener: Service {
     /// Starts to listen. Connections wait until `run` is called, which must follow.
     package init(_ settings: DICOMSettings, node: CairnNode, logger: Logger) throws {
         (self.settings, self.node, self.logger) = (settings, node, logger)
-        (commitments, unlisted) = (CommitmentReporter(settings, node), UnlistedOrders(logger: logger))
+        (commitments, unlisted) = (
+            CommitmentReporter(settings, node), UnlistedOrders(logger: logger)
+        )
         node.services.add(unlisted, as: (any HealthSource).self)
         followers = try settings.peers.flatMap { [memory] title, peer in
             let link = PeerLink(title: title, peer: peer, settings: settings, node: node)
             let rules: [(any PeerRule)?] = [
-                peer.forwarding.map { Forwarder(link, $0, memory) }, peer.priorsMax.map { Prefetcher(link: link, studiesMax: $0) },
+                peer.forwarding.map { Forwarder(link, $0, memory) },
+                peer.priorsMax.map { Prefetcher(link: link, studiesMax: $0) },
             ]
             return try rules.compactMap { try $0.map(RuleFollower.init) }
         }
@@ -90,7 +93,9 @@ package final class DICOMListener: Service {
                 let requester = try await association.accept(
                     connection, from: address, settings.serverContext(),
                     nowSeconds: Int(node.records.clock() / 1_000))
-                try await RequestLoop(listener: self, association: association, requester: requester).run()
+                try await RequestLoop(
+                    listener: self, association: association, requester: requester
+                ).run()
             }
         } catch {
             guard !Task.isCancelled else { return }

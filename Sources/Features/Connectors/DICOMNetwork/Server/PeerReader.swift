@@ -4,7 +4,9 @@ extension CairnNode {
     /// The records as a peer's user sees them, with the roles that the user has now.
     ///
     /// - Parameter fingerprint: of the certificate with which the peer has called.
-    func reader(for peer: DICOMSettings.Peer, _ fingerprint: Digest? = nil, at workstation: String) throws -> RecordReader {
+    func reader(for peer: DICOMSettings.Peer, _ fingerprint: Digest? = nil, at workstation: String)
+        throws -> RecordReader
+    {
         if let sealed = sealedRecords { throw sealed }
         guard role?.isPrimary ?? true else {
             throw NodeError(.unavailable, "this node is a replica; call the primary")

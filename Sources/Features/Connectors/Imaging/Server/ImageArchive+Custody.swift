@@ -17,7 +17,9 @@ extension ImageArchive {
         var (held, failures) = ([String: Study.Instance](), [CommitmentFailure?]())
         for reference in references {
             let uid = reference[.referencedInstance] ?? ""
-            let studies = held[uid] != nil ? [] : try catalog.find(withInstances: [uid], [CopyMark.absent], in: reader.scope)
+            let studies =
+                held[uid] != nil
+                ? [] : try catalog.find(withInstances: [uid], [CopyMark.absent], in: reader.scope)
             for found in studies where try reader.note(.listing, found) {
                 let study = try await catalog.study(found)
                 guard study.isServed else { continue }
@@ -28,16 +30,21 @@ extension ImageArchive {
         return failures
     }
 
-    private func verify(_ instance: Study.Instance?, as sopClass: String?) async throws -> CommitmentFailure? {
+    private func verify(_ instance: Study.Instance?, as sopClass: String?) async throws
+        -> CommitmentFailure?
+    {
         guard let instance else { return .absent }
         guard instance.sopClass == sopClass else { return .otherClass }
         do {
             let file = try await reader.studies.stored(instance.file)
-            guard try reader.records.state.store.value(for: StateKey.record(file.row.record).bytes) != nil else { return .notOnLedger }
+            guard
+                try reader.records.state.store.value(for: StateKey.record(file.row.record).bytes)
+                    != nil
+            else { return .notOnLedger }
             for try await _ in try reader.stream(file, range: 0..<file.sizeBytes) {}
             try Task.checkCancellation()
             return nil
-        } catch where !Task.isCancelled {
+        } catch  where !Task.isCancelled {
             FailureLog.note("reading an instance for storage commitment", error)
             return .unreadable
         }
@@ -48,10 +55,12 @@ extension ImageArchive {
     /// - Parameter count: of its instances elsewhere, if that is known.
     package func lacks(study uid: String, count: Int?) async throws -> Bool {
         let records = reader.records
-        guard let found = try records.studies.find(uid: uid, in: .whole).first, found.data.share == nil
+        guard let found = try records.studies.find(uid: uid, in: .whole).first,
+            found.data.share == nil
         else { return true }
         let study = try await records.studies.study(found)
-        return try study.isServed && study.instances.count < count ?? .max && !records.moves.wasMoved(found)
+        return try study.isServed && study.instances.count < count ?? .max
+            && !records.moves.wasMoved(found)
     }
 
     /// Writes a record about the patient whom a message names. That one is matched or registered
@@ -60,7 +69,9 @@ extension ImageArchive {
     /// - Parameters:
     ///   - message: with the four UIDs of an instance.
     ///   - entry: gets the reference to the Patient.
-    package func file(_ message: TextDataSet, source: String, entry: @escaping @Sendable (String) -> JSONObject) async throws {
+    package func file(
+        _ message: TextDataSet, source: String, entry: @escaping @Sendable (String) -> JSONObject
+    ) async throws {
         _ = try await reader.access.services[IntakeService.self].take(
             ImportInput(message.file, source: source), MessageImporter(entry: entry), as: reader)
     }
@@ -69,19 +80,24 @@ extension ImageArchive {
 private struct MessageImporter: Importer {
     let entry: @Sendable (String) -> JSONObject
     let format = ImportFormat(
-        name: "dicom-message", title: "DICOM message", mediaType: InstanceFile.mediaType, isText: false, mayWait: false)
+        name: "dicom-message", title: "DICOM message", mediaType: InstanceFile.mediaType,
+        isText: false, mayWait: false)
 
     func recognises(_ head: [UInt8]) -> Bool { false }
 
     func read(_ input: ImportInput) throws -> ImportItem {
-        ImportItem(patient: try IncomingInstance(input.bytes).patient.bytes, title: format.title) { [entry($0.patient)] }
+        ImportItem(patient: try IncomingInstance(input.bytes).patient.bytes, title: format.title) {
+            [entry($0.patient)]
+        }
     }
 }
 
 extension TextDataSet {
     /// As a Part 10 file.
     var file: [UInt8] {
-        DICOMWriter.header(sopClass: self[.sopClass] ?? "", instance: self[.sopInstance] ?? "", .explicitLittleEndian)
+        DICOMWriter.header(
+            sopClass: self[.sopClass] ?? "", instance: self[.sopInstance] ?? "",
+            .explicitLittleEndian)
             + encoded(.explicitLittleEndian)
     }
 

@@ -68,7 +68,9 @@ package struct ImageArchive: Sendable {
     let reader: RecordReader
 
     /// Keys that no file has: the view, the URL, a patient's counts and the available syntaxes.
-    private static let unmatched: Set<DICOMTag> = [0x0008_0053, .retrieveURL, 0x0020_1200, 0x0020_1202, 0x0020_1204, 0x0008_3002]
+    private static let unmatched: Set<DICOMTag> = [
+        0x0008_0053, .retrieveURL, 0x0020_1200, 0x0020_1202, 0x0020_1204, 0x0008_3002,
+    ]
     private static let ofPatient = Set(Attributes.ofPatient + [.sex])
 
     package init(_ reader: RecordReader) { self.reader = reader }
@@ -77,7 +79,9 @@ package struct ImageArchive: Sendable {
     ///
     /// - Parameter uid: the SOPInstanceUID that the sender announced.
     package func store(_ file: LargeFile, uid: String, source: String) async throws -> String? {
-        let (instance, services) = (try await IncomingInstance(reading: file), reader.access.services)
+        let (instance, services) = (
+            try await IncomingInstance(reading: file), reader.access.services
+        )
         guard instance.uid == uid else {
             throw DICOMError("SOPInstanceUID differs between the command and the data set")
         }
@@ -95,7 +99,8 @@ package struct ImageArchive: Sendable {
 
     /// The entities of a level that match, with those of the keys that they have.
     package func find(_ keys: TextDataSet, at level: Level) async throws -> Matches {
-        let asked: AttributeQuery.Level = level == .image ? .instance : level == .series ? .series : .study
+        let asked: AttributeQuery.Level =
+            level == .image ? .instance : level == .series ? .series : .study
         let all = try AttributeMatch.all(in: keys, joinsTimes: false)
         var used = all.filter { !Self.unmatched.contains($0.tag) && !$0.tag.isPrivate }
         var matches = Matches()
@@ -112,7 +117,9 @@ package struct ImageArchive: Sendable {
         query.takesFirstInstance = level != .image
         var (patients, seen) = (Set<[String?]>(), Set<[String?]>())
         let isCut = try await search(query, searched) { attributes, study, _ in
-            guard searched == asked || seen.insert([study.uid, attributes[level.uniqueKey]]).inserted else { return }
+            guard
+                searched == asked || seen.insert([study.uid, attributes[level.uniqueKey]]).inserted
+            else { return }
             var kept = attributes.keeping(wanted)
             if level == .patient {
                 // After a merge, the studies of two Patients have the same details.
@@ -141,7 +148,9 @@ package struct ImageArchive: Sendable {
         var named: [(sopClass: String, study: Study, instance: Study.Instance)] = []
         var patients = Set<String?>()
         let isCut = try await search(
-            AttributeQuery(tags.map { ($0.hex, keys.attributes[$0]?.text ?? "") }, level: .instance, within: []), .instance
+            AttributeQuery(
+                tags.map { ($0.hex, keys.attributes[$0]?.text ?? "") }, level: .instance, within: []
+            ), .instance
         ) {
             attributes, study, instance in
             patients.insert(attributes[.issuerOfPatientID])
@@ -155,7 +164,9 @@ package struct ImageArchive: Sendable {
     }
 
     /// Decides about their files, and audits the reads.
-    func instances(_ named: [(sopClass: String, study: Study, instance: Study.Instance)]) async throws -> [Instance] {
+    func instances(_ named: [(sopClass: String, study: Study, instance: Study.Instance)])
+        async throws -> [Instance]
+    {
         var instances: [Instance] = []
         var (last, survivor): (VersionRow?, [DICOMTag: String]?) = (nil, nil)
         for (sopClass, study, instance) in named {

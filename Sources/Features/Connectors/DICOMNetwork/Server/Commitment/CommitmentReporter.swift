@@ -16,13 +16,16 @@ final class CommitmentReporter: Sendable {
 
     init(_ settings: DICOMSettings, _ node: CairnNode) {
         (self.settings, self.node) = (settings, node)
-        jobs = RetryQueue("dicom-commitment", node.services, pauses: .seconds(1)...Duration.seconds(60))
+        jobs = RetryQueue(
+            "dicom-commitment", node.services, pauses: .seconds(1)...Duration.seconds(60))
     }
 
     func add(_ commitment: Commitment) {
         let id = Identifier.random()
         owed.withLock { owed in
-            guard commitment.requester.peer.sendTo != nil else { return Self.drop(commitment, "it has no sendTo") }
+            guard commitment.requester.peer.sendTo != nil else {
+                return Self.drop(commitment, "it has no sendTo")
+            }
             guard owed.values.reduce(0, { $0 + $1.references.count }) < Self.referencesMax else {
                 return Self.drop(commitment, "too many reports wait")
             }
@@ -36,11 +39,15 @@ final class CommitmentReporter: Sendable {
             guard let commitment = owed.withLock({ $0[id] }) else { return }
             let sopClass = commitment.context.sopClass
             do {
-                try await Association.calling(commitment.requester.title, PresentationContext.proposals(classes: sopClass), settings) {
-                    let (message, result) = try await commitment.report(id: 1, on: $0.context(for: sopClass), node)
+                try await Association.calling(
+                    commitment.requester.title, PresentationContext.proposals(classes: sopClass),
+                    settings
+                ) {
+                    let (message, result) = try await commitment.report(
+                        id: 1, on: $0.context(for: sopClass), node)
                     try await $0.ask(message, result)
                 }
-            } catch where error is Refusal || commitment.accepted + Self.lifetime < .now {
+            } catch  where error is Refusal || commitment.accepted + Self.lifetime < .now {
                 Self.drop(commitment, error.loggedReason)
             }
             owed.withLock { $0[id] = nil }
@@ -48,6 +55,8 @@ final class CommitmentReporter: Sendable {
     }
 
     private static func drop(_ commitment: Commitment, _ reason: String) {
-        FailureLog.note("reporting storage commitment", AssociationError("\(commitment.requester.title): \(reason)"))
+        FailureLog.note(
+            "reporting storage commitment",
+            AssociationError("\(commitment.requester.title): \(reason)"))
     }
 }

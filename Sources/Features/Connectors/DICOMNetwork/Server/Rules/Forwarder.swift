@@ -22,14 +22,16 @@ final class Forwarder: PeerRule {
         guard try reader.mayRead(found) else { return false }
         var failure: (any Error)?
         // Connected first, so that attempts during an outage leave no audit events.
-        try await Association.calling(link.title, PresentationContext.proposals(change.kinds), link.settings) { association in
+        try await Association.calling(
+            link.title, PresentationContext.proposals(change.kinds), link.settings
+        ) { association in
             let sent = delivered.withLock { $0[record] ?? [] }
             let due = try await reader.settling { try await change.instances($0, without: sent) }
             for (place, (digest, instance)) in due.enumerated() {
                 do {
                     _ = try await association.store(instance, id: place + 1, memory)
                     delivered.withLock { _ = $0[record, default: []].insert(digest) }
-                } catch where !(error is AssociationError || Task.isCancelled) {
+                } catch  where !(error is AssociationError || Task.isCancelled) {
                     failure = error
                 }
             }

@@ -25,6 +25,7 @@ struct PeerLink: Sendable {
     ///
     /// - Throws: `forbidden` while a privacy officer has stopped it.
     func reader() throws -> RecordReader {
-        try node.reader(for: peer, at: "DICOM \(settings.title)").sending(to: Receiver(.dicom, title))
+        try node.reader(for: peer, at: "DICOM \(settings.title)").sending(
+            to: Receiver(.dicom, title))
     }
 }

@@ -34,16 +34,21 @@ final class RuleFollower: HealthSource, ReceiverSource {
     init(_ rule: any PeerRule) throws {
         let services = rule.link.node.services
         let digest = Digest.sha256(Array("\(rule.name) \(rule.link.title)".utf8))
-        (self.rule, key) = (rule, try Identifier(field: digest.bytes.prefix(Identifier.size), of: "digest"))
+        (self.rule, key) = (
+            rule, try Identifier(field: digest.bytes.prefix(Identifier.size), of: "digest")
+        )
         store = try FeatureStore(Self.declaration, in: services[FeatureStores.self])
         // Anybody can read the name, and callers are admitted by their AE titles.
-        jobs = RetryQueue("dicom-\(rule.name)-\("\(key)".prefix(4))", services, pauses: Self.pause...(.seconds(60)))
+        jobs = RetryQueue(
+            "dicom-\(rule.name)-\("\(key)".prefix(4))", services,
+            pauses: Self.pause...(.seconds(60)))
         services.add(self, as: (any HealthSource).self, (any ReceiverSource).self)
         if node.role?.isPrimary ?? true { _ = try storedCursor() }
     }
 
     var healthWarnings: [String] {
-        withheld.withLock(\.isEmpty) ? [] : ["\(jobs.status.name): the access rules withhold records; see the log"]
+        withheld.withLock(\.isEmpty)
+            ? [] : ["\(jobs.status.name): the access rules withhold records; see the log"]
     }
 
     /// `DICOMSettings` lists the peer.
@@ -63,7 +68,8 @@ final class RuleFollower: HealthSource, ReceiverSource {
                 try await findChanges(&cursor, &examined)
                 jobs.add(nil, after: Self.pause)
             }
-            guard cursor.owed != saved.owed || cursor.height > saved.height + Self.unsavedBlocksMax else { return }
+            guard cursor.owed != saved.owed || cursor.height > saved.height + Self.unsavedBlocksMax
+            else { return }
             try store.write(cursor, as: key)
             saved = cursor
         }
@@ -82,8 +88,12 @@ final class RuleFollower: HealthSource, ReceiverSource {
         let outbox = try await node.records.outboxSnapshot()
         while cursor.height < outbox.height {
             guard cursor.owed.count < Self.owedMax, !Task.isCancelled else { return }
-            let batch = try node.reader.block(cursor.height + 1).map { try Batch(bytes: $0.batchBytes) }
-            try note(batch?.submissions.flatMap { (try? Submission(bytes: $0))?.transactions ?? [] } ?? [], &cursor)
+            let batch = try node.reader.block(cursor.height + 1).map {
+                try Batch(bytes: $0.batchBytes)
+            }
+            try note(
+                batch?.submissions.flatMap { (try? Submission(bytes: $0))?.transactions ?? [] }
+                    ?? [], &cursor)
             cursor.height += 1
         }
         // A system on site must not wait for the ledger during an outage.
@@ -94,11 +104,13 @@ final class RuleFollower: HealthSource, ReceiverSource {
     }
 
     private func note(_ transactions: [UnverifiedTransaction], _ cursor: inout Cursor) throws {
-        for transaction in transactions where transaction.intent.contract == Contracts.Name.records.rawValue {
+        for transaction in transactions
+        where transaction.intent.contract == Contracts.Name.records.rawValue {
             for write in (try? RecordsCommand.writes(transaction.intent.command)) ?? [] {
                 guard let found = try node.records.index.found(record: write.record),
                     found.row.type == rule.resourceType, found.data.share == nil,
-                    write.previous >= cursor.handled[write.record] ?? 0, write.previous < found.row.version
+                    write.previous >= cursor.handled[write.record] ?? 0,
+                    write.previous < found.row.version
                 else { continue }
                 cursor.owed[write.record] = cursor.owed[write.record] ?? write.previous
                 jobs.add(write.record)
@@ -107,13 +119,18 @@ final class RuleFollower: HealthSource, ReceiverSource {
     }
 
     private func handle(_ record: Identifier, _ cursor: inout Cursor) async throws {
-        if let version = cursor.owed[record], let found = try node.records.index.found(record: record), !found.row.deleted {
+        if let version = cursor.owed[record],
+            let found = try node.records.index.found(record: record), !found.row.deleted
+        {
             let isApplied: Bool
             do { isApplied = try await rule.apply(to: found, since: version) } catch {
                 throw AssociationError("\(rule.link.title): \(error.loggedReason)")
             }
             if !isApplied, withheld.withLock({ $0.insert(record).inserted }) {
-                FailureLog.note("applying a DICOM rule", AssociationError("the user of \(rule.link.title) may not export record \(record)"))
+                FailureLog.note(
+                    "applying a DICOM rule",
+                    AssociationError(
+                        "the user of \(rule.link.title) may not export record \(record)"))
             }
             let ageMs = Int64(clamping: node.records.clock()) - found.row.lastUpdatedMs
             guard isApplied || ageMs > Self.withholding.time.signedMs else {

@@ -58,9 +58,12 @@ extension Exchange {
     }
 
     private func move(_ progress: inout Progress, to title: String) async throws {
-        let proposed = PresentationContext.proposals(progress.remaining.map { ($0.sopClass, $0.syntax.uid) })
+        let proposed = PresentationContext.proposals(
+            progress.remaining.map { ($0.sopClass, $0.syntax.uid) })
         do {
-            try await Association.calling(title, proposed, listener.settings) { try await transfer(&progress, over: $0) }
+            try await Association.calling(title, proposed, listener.settings) {
+                try await transfer(&progress, over: $0)
+            }
         } catch let error as AssociationError {
             progress.reason =
                 report(Refusal(.subOperationsFailed, "Sending to \(title): \(error)")).reason
@@ -73,7 +76,8 @@ extension Exchange {
         while !progress.isCancelled, let instance = progress.remaining.first {
             do {
                 let result = try await target.store(
-                    instance, id: progress.remaining.startIndex + 1, listener.memory, for: (request, requester.title))
+                    instance, id: progress.remaining.startIndex + 1, listener.memory,
+                    for: (request, requester.title))
                 if result.hasWarning { progress.warnings += 1 } else { progress.completed += 1 }
                 progress.isCancelled = result.isCancelled
             } catch  where !(error is AssociationError || Task.isCancelled) {

@@ -29,7 +29,8 @@ struct Exchange: Sendable {
         do {
             if let needed = service.request.service, !requester.peer.services.contains(needed) {
                 try await association.readDataSet(of: request) { _ in }
-                throw Refusal(.notAuthorized, "This AE title is not enrolled for: \(needed.rawValue)")
+                throw Refusal(
+                    .notAuthorized, "This AE title is not enrolled for: \(needed.rawValue)")
             }
             switch service {
             case .verification: try await association.send(request.response(.success))
@@ -39,7 +40,8 @@ struct Exchange: Sendable {
             case .move, .get: try await retrieve(try await identifier())
             case .performedStep: try await record(try await identifier(Self.referencesBytesMax))
             case .commitment:
-                let commitment = try Commitment(request, await identifier(Self.referencesBytesMax), from: requester)
+                let commitment = try Commitment(
+                    request, await identifier(Self.referencesBytesMax), from: requester)
                 _ = try reader()
                 try await association.send(request.response(.success))
                 return commitment
@@ -47,7 +49,9 @@ struct Exchange: Sendable {
         } catch  where !(error is AssociationError || Task.isCancelled) {
             let refusal = report(error)
             let isNormalized = service == .performedStep || service == .commitment
-            try await association.send(request.response(isNormalized ? refusal.status.normalized : refusal.status, refusal.reason))
+            try await association.send(
+                request.response(
+                    isNormalized ? refusal.status.normalized : refusal.status, refusal.reason))
         }
         return nil
     }
@@ -100,7 +104,9 @@ struct Exchange: Sendable {
         try listener.node.reader(for: requester.peer, requester.fingerprint, at: workstation)
     }
 
-    private func identifier(_ bytesMax: Int = Association.identifierBytesMax) async throws -> TextDataSet {
+    private func identifier(_ bytesMax: Int = Association.identifierBytesMax) async throws
+        -> TextDataSet
+    {
         try await association.attributes(of: request, bytesMax: bytesMax)
     }
 
@@ -108,11 +114,14 @@ struct Exchange: Sendable {
     private func record(_ attributes: TextDataSet) async throws {
         var response = request.response(.success)
         // The scanner may leave the UID to the node.
-        let uid = response.command[.affectedInstance] ?? "2.25.\(UInt128.random(in: 1...UInt128.max))"
+        let uid =
+            response.command[.affectedInstance] ?? "2.25.\(UInt128.random(in: 1...UInt128.max))"
         response.command.set(.affectedInstance, .ui, uid)
         try await reader().settling { reader in
-            try await PerformedStep(uid: uid, attributes: attributes, reader: reader, source: workstation)
-                .record(isNew: request.kind == .create)
+            try await PerformedStep(
+                uid: uid, attributes: attributes, reader: reader, source: workstation
+            )
+            .record(isNew: request.kind == .create)
         }
         try await association.send(response)
     }

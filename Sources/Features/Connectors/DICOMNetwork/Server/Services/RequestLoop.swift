@@ -21,7 +21,8 @@ struct RequestLoop {
             if let next = owed.first, try await isDue(owed.count, isSent: sent != nil) {
                 if sent == nil {
                     count += 1
-                    let (message, result) = try await next.report(id: count, on: next.context, listener.node)
+                    let (message, result) = try await next.report(
+                        id: count, on: next.context, listener.node)
                     try await association.send(message, result.encoded(next.context.syntax))
                     sent = message
                 } else {
@@ -39,7 +40,9 @@ struct RequestLoop {
                 sent = nil
             } else if message.kind != .cancel {
                 // A cancellation may cross the last response to its request.
-                let exchange = Exchange(listener: listener, association: association, requester: requester, request: message)
+                let exchange = Exchange(
+                    listener: listener, association: association, requester: requester,
+                    request: message)
                 if let commitment = try await exchange.answer() { owed.append(commitment) }
             }
         }
@@ -48,6 +51,7 @@ struct RequestLoop {
     /// Whether to send the next report, or to stop waiting for its response.
     private func isDue(_ count: Int, isSent: Bool) async throws -> Bool {
         guard count <= Self.owedMax * (isSent ? 2 : 1) else { return true }
-        return try await !association.hasInput(within: isSent ? Self.responseTime : Self.releaseTime)
+        return try await !association.hasInput(
+            within: isSent ? Self.responseTime : Self.releaseTime)
     }
 }

@@ -9,7 +9,8 @@ extension Association {
 
     /// Connects to an enrolled destination, and releases the association after `body`.
     static func calling(
-        _ title: String, _ proposed: [PresentationContext], _ settings: DICOMSettings, _ body: (Association) async throws -> Void
+        _ title: String, _ proposed: [PresentationContext], _ settings: DICOMSettings,
+        _ body: (Association) async throws -> Void
     ) async throws {
         try await with(settings.current) { association in
             try await association.request(title, proposing: proposed)
@@ -36,10 +37,12 @@ extension Association {
     }
 
     /// The instance of a C-STORE request, as a Part 10 file.
-    func file(of message: Message, _ node: CairnNode, _ memory: InstanceMemory) throws -> LargeFile {
+    func file(of message: Message, _ node: CairnNode, _ memory: InstanceMemory) throws -> LargeFile
+    {
         var buffer = InstanceBuffer(node)
         let (context, uid) = (message.context, message.command[.affectedInstance] ?? "")
-        try buffer.append(DICOMWriter.header(sopClass: context.sopClass, instance: uid, context.syntax))
+        try buffer.append(
+            DICOMWriter.header(sopClass: context.sopClass, instance: uid, context.syntax))
         try readDataSet(of: message) { piece in
             try buffer.append(piece)
             try memory.reserve(buffer.heldBytes, for: self)
@@ -53,13 +56,18 @@ extension Association {
     ///
     /// - Throws: `Refusal` unless it ends without a failure.
     @discardableResult
-    func ask(_ request: Message, _ dataSet: TextDataSet, resultsMax: Int = 1_000) throws -> [TextDataSet] {
+    func ask(_ request: Message, _ dataSet: TextDataSet, resultsMax: Int = 1_000) throws
+        -> [TextDataSet]
+    {
         try send(request, dataSet.encoded(request.context.syntax))
         var results: [TextDataSet] = []
-        while results.count <= resultsMax, let response = try receive(), response.answers(request), let status = response[.status] {
+        while results.count <= resultsMax, let response = try receive(), response.answers(request),
+            let status = response[.status]
+        {
             if response.hasDataSet { results.append(try attributes(of: response)) }
             if status >> 8 == 0xff { continue }
-            guard status == 0 || status == Status.warning.rawValue && response[.failedCount] == 0 else { throw Self.refusal(status) }
+            guard status == 0 || status == Status.warning.rawValue && response[.failedCount] == 0
+            else { throw Self.refusal(status) }
             return results
         }
         throw AssociationError("the peer did not finish its answer, or has too many results")
@@ -69,10 +77,13 @@ extension Association {
     ///
     /// - Parameter retrieval: the request of which it is a sub-operation, and who made that.
     func store(
-        _ instance: ImageArchive.Instance, id: Int, _ memory: InstanceMemory, for retrieval: (request: Message, title: String)? = nil
+        _ instance: ImageArchive.Instance, id: Int, _ memory: InstanceMemory,
+        for retrieval: (request: Message, title: String)? = nil
     ) async throws -> (hasWarning: Bool, isCancelled: Bool) {
         let offered = contexts.filter { $0.isOutbound && $0.sopClass == instance.sopClass }
-        let usable = ([instance.syntax] + PresentationContext.fallbacks).flatMap { syntax in offered.filter { $0.syntax == syntax } }
+        let usable = ([instance.syntax] + PresentationContext.fallbacks).flatMap { syntax in
+            offered.filter { $0.syntax == syntax }
+        }
         guard let context = usable.first else {
             throw Refusal(.warning, "The receiver takes no such SOP class or transfer syntax")
         }
@@ -80,7 +91,9 @@ extension Association {
         try memory.reserve(instance.workingBytes, for: self)
         let dataSet = try await instance.dataSet(in: context.syntax)
         try memory.reserve(dataSet.workingBytes, for: self)
-        var (store, isCancelled) = (Message(.store, id: id, instance: instance.uid, on: context), false)
+        var (store, isCancelled) = (
+            Message(.store, id: id, instance: instance.uid, on: context), false
+        )
         if let retrieval, retrieval.request.kind == .move {
             store.command.set(.originatorTitle, .ae, retrieval.title)
             store[.originatorID] = retrieval.request[.messageID]
@@ -88,7 +101,9 @@ extension Association {
         try await send(store, streaming: dataSet)
         while let message = try receive() {
             if message.answers(store), let status = message[.status] {
-                guard status <= 1 || status >> 12 == 0xb else { throw Self.refusal(status, isCancelled) }
+                guard status <= 1 || status >> 12 == 0xb else {
+                    throw Self.refusal(status, isCancelled)
+                }
                 return (status != 0, isCancelled)
             }
             guard message.kind == .cancel, retrieval?.request.kind == .get else { break }
@@ -98,6 +113,8 @@ extension Association {
     }
 
     private static func refusal(_ status: Int, _ isCancelled: Bool = false) -> Refusal {
-        Refusal(isCancelled ? .cancelled : .warning, "The receiver answered with status \(String(status, radix: 16))")
+        Refusal(
+            isCancelled ? .cancelled : .warning,
+            "The receiver answered with status \(String(status, radix: 16))")
     }
 }

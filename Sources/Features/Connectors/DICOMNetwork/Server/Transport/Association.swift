@@ -135,7 +135,10 @@ actor Association {
             try stream.secure(with: try NIOSSLClientHandler(context: tls, serverHostname: name))
         }
         for one in proposed {
-            try check(cairn_association_propose(handle, one.id, one.sopClass, one.syntax.uid, ServiceClass(one.sopClass) == .commitment))
+            try check(
+                cairn_association_propose(
+                    handle, one.id, one.sopClass, one.syntax.uid,
+                    ServiceClass(one.sopClass) == .commitment))
         }
         stream.allow(Self.negotiationTime)
         try check(
@@ -181,7 +184,8 @@ actor Association {
     /// Whether the peer sends something within a time.
     func hasInput(within time: Duration) throws -> Bool {
         stream.allow(settings.idleTime)
-        return try stream.hasInput() || SocketStream.wait(stream.socket, for: POLLIN, until: .now + time)
+        return try stream.hasInput()
+            || SocketStream.wait(stream.socket, for: POLLIN, until: .now + time)
     }
 
     func send(_ message: Message, streaming dataSet: LargeFile) async throws {
@@ -193,7 +197,9 @@ actor Association {
             let end = min(start + Self.pieceBytes, size)
             var piece: [UInt8]
             // Only an abort can end half a data set.
-            do { piece = try await dataSet.read(start..<end) } catch { throw AssociationError(error.loggedReason) }
+            do { piece = try await dataSet.read(start..<end) } catch {
+                throw AssociationError(error.loggedReason)
+            }
             // A deflated data set may have an odd length, which a fragment must not have.
             if piece.count % 2 == 1 { piece.append(0) }
             try check(cairn_association_write(handle, id, false, piece, piece.count, end == size))

@@ -56,7 +56,8 @@ struct Message: Sendable {
     func response(_ status: Status, _ comment: String? = nil) -> Message {
         var response = Message(context: context)
         response.command.set(.affectedClass, .ui, context.sopClass)
-        response.command.attributes[.affectedInstance] = command.attributes[.affectedInstance] ?? command.attributes[.requestedInstance]
+        response.command.attributes[.affectedInstance] =
+            command.attributes[.affectedInstance] ?? command.attributes[.requestedInstance]
         response.command.attributes[.actionType] = command.attributes[.actionType]
         response[.commandField] = (self[.commandField] ?? 0) | Self.responseBit
         (response[.respondedID], response[.status]) = (self[.messageID] ?? 0, status.rawValue)
@@ -104,7 +105,10 @@ enum Status: Int {
 
     /// The same for the DIMSE-N services, which have other codes.
     var normalized: Status {
-        [.outOfResources: .resourceLimitation, .doesNotMatchClass: .invalidValue, .unableToProcess: .processingFailure][self] ?? self
+        [
+            .outOfResources: .resourceLimitation, .doesNotMatchClass: .invalidValue,
+            .unableToProcess: .processingFailure,
+        ][self] ?? self
     }
 }
 

@@ -15,15 +15,22 @@ struct PresentationContext: Hashable, Sendable {
 
     /// One for each stored syntax and each fallback, so that the peer does not choose among them.
     static func proposals(_ kinds: [(sopClass: String, syntax: String)]) -> [Self] {
-        let pairs = fallbacks.flatMap { syntax in kinds.map { [$0.sopClass, syntax.uid] } } + kinds.map { [$0, $1] }
+        let pairs =
+            fallbacks.flatMap { syntax in kinds.map { [$0.sopClass, syntax.uid] } }
+            + kinds.map { [$0, $1] }
         var seen = Set<[String]>()
-        return pairs.filter { seen.insert($0).inserted }.prefix(countMax).enumerated().map { place, pair in
-            Self(id: UInt8(2 * place + 1), sopClass: pair[0], syntax: TransferSyntax(pair[1]), isOutbound: true)
+        return pairs.filter { seen.insert($0).inserted }.prefix(countMax).enumerated().map {
+            place, pair in
+            Self(
+                id: UInt8(2 * place + 1), sopClass: pair[0], syntax: TransferSyntax(pair[1]),
+                isOutbound: true)
         }
     }
 
     /// Those for services that send no instances.
-    static func proposals(classes: String...) -> [Self] { proposals(classes.map { ($0, fallbacks[0].uid) }) }
+    static func proposals(classes: String...) -> [Self] {
+        proposals(classes.map { ($0, fallbacks[0].uid) })
+    }
 }
 
 /// What a SOP class is for (PS3.4).

@@ -8,7 +8,9 @@ enum ModalityNames {
         ("fluoroscopy xrc", ["RF"]), ("dexa dxa", ["BMD"]),
     ]
     private static let byWord = Dictionary(
-        uniqueKeysWithValues: table.flatMap { row in row.words.split(separator: " ").map { (String($0), row.modalities) } })
+        uniqueKeysWithValues: table.flatMap { row in
+            row.words.split(separator: " ").map { (String($0), row.modalities) }
+        })
 
     /// A name that gives a modality has one of these.
     static let words = byWord.keys.sorted() + ["ray", "tomography"]
@@ -19,7 +21,9 @@ enum ModalityNames {
             .replacing(/\bx[ -]rays?/, with: "xr").split { !$0.isLetter && !$0.isNumber }
         let named = Set(words.compactMap { byWord[String($0)] })
         // Hybrid scanners ask under either name.
-        let isHybrid = named.count == 2 && !named.isDisjoint(with: [["PT"], ["NM"]]) && !named.isDisjoint(with: [["CT"], ["MR"]])
+        let isHybrid =
+            named.count == 2 && !named.isDisjoint(with: [["PT"], ["NM"]])
+            && !named.isDisjoint(with: [["CT"], ["MR"]])
         return named.count == 1 || isHybrid ? named.joined().sorted(by: >) : []
     }
 }

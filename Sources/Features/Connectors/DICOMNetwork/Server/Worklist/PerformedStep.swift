@@ -30,16 +30,22 @@ struct PerformedStep {
 
     /// The status of a scheduled step; `nil` once it is done. A discontinued one is due again.
     static func status(of key: String, _ reader: RecordReader) throws -> String? {
-        let named = IndexClause.token(parameter: "identifier", anyOf: [.exact(system: stepSystem, code: key)])
+        let named = IndexClause.token(
+            parameter: "identifier", anyOf: [.exact(system: stepSystem, code: key)])
         func has(_ status: String) throws -> Bool {
-            try !reader.find(type, [named, .token(parameter: "status", anyOf: [.anySystem(code: status)])], limit: 1).isEmpty
+            try !reader.find(
+                type, [named, .token(parameter: "status", anyOf: [.anySystem(code: status)])],
+                limit: 1
+            ).isEmpty
         }
         return try has("completed") ? nil : has("in-progress") ? "STARTED" : "SCHEDULED"
     }
 
     /// Returns once it is durable.
     func record(isNew: Bool) async throws {
-        guard DICOMFile.isUID(uid.utf8) else { throw Refusal(.invalidInstance, "The SOP instance UID is invalid") }
+        guard DICOMFile.isUID(uid.utf8) else {
+            throw Refusal(.invalidInstance, "The SOP instance UID is invalid")
+        }
         let turn = await reader.access.services[IntakeService.self].turn(on: [id])
         defer { turn.end() }
         if isNew { try await create() } else { try await update() }
@@ -49,15 +55,25 @@ struct PerformedStep {
         guard try reader.records.index.current(type: Self.type, fhirID: id) == nil else {
             throw Refusal(.duplicateInstance, "A performed step with this UID exists")
         }
-        guard stated == "IN PROGRESS" else { throw Refusal(.invalidValue, "A new step must have the status IN PROGRESS") }
+        guard stated == "IN PROGRESS" else {
+            throw Refusal(.invalidValue, "A new step must have the status IN PROGRESS")
+        }
         let (steps, patient) = try await scheduled()
         let keys = Set(steps.map { $0.item.key($0.procedure, $0.step) }).sorted()
         let members = JSONObject([
-            "meta": JSONObject(["security": JSONObject.labels(Set(steps.flatMap(\.found.data.sensitivity.codes)))]),
-            "identifier": [JSONObject.identifier("urn:dicom:uid", "urn:oid:\(uid)")] + keys.map { .identifier(Self.stepSystem, $0) },
-            "basedOn": Set(steps.map(\.found.row.reference)).sorted().map { JSONObject.reference($0) },
-            "status": "in-progress", "category": JSONObject.concept("http://snomed.info/sct", "363679005", "Imaging"),
-            "code": JSONObject(["text": attributes[0x0040_0254] ?? steps.first?.item.title ?? attributes[.modality]]),
+            "meta": JSONObject([
+                "security": JSONObject.labels(Set(steps.flatMap(\.found.data.sensitivity.codes)))
+            ]),
+            "identifier": [JSONObject.identifier("urn:dicom:uid", "urn:oid:\(uid)")]
+                + keys.map { .identifier(Self.stepSystem, $0) },
+            "basedOn": Set(steps.map(\.found.row.reference)).sorted().map {
+                JSONObject.reference($0)
+            },
+            "status": "in-progress",
+            "category": JSONObject.concept("http://snomed.info/sct", "363679005", "Imaging"),
+            "code": JSONObject([
+                "text": attributes[0x0040_0254] ?? steps.first?.item.title ?? attributes[.modality]
+            ]),
             "performedDateTime": attributes.dateTime(0x0040_0244, 0x0040_0245),
         ])
         let entry: @Sendable (String) -> JSONObject = { [id] in
@@ -79,22 +95,29 @@ struct PerformedStep {
         var open: [Scheduled] = []
         let isWhole = try await reader.orders.forEachImagingOrder { found, stored, name in
             let item = WorklistItem(order: try ImagingOrder(stored), listedName: name)
-            open += item.steps(nowMs: 0).map { Scheduled(found: found, item: item, procedure: $0, step: $1) }
+            open += item.steps(nowMs: 0).map {
+                Scheduled(found: found, item: item, procedure: $0, step: $1)
+            }
         }
         var (steps, patients) = ([Scheduled](), Set<String>())
         for reference in references {
             let (named, before) = (candidates(reference, among: open), steps.count)
-            guard isWhole || !named.isEmpty else { throw Refusal(.resourceLimitation, "An order is unreadable; try again") }
+            guard isWhole || !named.isEmpty else {
+                throw Refusal(.resourceLimitation, "An order is unreadable; try again")
+            }
             for one in named {
-                guard let patient = try await ImagingOrderMatcher(reader).patient(of: one.item.order),
-                    patient.isNamed(in: attributes, isUnique: one.procedure[.study] == reference[.study]),
+                guard
+                    let patient = try await ImagingOrderMatcher(reader).patient(of: one.item.order),
+                    patient.isNamed(
+                        in: attributes, isUnique: one.procedure[.study] == reference[.study]),
                     try reader.note(.listing, one.found)
                 else { continue }
                 patients.insert(patient.found.row.reference)
                 steps.append(one)
             }
             guard named.isEmpty || steps.count > before, patients.count < 2 else {
-                throw Refusal(.invalidValue, "PatientID or birth date differs from the order's patient")
+                throw Refusal(
+                    .invalidValue, "PatientID or birth date differs from the order's patient")
             }
             guard steps.count <= before + 1 else {
                 throw Refusal(.invalidValue, "Several steps match; give ScheduledProcedureStepID")
@@ -110,11 +133,13 @@ struct PerformedStep {
         }
         var named = open.filter { one in
             // A step that is no longer open must not stand for another one of its study.
-            let isOther = reference[.stepID] != nil && !agrees(one, .stepID)
+            let isOther =
+                reference[.stepID] != nil && !agrees(one, .stepID)
                 && one.step[.stepID] != reference[.accessionNumber]
             return !isOther && (agrees(one, .accessionNumber) || agrees(one, .study))
         }
-        for tag in [DICOMTag.accessionNumber, .procedureID, .study] where named.contains(where: { agrees($0, tag) }) {
+        for tag in [DICOMTag.accessionNumber, .procedureID, .study]
+        where named.contains(where: { agrees($0, tag) }) {
             named.removeAll { !agrees($0, tag) }
         }
         let alike = named.filter { $0.step[.modality] == attributes[.modality] }
@@ -132,18 +157,26 @@ struct PerformedStep {
         }
         let given = attributes[items: 0x0040_0281].first.map {
             let system = $0[0x0008_0102] == "DCM" ? WorklistItem.modalitySystem : nil
-            return JSONObject(["coding": [JSONObject(["system": system, "code": $0[0x0008_0100]])], "text": $0[0x0008_0104]])
+            return JSONObject([
+                "coding": [JSONObject(["system": system, "code": $0[0x0008_0100]])],
+                "text": $0[0x0008_0104],
+            ])
         }
-        let reason = try given.flatMap { $0.isEmptyJSON ? nil : try $0.parsed() } ?? json["statusReason"]
+        let reason =
+            try given.flatMap { $0.isEmptyJSON ? nil : try $0.parsed() } ?? json["statusReason"]
         let statuses = [
             "IN PROGRESS": "in-progress", "COMPLETED": "completed",
-            "DISCONTINUED": reason?.hasCode([Self.wrongEntry]) == true ? "entered-in-error" : "stopped",
+            "DISCONTINUED": reason?.hasCode([Self.wrongEntry]) == true
+                ? "entered-in-error" : "stopped",
         ]
         guard let status = statuses[stated ?? "IN PROGRESS"] else {
-            throw Refusal(.invalidValue, "The status must be IN PROGRESS, COMPLETED or DISCONTINUED")
+            throw Refusal(
+                .invalidValue, "The status must be IN PROGRESS, COMPLETED or DISCONTINUED")
         }
         let code = JSONObject(["text": attributes[0x0040_0254] ?? json["code"]?.concept])
         let next = json.setting(["status": status, "statusReason": reason, "code": code])
-        _ = try await reader.commit([.updating(stored.row.reference, with: next, etag: stored.row.etag)])
+        _ = try await reader.commit([
+            .updating(stored.row.reference, with: next, etag: stored.row.etag)
+        ])
     }
 }

@@ -20,7 +20,9 @@ struct WorklistItem {
     var title: String? { json["code"]?.concept ?? listedName }
 
     /// Whether each step has a modality or a station.
-    var isRoutable: Bool { steps(nowMs: 0).allSatisfy { $1[.modality] ?? $1[.stationTitle] != nil } }
+    var isRoutable: Bool {
+        steps(nowMs: 0).allSatisfy { $1[.modality] ?? $1[.stationTitle] != nil }
+    }
 
     /// Tells a step from all others, in the Procedure that performs it.
     func key(_ procedure: TextDataSet, _ step: TextDataSet) -> String {
@@ -52,7 +54,8 @@ struct WorklistItem {
             procedure.set(.accessionNumber, .sh, accession)
             procedure.set(.study, .ui, number(studies))
             procedure.set(.procedureID, .sh, own[3] ?? details[3].first ?? accession)
-            step.attributes[.modality] = .init(.cs, own[0].map { [$0] } ?? (details[0].count == 1 ? details[0] : namedModalities))
+            step.attributes[.modality] = .init(
+                .cs, own[0].map { [$0] } ?? (details[0].count == 1 ? details[0] : namedModalities))
             step.set(.stationTitle, .ae, own[1])
             step.set(.startDate, .da, String(start.prefix(8)))
             step.set(.startTime, .tm, String(start.dropFirst(8)))
@@ -93,7 +96,8 @@ struct WorklistItem {
     var namedModalities: [String] {
         let section = json.extensions("urn:cairn:service-section").first?["valueString"]?.string
         let names = [listedName, title] + json.codings("code").map(\.display) + [section]
-        return names.lazy.compactMap { $0.map(ModalityNames.modalities) }.first { !$0.isEmpty } ?? []
+        return names.lazy.compactMap { $0.map(ModalityNames.modalities) }.first { !$0.isEmpty }
+            ?? []
     }
 
     /// `YYYYMMDDHHMMSS` on the scanner's clock: as the order writes it, but UTC in the node's time

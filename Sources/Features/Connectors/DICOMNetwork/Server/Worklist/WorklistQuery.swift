@@ -13,21 +13,29 @@ struct WorklistQuery: Sendable {
     /// The station's name and location. Orders leave them open, so any would do.
     private static let open: Set<DICOMTag> = [0x0040_0010, 0x0040_0011]
     private static let stepKeys: Set<DICOMTag> = [
-        .modality, .stationTitle, .startDate, .startTime, 0x0040_0006, 0x0040_0007, .stepID, .stepStatus,
+        .modality, .stationTitle, .startDate, .startTime, 0x0040_0006, 0x0040_0007, .stepID,
+        .stepStatus,
     ]
     private static let itemKeys = PatientFacts.tags.union([
-        .patientName, .patientID, .issuerOfPatientID, .birthDate, .sex, .accessionNumber, .study, .procedureID,
+        .patientName, .patientID, .issuerOfPatientID, .birthDate, .sex, .accessionNumber, .study,
+        .procedureID,
         0x0032_1032, 0x0032_1060, 0x0032_1064, 0x0040_1002, 0x0040_1003, 0x0040_2016, 0x0040_2017,
     ])
 
     /// - Parameter station: the AE title that asks.
     /// - Throws: `Refusal` for a key that it cannot match. Ignoring that would list other patients.
     init(_ keys: TextDataSet, station: String) throws {
-        let all = try AttributeMatch.all(in: keys, joinsTimes: true).flatMap { $0.tag == .steps ? $0.inner : [$0] }
-        (ofItem, ofStep) = (all.filter { Self.itemKeys.contains($0.tag) }, all.filter { Self.stepKeys.contains($0.tag) })
+        let all = try AttributeMatch.all(in: keys, joinsTimes: true).flatMap {
+            $0.tag == .steps ? $0.inner : [$0]
+        }
+        (ofItem, ofStep) = (
+            all.filter { Self.itemKeys.contains($0.tag) },
+            all.filter { Self.stepKeys.contains($0.tag) }
+        )
         let others = Set(all.map(\.tag)).subtracting(Self.itemKeys).subtracting(Self.stepKeys)
         if let tag = others.subtracting(Self.open).filter({ !$0.isPrivate }).min() {
-            throw Refusal(.unableToProcess, "The worklist cannot match on \(tag.text); leave it empty")
+            throw Refusal(
+                .unableToProcess, "The worklist cannot match on \(tag.text); leave it empty")
         }
         (wanted, ignoresKeys, self.station) = (Set(keys.attributes.keys), !others.isEmpty, station)
     }
@@ -40,17 +48,21 @@ struct WorklistQuery: Sendable {
         let isWhole = try await reader.orders.forEachImagingOrder { found, stored, name in
             let listed = WorklistItem(order: try ImagingOrder(stored), listedName: name)
             for (var item, scheduled) in listed.steps(nowMs: nowMs) {
-                guard let status = try PerformedStep.status(of: listed.key(item, scheduled), reader) else { continue }
+                guard let status = try PerformedStep.status(of: listed.key(item, scheduled), reader)
+                else { continue }
                 var step = assigned(scheduled)
                 step.set(.stepStatus, .cs, status)
-                guard ofStep.match(step), early.filter({ item.attributes[$0.tag] != nil }).match(item),
+                guard ofStep.match(step),
+                    early.filter({ item.attributes[$0.tag] != nil }).match(item),
                     let patient = try await ImagingOrderMatcher(reader).patient(of: listed.order)
                 else { continue }
                 item.attributes.merge(patient.attributes.attributes) { $1 }
                 guard early.match(item) else { continue }
                 var facts = try PatientFacts(listed.order.json, found, patient.found, reader)
                 try await facts.add(wanted, to: &item)
-                guard ofItem.match(item), try facts.sources.allSatisfy({ try reader.note(.opening, $0) }) else { continue }
+                guard ofItem.match(item),
+                    try facts.sources.allSatisfy({ try reader.note(.opening, $0) })
+                else { continue }
                 item[items: .steps] = [step]
                 matches.found.append(item)
             }
@@ -68,9 +80,13 @@ struct WorklistQuery: Sendable {
             (DICOMTag.modality, ValueRepresentation.cs, "OT"), (.stationTitle, .ae, station),
         ] {
             let (own, key) = (step.attributes[tag]?.values ?? [], ofStep.first { $0.tag == tag })
-            let isOpen = tag == .stationTitle ? scheduled[.modality] != nil : scheduled[.stationTitle] == station
+            let isOpen =
+                tag == .stationTitle
+                ? scheduled[.modality] != nil : scheduled[.stationTitle] == station
             let asked = isOpen && key?.isExact == true ? key?.alternatives.first : nil
-            step.set(tag, type, own.first { key?.matches([$0]) == true } ?? own.first ?? asked ?? fallback)
+            step.set(
+                tag, type,
+                own.first { key?.matches([$0]) == true } ?? own.first ?? asked ?? fallback)
         }
         return step
     }

@@ -15,7 +15,9 @@ package struct RejectionNote: Sendable {
     ]
 
     /// The code of the title whose `reason` a text gives.
-    package static func code(in text: String) -> String? { reasons.first { text.contains($1) }?.key }
+    package static func code(in text: String) -> String? {
+        reasons.first { text.contains($1) }?.key
+    }
 
     /// `nil` for any other instance.
     package init?(_ file: DICOMFile) {

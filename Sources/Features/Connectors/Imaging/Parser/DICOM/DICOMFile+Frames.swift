@@ -82,7 +82,8 @@ extension DICOMFile {
             // Without an offset table, a frame begins with the start marker of JPEG or JPEG 2000.
             let begins =
                 starts.isEmpty
-                ? [[0xff, 0xd8, 0xff], [0xff, 0x4f, 0xff]].contains(excerpts[fragment.lowerBound] ?? Array(bytes[fragment].prefix(3)))
+                ? [[0xff, 0xd8, 0xff], [0xff, 0x4f, 0xff]].contains(
+                    excerpts[fragment.lowerBound] ?? Array(bytes[fragment].prefix(3)))
                 : starts.contains(fragment.lowerBound - first.lowerBound)
             if begins || frames.isEmpty { frames.append([]) }
             frames[frames.count - 1].append(fragment)

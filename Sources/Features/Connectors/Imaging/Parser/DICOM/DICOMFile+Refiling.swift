@@ -42,7 +42,9 @@ extension DICOMFile {
         let tags: [DICOMTag] = [.patientName, .patientID, .issuerOfPatientID, .birthDate, .sex]
         // The issuer's qualifiers describe the former id.
         let keepsID = [.patientID, .issuerOfPatientID].allSatisfy { text($0) == patient[$0] }
-        return written(from: bytes, for: patient) { tags.contains($0) || $0 == .issuerQualifiers && !keepsID }
+        return written(from: bytes, for: patient) {
+            tags.contains($0) || $0 == .issuerQualifiers && !keepsID
+        }
             ?? bytes
     }
 

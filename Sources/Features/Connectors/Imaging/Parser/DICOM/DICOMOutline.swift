@@ -17,9 +17,12 @@ package struct DICOMOutline: Sendable {
     ///
     /// - Parameter limit: for the bytes before the large value, and for those after it.
     package init(
-        sizeBytes: Int, limit: Int = DICOMLimits.outlineBytesMax, _ environment: any DICOMEnvironment, read: @escaping Read
+        sizeBytes: Int, limit: Int = DICOMLimits.outlineBytesMax,
+        _ environment: any DICOMEnvironment, read: @escaping Read
     ) async throws {
-        let unfit = DICOMError("a file of this size must not be deflated, and may have \(limit >> 20) MiB beside one value")
+        let unfit = DICOMError(
+            "a file of this size must not be deflated, and may have \(limit >> 20) MiB beside one value"
+        )
         let head = try await read(0..<min(limit, sizeBytes))
         guard DICOMFile.hasPrefix(head) else { throw DICOMError("the prefix DICM is missing") }
         var reader = DataSetReader(head, from: DICOMFile.prefixEnd, environment)
@@ -28,7 +31,9 @@ package struct DICOMOutline: Sendable {
         reader.isPartial = true
         guard syntax != .deflated else { throw unfit }
         let elements = try reader.body(syntax).elements
-        guard var bulk = elements.first(where: { $0.range == reader.bulk?.range }), bulk.type.isBinary else { throw unfit }
+        guard var bulk = elements.first(where: { $0.range == reader.bulk?.range }),
+            bulk.type.isBinary
+        else { throw unfit }
         var (end, excerpts) = (bulk.range.upperBound, [Int: [UInt8]]())
         if bulk.fragments != nil {
             bulk.fragments = try await Self.fragments(at: &end, of: sizeBytes, &excerpts, read)
@@ -52,7 +57,8 @@ package struct DICOMOutline: Sendable {
         let middle = gap.lowerBound..<gap.lowerBound + bulk.extent.count
         let (shift, growth) = (bulk.extent.lowerBound - gap.lowerBound, middle.count - gap.count)
         let spliced: Read = { [read] range in
-            let inner = (range.lowerBound + shift..<range.upperBound + shift).clamped(to: bulk.extent)
+            let inner = (range.lowerBound + shift..<range.upperBound + shift).clamped(
+                to: bulk.extent)
             let after = range.lowerBound - growth..<range.upperBound - growth
             var bytes = Array(changed[range.clamped(to: 0..<gap.lowerBound)])
             bytes += try await read(inner)
@@ -69,7 +75,9 @@ package struct DICOMOutline: Sendable {
         var (all, window, start) = ([Range<Int>](), [UInt8](), 0)
         while all.count < DICOMLimits.elementsMax, position + 8 <= sizeBytes {
             if position + 12 > start + window.count {
-                (start, window) = (position, try await read(position..<min(position + windowBytes, sizeBytes)))
+                (start, window) = (
+                    position, try await read(position..<min(position + windowBytes, sizeBytes))
+                )
             }
             let item = Array(window[(position - start)...].prefix(11))
             let length = Int(item.word(at: 4, size: 4, isBigEndian: false))

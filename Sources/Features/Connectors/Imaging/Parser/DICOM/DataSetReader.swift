@@ -111,8 +111,14 @@ struct DataSetReader {
         var element = DICOMElement(
             tag: tag, type: type, isBigEndian: encoding.isBigEndian, range: position..<position)
         let isDelimited = length == Self.undefinedLength
-        if isPartial, depth == 0, tag == .pixelData || type.isBinary && !isDelimited && length > end - position {
-            if isDelimited { element.fragments = [] } else { element.range = position..<position + length }
+        if isPartial, depth == 0,
+            tag == .pixelData || type.isBinary && !isDelimited && length > end - position
+        {
+            if isDelimited {
+                element.fragments = []
+            } else {
+                element.range = position..<position + length
+            }
             bulk = element
         } else if isDelimited, tag == .pixelData {
             (element.type, element.fragments) = (.ob, try fragments(encoding, end: end))

@@ -149,7 +149,9 @@ package struct TextDataSet: Sendable {
 
 extension DICOMFile {
     /// Where a file's preamble and meta information end, which C-STORE does not send.
-    package static func dataSetStart(in head: [UInt8], _ environment: any DICOMEnvironment) throws -> Int {
+    package static func dataSetStart(in head: [UInt8], _ environment: any DICOMEnvironment) throws
+        -> Int
+    {
         guard hasPrefix(head) else { throw DICOMError("the prefix DICM is missing") }
         var reader = DataSetReader(head, from: prefixEnd, environment)
         _ = try reader.meta()

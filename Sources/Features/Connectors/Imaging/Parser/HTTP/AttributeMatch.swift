@@ -13,7 +13,9 @@ package struct AttributeMatch: Sendable {
     private var ranges: [TimeRange] = []
     private let isFuzzy: Bool
 
-    private static let numbers: Set<ValueRepresentation> = [.is, .ds, .us, .ul, .uv, .ss, .sl, .sv, .fl, .fd]
+    private static let numbers: Set<ValueRepresentation> = [
+        .is, .ds, .us, .ul, .uv, .ss, .sl, .sv, .fl, .fd,
+    ]
     /// The date of each time: of study, series, acquisition, content, and the two kinds of step.
     private static let dates: [DICOMTag: DICOMTag] = [
         .studyTime: .studyDate, 0x0008_0031: 0x0008_0021, 0x0008_0032: 0x0008_0022,
@@ -31,19 +33,28 @@ package struct AttributeMatch: Sendable {
         (self.tag, self.type, self.isFuzzy) = (tag, type, isFuzzy && type == .pn)
         let isList = type == .ui || type == .cs
         matchesEmpty = value == #""""#
-        alternatives = matchesEmpty ? [] : value.split { isList && $0 == "," || !type.isSingleText && $0 == "\\" }.map(String.init)
+        alternatives =
+            matchesEmpty
+            ? []
+            : value.split { isList && $0 == "," || !type.isSingleText && $0 == "\\" }.map(
+                String.init)
         guard alternatives.allSatisfy({ $0.utf8.count <= Self.patternBytesMax }) else {
             throw DICOMError("the value for \(tag.text) exceeds \(Self.patternBytesMax) bytes")
         }
         guard !isUniversal else { return }
-        guard type != .sq, !Self.numbers.contains(type) || alternatives.allSatisfy({ Double($0) != nil }) else {
+        guard type != .sq,
+            !Self.numbers.contains(type) || alternatives.allSatisfy({ Double($0) != nil })
+        else {
             throw DICOMError("the value for \(tag.text) does not fit its type \(type.code)")
         }
-        let forms: [ValueRepresentation: String] = [.da: "YYYYMMDD", .tm: "HHMMSS", .dt: "YYYYMMDDHHMMSS"]
+        let forms: [ValueRepresentation: String] = [
+            .da: "YYYYMMDD", .tm: "HHMMSS", .dt: "YYYYMMDDHHMMSS",
+        ]
         guard let form = forms[type] else { return }
         ranges = alternatives.compactMap { TimeRange($0, type) }
         guard ranges.count == alternatives.count else {
-            throw DICOMError("the value for \(tag.text) must be \(form), or a range \(form)-\(form)")
+            throw DICOMError(
+                "the value for \(tag.text) must be \(form), or a range \(form)-\(form)")
         }
     }
 
@@ -51,8 +62,11 @@ package struct AttributeMatch: Sendable {
     ///
     /// - Parameter joinsTimes: see `joining`.
     package static func all(in keys: TextDataSet, joinsTimes: Bool) throws -> [AttributeMatch] {
-        let all = try keys.attributes.filter { !$1.isUniversal && $0 != .characterSet }.map { tag, key in
-            guard key.items.count < 2 else { throw DICOMError("the key \(tag.text) may have only one item") }
+        let all = try keys.attributes.filter { !$1.isUniversal && $0 != .characterSet }.map {
+            tag, key in
+            guard key.items.count < 2 else {
+                throw DICOMError("the key \(tag.text) may have only one item")
+            }
             var match = try AttributeMatch(tag, key.type, key.text, isFuzzy: false)
             match.inner = try key.items.flatMap { try Self.all(in: $0, joinsTimes: joinsTimes) }
             return match
@@ -68,7 +82,8 @@ package struct AttributeMatch: Sendable {
         try keys.map { key in
             var key = key
             if let days = keys.first(where: { $0.tag == dates[key.tag] }), days.ranges.count == 1,
-                key.ranges.count == 1, key.alternatives[0].contains("-"), always || key.ranges[0].isReversed,
+                key.ranges.count == 1, key.alternatives[0].contains("-"),
+                always || key.ranges[0].isReversed,
                 let period = TimeRange(days: days.ranges[0], times: key.ranges[0])
             {
                 (key.date, key.ranges) = (days.tag, [period])
@@ -81,7 +96,9 @@ package struct AttributeMatch: Sendable {
     /// Whether everything matches, even without the attribute.
     package var isUniversal: Bool {
         inner.isEmpty && !matchesEmpty
-            && alternatives.allSatisfy { $0.allSatisfy { $0 == "*" || type == .pn && "^=".contains($0) } }
+            && alternatives.allSatisfy {
+                $0.allSatisfy { $0 == "*" || type == .pn && "^=".contains($0) }
+            }
     }
 
     /// Whether a value has to equal one of the alternatives.
@@ -115,8 +132,12 @@ package struct AttributeMatch: Sendable {
             }
         case .pn:
             let (groups, sought) = (Self.groups(value), Self.groups(pattern))
-            guard sought.count > 1 else { return groups.contains { Self.name($0, fits: sought[0]) } }
-            return zip(groups + [[], []], sought).allSatisfy { $1.isEmpty || Self.name($0, fits: $1) }
+            guard sought.count > 1 else {
+                return groups.contains { Self.name($0, fits: sought[0]) }
+            }
+            return zip(groups + [[], []], sought).allSatisfy {
+                $1.isEmpty || Self.name($0, fits: $1)
+            }
         default: return Self.glob(Array(value), Array(pattern))
         }
     }
@@ -168,7 +189,8 @@ extension [AttributeMatch] {
     /// An entity with only those items of its sequences that match (PS3.4 section C.2.2.2.6).
     package func narrowing(_ set: TextDataSet) -> TextDataSet {
         filter { !$0.inner.isEmpty }.reduce(into: set) { set, key in
-            set[items: key.tag] = set[items: key.tag].filter(key.inner.match).map(key.inner.narrowing)
+            set[items: key.tag] = set[items: key.tag].filter(key.inner.match).map(
+                key.inner.narrowing)
         }
     }
 }

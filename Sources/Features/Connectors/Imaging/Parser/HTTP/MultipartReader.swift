@@ -43,9 +43,9 @@ package struct MultipartReader: Sendable {
         var (parts, start) = ([Part](), 0)
         while place != .epilogue, let found = nextDelimiter() {
             if place == .parts {
-let (headers, content) = try Self.part(buffer[start..<found])
-parts.append(Part(headers: headers, bytes: Array(content)))
-}
+                let (headers, content) = try Self.part(buffer[start..<found])
+                parts.append(Part(headers: headers, bytes: Array(content)))
+            }
             start = found + delimiter.count
             (place, searched) = (buffer[start] == UInt8(ascii: "-") ? .epilogue : .parts, start)
         }
@@ -91,7 +91,9 @@ parts.append(Part(headers: headers, bytes: Array(content)))
     }
 
     /// - Parameter bytes: from the end of one boundary to the LF before the next.
-    private static func part(_ bytes: ArraySlice<UInt8>) throws -> (headers: [String: String], content: ArraySlice<UInt8>) {
+    private static func part(_ bytes: ArraySlice<UInt8>) throws -> (
+        headers: [String: String], content: ArraySlice<UInt8>
+    ) {
         var (start, name, headers) = (bytes.startIndex, "", [String: String]())
         let head = bytes.prefix(DICOMLimits.partHeaderBytesMax)
         while let end = head[start...].firstIndex(of: 0x0a) {

@@ -14,10 +14,14 @@ struct TimeRange: Sendable {
             digits = body.filter { $0 != "." && $0 != ":" }
             let (least, whole) = type == .da ? (8, 8) : type == .tm ? (2, 6) : (4, 14)
             let count = digits.utf8.count
-            let fits = count > whole ? type != .da && body.contains(".") : count >= least && count % 2 == 0
-            guard text.isEmpty || fits, digits.utf8.allSatisfy({ 0x30...0x39 ~= $0 }) else { return nil }
+            let fits =
+                count > whole ? type != .da && body.contains(".") : count >= least && count % 2 == 0
+            guard text.isEmpty || fits, digits.utf8.allSatisfy({ 0x30...0x39 ~= $0 }) else {
+                return nil
+            }
             guard !zone.isEmpty else { return }
-            guard zone.count == 5, let offset = Int64(zone), (-1_200...1_400).contains(offset) else { return nil }
+            guard zone.count == 5, let offset = Int64(zone), (-1_200...1_400).contains(offset)
+            else { return nil }
             offsetMinutes = offset / 100 * 60 + offset % 100
         }
 
@@ -43,7 +47,9 @@ struct TimeRange: Sendable {
     /// `nil` if it is malformed.
     init?(_ text: String, _ type: ValueRepresentation) {
         // A hyphen may also begin an offset from UTC.
-        let readings = [(text[...], text[...])] + text.indices.filter { text[$0] == "-" }.map { (text[..<$0], text[$0...].dropFirst()) }
+        let readings =
+            [(text[...], text[...])]
+            + text.indices.filter { text[$0] == "-" }.map { (text[..<$0], text[$0...].dropFirst()) }
         for (from, to) in readings {
             guard let low = Moment(from, type), let high = Moment(to, type) else { continue }
             (self.type, self.low, self.high) = (type, low, high)
@@ -55,7 +61,9 @@ struct TimeRange: Sendable {
     /// A range of days that begins and ends at times; `nil` unless both have the same form.
     init?(days: TimeRange, times: TimeRange) {
         let ends = [(days.low.digits, times.low.digits), (days.high.digits, times.high.digits)]
-        guard ends.allSatisfy({ $0.isEmpty == $1.isEmpty }), ends[0].0 != ends[1].0 else { return nil }
+        guard ends.allSatisfy({ $0.isEmpty == $1.isEmpty }), ends[0].0 != ends[1].0 else {
+            return nil
+        }
         var (low, high) = (days.low, days.high)
         low.digits += times.low.digits
         high.digits += times.high.digits
@@ -68,6 +76,7 @@ struct TimeRange: Sendable {
     func contains(_ value: String) -> Bool {
         let text = type == .da ? value.filter { $0 != "-" } : value
         guard !text.isEmpty, let moment = Moment(text[...], type) else { return false }
-        return moment.digits(like: low, type) >= low.digits && moment.digits(like: high, type) <= high.digits
+        return moment.digits(like: low, type) >= low.digits
+            && moment.digits(like: high, type) <= high.digits
     }
 }

@@ -10,7 +10,10 @@ struct AttributeQuery {
         init(of tag: DICOMTag) {
             let isStudy =
                 Attributes.ofStudy.contains(tag)
-                || [.modalitiesInStudy, .studySeries, .studyInstances, .availability, .classesInStudy].contains(tag)
+                || [
+                    .modalitiesInStudy, .studySeries, .studyInstances, .availability,
+                    .classesInStudy,
+                ].contains(tag)
             let isSeries = Attributes.ofSeries.contains(tag) || tag == .seriesInstances
             self = isStudy ? .study : isSeries ? .series : .instance
         }
@@ -66,14 +69,18 @@ struct AttributeQuery {
             default: try match(name, value, level)
             }
         }
-        do { matches = try AttributeMatch.joining(matches, always: true) } catch let error as DICOMError {
+        do { matches = try AttributeMatch.joining(matches, always: true) } catch let error
+            as DICOMError
+        {
             throw NodeError(.badRequest, error.description)
         }
     }
 
     /// The keys of a C-FIND request.
     init(_ keys: [AttributeMatch], including tags: Set<DICOMTag>, level: Level) throws {
-        guard keys.count <= Self.keysMax else { throw DICOMError("a query may have at most \(Self.keysMax) keys") }
+        guard keys.count <= Self.keysMax else {
+            throw DICOMError("a query may have at most \(Self.keysMax) keys")
+        }
         try self.init([], level: level, within: [])
         (matches, included) = (keys, tags)
     }
@@ -82,7 +89,8 @@ struct AttributeQuery {
     func matches(_ attributes: Attributes, at level: Level) -> Bool {
         matches.allSatisfy { key in
             Level(of: key.tag) != level
-                || key.matches(in: TextDataSet(json: attributes.keeping([key.tag, key.date ?? key.tag]).byTag))
+                || key.matches(
+                    in: TextDataSet(json: attributes.keeping([key.tag, key.date ?? key.tag]).byTag))
         }
     }
 

@@ -61,7 +61,9 @@ extension DICOMwebExchange {
     }
 
     private func stream(_ parts: [(choice: Choice, stored: StoredFile)]) async throws -> Response {
-        let sizes = parts.filter(\.choice.isRewritten).map { LargeFile($0.stored, reader.records).workingBytes }
+        let sizes = parts.filter(\.choice.isRewritten).map {
+            LargeFile($0.stored, reader.records).workingBytes
+        }
         try await call.accessContext.lease?.reserve(2 * (sizes.max() ?? 0))
         let (type, first) = (InstanceFile.mediaType, parts[0].choice)
         let multipart = first.isMultipart ? Self.multipart() : nil
@@ -70,13 +72,16 @@ extension DICOMwebExchange {
                 if let bytes { try await writer.write(ByteBuffer(bytes: bytes)) }
             }
             for (choice, stored) in parts {
-                let converted = choice.isRewritten && !stored.isStreamed ? try await content(choice, stored) : nil
+                let converted =
+                    choice.isRewritten && !stored.isStreamed
+                    ? try await content(choice, stored) : nil
                 let syntax = (converted?.sent ?? choice).syntax
                 try await write(multipart?.head("\(type); transfer-syntax=\(syntax.uid)"))
                 if let converted {
                     try await write(converted.bytes)
                 } else if choice.isRewritten {
-                    try await LargeFile(stored, reader.records).naming(choice.survivor).forEachPiece(write)
+                    try await LargeFile(stored, reader.records).naming(choice.survivor)
+                        .forEachPiece(write)
                 } else {
                     for try await piece in try reader.stream(stored, range: 0..<stored.sizeBytes) {
                         try await write(piece)
@@ -88,7 +93,8 @@ extension DICOMwebExchange {
             try await writer.finish(nil)
         }
         return Response.file(
-            mediaType: multipart?.contentType(parts: type) ?? first.file.contentType, status: .ok, headers: [:],
+            mediaType: multipart?.contentType(parts: type) ?? first.file.contentType, status: .ok,
+            headers: [:],
             body: handlers.transfer(body, call))
     }
 

@@ -40,7 +40,8 @@ extension DICOMwebExchange {
     }
 
     /// - Parameter held: how many bytes of earlier parts are still in memory.
-    private func forEachPart(held: () -> Int, _ take: (LargeFile) async throws -> Void) async throws {
+    private func forEachPart(held: () -> Int, _ take: (LargeFile) async throws -> Void) async throws
+    {
         let usual = InstanceStore.batchBytesMax
         func reserve(_ bytes: Int) async throws {
             guard bytes <= DICOMLimits.instanceBytesMax + usual else {
@@ -65,7 +66,9 @@ extension DICOMwebExchange {
                     try buffer.append(part.bytes)
                     try await finishPart()
                 }
-                if multipart?.heldBytes ?? 0 > Self.drainedBytes { try buffer.append(multipart?.drain() ?? []) }
+                if multipart?.heldBytes ?? 0 > Self.drainedBytes {
+                    try buffer.append(multipart?.drain() ?? [])
+                }
                 try await reserve(held() + buffer.heldBytes + (multipart?.heldBytes ?? 0))
             }
             if let multipart { try multipart.finish() } else { try await finishPart() }

@@ -93,7 +93,9 @@ package struct OrderedPatient: Sendable {
     ///
     /// - Parameter isUnique: whether the order is certain. If not, more than the id must agree.
     package func isNamed(in other: TextDataSet, isUnique: Bool) -> Bool {
-        let hasName = other[.patientName]?.lowercased().prefix { $0 != "=" }.split(separator: "^") == name?.lowercased().split(separator: "^")
+        let hasName =
+            other[.patientName]?.lowercased().prefix { $0 != "=" }.split(separator: "^")
+            == name?.lowercased().split(separator: "^")
         let births = [attributes[.birthDate], other[.birthDate]].compactMap { $0 }
         return other[.patientID].map(numbers.contains) == true
             && Set(births).count < 2 && (isUnique || hasName || births.count == 2)
@@ -134,7 +136,9 @@ package struct ImagingOrderMatcher: Sendable {
         var ids = Set<String>()
         for order in try await orders(named: instance) {
             guard let patient = try await patient(of: order), patient.found.data.share == nil,
-                patient.isNamed(in: TextDataSet(json: instance.attributes.byTag), isUnique: order.isUniquelyNamed(in: instance))
+                patient.isNamed(
+                    in: TextDataSet(json: instance.attributes.byTag),
+                    isUnique: order.isUniquelyNamed(in: instance))
             else { continue }
             ids.insert(patient.found.row.fhirID)
         }

@@ -25,7 +25,8 @@ extension LargeFile {
     package var workingBytes: Int { isStreamed ? 2 * DICOMLimits.outlineBytesMax : sizeBytes }
 
     static let onlyAsStored = NodeError(
-        .notAcceptable, "an instance above \(DICOMLimits.instanceBytesMax >> 20) MiB is sent only as it is stored",
+        .notAcceptable,
+        "an instance above \(DICOMLimits.instanceBytesMax >> 20) MiB is sent only as it is stored",
         hint: "retrieve it, or some of its frames, with transfer-syntax=*")
 
     /// - Throws: `onlyAsStored`.
@@ -47,7 +48,9 @@ extension LargeFile {
             return change(try DICOMFile(checking: try await whole())).map { LargeFile($0) }
         }
         let outline = try await outline()
-        return try change(outline.file).map(outline.whole).map { LargeFile(sizeBytes: $0.sizeBytes, read: $0.read) }
+        return try change(outline.file).map(outline.whole).map {
+            LargeFile(sizeBytes: $0.sizeBytes, read: $0.read)
+        }
     }
 
     /// With the patient's current identity, if that is given.

@@ -18,20 +18,32 @@ struct MergedPatients {
             guard !starts.isEmpty, !starts.contains("") else { return nil }
             switch key.tag {
             case .patientID:
-                return .token(parameter: "identifier", anyOf: starts.map { key.isExact ? .anySystem(code: $0) : .prefix($0) })
+                return .token(
+                    parameter: "identifier",
+                    anyOf: starts.map { key.isExact ? .anySystem(code: $0) : .prefix($0) })
             case .patientName where !query.isFuzzy:
                 return .string(parameter: "name", anyOf: starts.map { .prefix($0) })
             case .birthDate:
-                let days = starts.compactMap { FHIRTime.range(IncomingInstance.date($0) ?? String($0.prefix(4))) }
-                guard days.count == starts.count else { return .missing(parameter: "birthdate", false) }
-                return .date(parameter: "birthdate", anyOf: days.map { DateMatch(.approximately, lowMs: $0.lowMs, highMs: $0.highMs) })
+                let days = starts.compactMap {
+                    FHIRTime.range(IncomingInstance.date($0) ?? String($0.prefix(4)))
+                }
+                guard days.count == starts.count else {
+                    return .missing(parameter: "birthdate", false)
+                }
+                return .date(
+                    parameter: "birthdate",
+                    anyOf: days.map {
+                        DateMatch(.approximately, lowMs: $0.lowMs, highMs: $0.highMs)
+                    })
             default: return nil
             }
         }
         guard !clauses.isEmpty else { return nil }
         let found = try reader.find("Patient", clauses, limit: Self.patientsMax)
         guard found.count < Self.patientsMax else {
-            return .chain(IndexLink(parameter: "subject", type: "Patient"), .any([.allOf(clauses), .missing(parameter: "link", false)]))
+            return .chain(
+                IndexLink(parameter: "subject", type: "Patient"),
+                .any([.allOf(clauses), .missing(parameter: "link", false)]))
         }
         let subjects = Set(try found.flatMap { try reader.combined($0.row.record).subjects })
         return subjects.isEmpty ? nil : .subject(anyOf: subjects.sorted())
@@ -47,8 +59,12 @@ struct MergedPatients {
         let sent = patients.flatMap { $0.items("identifier") }
             .first { $0["value"]?.string == own[.patientID] }
         let isOld = sent.map(Self.isOld)
-        let isTaken = try isOld != false && (hasChanged || survivor.identifiers.count > 1) && isAnothers(own[.patientID], sent, than: patients)
-        let isRenumbered = patients.count > 1 || isOld == true || isTaken || sent == nil && isCorrected && hasChanged
+        let isTaken =
+            try isOld != false && (hasChanged || survivor.identifiers.count > 1)
+            && isAnothers(own[.patientID], sent, than: patients)
+        let isRenumbered =
+            patients.count > 1 || isOld == true || isTaken
+            || sent == nil && isCorrected && hasChanged
         guard isRenumbered || sent == nil else { return named }
         let system = sent?["system"]?.string
         var identities: [Attributes] = []
@@ -118,7 +134,8 @@ struct MergedPatients {
     private static func isRecordNumber(_ identifier: JSONView) -> Bool {
         let system = identifier["system"]?.string ?? ""
         return [nil, "MR", "PI", "PT"].contains(identifier.codings("type").first?.code)
-            && ![Records.personSystem, IncomingInstance.unidentified].contains(system) && !system.hasPrefix("http://hl7.org/fhir/sid/")
+            && ![Records.personSystem, IncomingInstance.unidentified].contains(system)
+            && !system.hasPrefix("http://hl7.org/fhir/sid/")
     }
 
     private static func issuer(of identifier: JSONView) -> String? {
@@ -184,8 +201,11 @@ extension Attributes {
 extension JSONView {
     /// The HumanName that a person has now.
     package var currentName: JSONView? {
-        let all = items("name").sorted { $0["period"]?["end"] == nil && $1["period"]?["end"] != nil }
-        return ["official", "usual", nil].flatMap { use in all.filter { $0["use"]?.string == use } }.first ?? all.first
+        let all = items("name").sorted {
+            $0["period"]?["end"] == nil && $1["period"]?["end"] != nil
+        }
+        return ["official", "usual", nil].flatMap { use in all.filter { $0["use"]?.string == use } }
+            .first ?? all.first
     }
 
     /// A HumanName as `family^given^middle`.

@@ -29,7 +29,9 @@ struct Study: Sendable {
         let files: [InstanceFile]
         let json: JSONView
 
-        var sopClass: String { String((json["sopClass"]?["code"]?.string ?? "").trimmingPrefix("urn:oid:")) }
+        var sopClass: String {
+            String((json["sopClass"]?["code"]?.string ?? "").trimmingPrefix("urn:oid:"))
+        }
     }
 
     init(_ stored: StoredVersion) throws { self.init(stored.row, try stored.parsed()) }

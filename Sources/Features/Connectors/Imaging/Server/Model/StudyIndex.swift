@@ -35,11 +35,19 @@ enum StudyIndex {
             var starts = match.alternatives.map { literalStart(of: $0, match.type) }
             guard !starts.isEmpty, !starts.contains("") else { return nil }
             // Old files have punctuation in their dates.
-            if match.type == .da { starts += starts.flatMap { ["\($0.prefix(4)).", "\($0.prefix(4))-"] } }
+            if match.type == .da {
+                starts += starts.flatMap { ["\($0.prefix(4)).", "\($0.prefix(4))-"] }
+            }
             let codes = starts.map { code(match.tag, $0) }
-            var any = [IndexClause.token(parameter: parameter, anyOf: codes.map { match.isExact ? .noSystem(code: $0) : .prefix($0) })]
+            var any = [
+                IndexClause.token(
+                    parameter: parameter,
+                    anyOf: codes.map { match.isExact ? .noSystem(code: $0) : .prefix($0) })
+            ]
             if match.matchesEmpty {
-                any.append(.token(parameter: parameter, anyOf: [.prefix(code(match.tag, ""))], negated: true))
+                any.append(
+                    .token(
+                        parameter: parameter, anyOf: [.prefix(code(match.tag, ""))], negated: true))
             }
             if let renamed, Attributes.ofPatient.contains(match.tag) { any.append(renamed) }
             return .anyOf(any)
@@ -48,8 +56,11 @@ enum StudyIndex {
     }
 
     static func literalStart(of pattern: String, _ type: ValueRepresentation) -> String {
-        guard type == .da else { return String(pattern.prefix { !(type == .pn ? "*?^= " : "*?").contains($0) }) }
-        let ends = pattern.filter { $0 != "." }.split(separator: "-", omittingEmptySubsequences: false)
+        guard type == .da else {
+            return String(pattern.prefix { !(type == .pn ? "*?^= " : "*?").contains($0) })
+        }
+        let ends = pattern.filter { $0 != "." }.split(
+            separator: "-", omittingEmptySubsequences: false)
         return String(zip(ends[0], ends[ends.count - 1]).prefix { $0 == $1 }.map(\.0))
     }
 

@@ -49,7 +49,8 @@ extension DICOMImporter: Refiler {
             }
             var content = RandomUUID.urn()
             if let large = instance.large {
-                content = try await refiling.upload(large, mediaType: InstanceFile.mediaType, replacing: old.content)
+                content = try await refiling.upload(
+                    large, mediaType: InstanceFile.mediaType, replacing: old.content)
             }
             let file = InstanceFile(instance, content: content, metadata: metadata)
             parts.append((json, file.asExtension))
@@ -79,7 +80,9 @@ extension DICOMImporter: Refiler {
         }
         next.add("note", notes)
         let binary = JSONObject(["contentType": InstanceFile.mediaType])
-        var entries = added.filter { $0.instance.large == nil }.map { JSONObject.creating("Binary", binary, fullURL: $0.url) }
+        var entries = added.filter { $0.instance.large == nil }.map {
+            JSONObject.creating("Binary", binary, fullURL: $0.url)
+        }
         if !added.isEmpty {
             entries.append(MetadataFile.entry(added.map(\.instance), fullURL: metadata))
         }

@@ -105,7 +105,8 @@ struct IncomingInstance: Sendable {
     }
 
     var started: String? {
-        Self.dateTime(attributes[.studyDate], attributes[.studyTime], zone: attributes[.timezoneOffset])
+        Self.dateTime(
+            attributes[.studyDate], attributes[.studyTime], zone: attributes[.timezoneOffset])
     }
 
     /// FHIR has no time of day without a zone, so that is the date alone unless there is one.

@@ -18,7 +18,8 @@ package struct InstanceBuffer {
     package mutating func append(_ piece: [UInt8]) throws {
         sizeBytes += piece.count
         guard sizeBytes <= DICOMLimits.streamedBytesMax else {
-            throw NodeError(.tooLarge, "the instance exceeds \(DICOMLimits.streamedBytesMax >> 20) MiB")
+            throw NodeError(
+                .tooLarge, "the instance exceeds \(DICOMLimits.streamedBytesMax >> 20) MiB")
         }
         if bytes.isEmpty { bytes = piece } else { bytes += piece }
         guard sizeBytes > IntakeService.fileBytesMax else { return }
