@@ -258,7 +258,9 @@ let features = [
         .connectors, "IntakeQueue", uses: ["Erasure", "PatientIdentity"], [.tests],
         settings: unoptimised),
     Feature(.connectors, "Signals", [.parser, .assets, .tests]),
-    Feature(.connectors, "Spreadsheets", [.parser, .tests], settings: unoptimised),
+    Feature(
+        .connectors, "Spreadsheets", uses: ["CFeatureFiles", "ChildProcess", "IntakeQueue"],
+        [.parser, .embedded, .tests], settings: unoptimised),
     Feature(.fhir, "BulkExport"),
     Feature(.fhir, "FHIROperations", [.tests]),
     Feature(.fhir, "Profiles", uses: ["Terminology"], [.embedded], settings: strict),

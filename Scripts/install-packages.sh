@@ -26,6 +26,7 @@ needed=(
     pkg-config:bin/pkg-config
     bcftools:bin/bcftools
     dcmtk:bin/dcmj2pnm libgdcm-tools:bin/gdcmconv
+    python3-openpyxl:lib/python3/dist-packages/openpyxl/__init__.py
     libdcmtk-dev:include/dcmtk/dcmnet/assoc.h
     libp11-kit-dev:include/p11-kit-1/p11-kit/pkcs11.h
 )
@@ -94,7 +95,7 @@ python3 -c 'import ensurepip, venv' 2>/dev/null || missing+=(python3-venv)
 
 command -v apt-get >/dev/null || fail \
     "these libraries are missing and there is no apt-get to install them: ${missing[*]}" \
-    "install your system's packages for SQLite, RocksDB, ISA-L, libgfshare, libqrencode, libsecp256k1, Nettle, zlib, Zstandard, libxml2, DCMTK, pkg-config, p11-kit, curl, OpenSSL, Chromium, ZBar, SoftHSM2, etcd, promtool, Go with golang.org/x/mod, and Python with venv, aiosmtpd and PyYAML, then run make again"
+    "install your system's packages for SQLite, RocksDB, ISA-L, libgfshare, libqrencode, libsecp256k1, Nettle, zlib, Zstandard, libxml2, DCMTK, pkg-config, p11-kit, curl, OpenSSL, Chromium, ZBar, SoftHSM2, etcd, promtool, Go with golang.org/x/mod, and Python with venv, openpyxl, aiosmtpd and PyYAML, then run make again"
 
 as_root=()
 if [ "$(id -u)" -ne 0 ]; then

@@ -197,6 +197,7 @@ struct FileImports: Sendable {
         summary.patients += Self.number(report, "patients_created")
         summary.created += Self.number(report, "created")
         summary.updated += Self.number(report, "updated")
+        for note in report.items("notes").compactMap(\.string) { tell("note", path, note) }
         var warned: Set<String> = []
         let notesMax = options.dryRun ? Int.max : Self.notesShown
         for item in report["items"].map({ Array($0.elements) }) ?? [] {
@@ -216,6 +217,12 @@ struct FileImports: Sendable {
         }
         if warned.count > notesMax {
             tell("note", path, "\(warned.count - notesMax) more; --dry-run lists all notes.")
+        }
+        if report["format"]?.string == ImportOptions.csv,
+            ["stored", "duplicates", "failed"].allSatisfy({ Self.number(report, $0) == 0 })
+        {
+            let message = "the table yields no records, because every row needs review"
+            fail(Remark(place: path, key: "unprocessable", message: message), in: &summary)
         }
     }
 

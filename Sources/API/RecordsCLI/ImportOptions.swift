@@ -10,23 +10,24 @@ struct ImportOptions: ParsableArguments {
     @Option(
         name: .customLong("column"),
         help: ArgumentHelp(
-            "What a CSV column holds, such as 'Geb.=birth-date'. May be repeated.",
+            "What a table's column holds, such as 'Geb.=birth-date'. May be repeated.",
             valueName: "header=field"))
     var columns: [String] = []
 
-    @Option(help: "The order of day, month and year in a CSV file: dmy, mdy or ymd.")
+    @Option(help: "The order of day, month and year in a table: dmy, mdy or ymd.")
     var dateFormat: String?
-    @Option(help: "The decimal mark in a CSV file: point or comma.") var decimal: String?
-    @Option(help: "The UTC offset of a CSV file's times, such as +01:00 (default: the node's).")
+    @Option(help: "The decimal mark in a table: point or comma.") var decimal: String?
+    @Option(help: "The UTC offset of a table's times, such as +01:00 (default: the node's).")
     var timeZone: String?
-    @Option(help: "The URI of the system of a CSV file's patient numbers.")
+    @Option(help: "The URI of the system of a table's patient numbers.")
     var identifierSystem: String?
 
     @Option(
         name: .customLong("option"),
         help: ArgumentHelp(
             "A setting for each imported file. HL7 v2 has authority, timezone, charset, snapshot "
-                + "and processing. May be repeated.", valueName: "name=value"))
+                + "and processing. Spreadsheets have charset, sheet, hidden-rows, header-row, "
+                + "separator, sender and remember. May be repeated.", valueName: "name=value"))
     var settings: [String] = []
 
     func validate() throws {
@@ -38,10 +39,13 @@ struct ImportOptions: ParsableArguments {
         }
     }
 
-    /// `csv` for a table file if `--column` is given, even if the node does not know its headers.
+    /// `csv` for a table, even if the node does not know its headers: as a document, its rows would
+    /// be in nobody's record.
     func format(of path: String) -> String? {
-        let isTable = [".csv", ".tsv", ".tab", ".txt"].contains(where: path.lowercased().hasSuffix)
-        return isTable && !columns.isEmpty ? Self.csv : nil
+        let endings =
+            [".csv", ".tsv", ".xlsx", ".xlsm", ".xlsb", ".xls", ".ods"]
+            + (columns.isEmpty ? [] : [".tab", ".txt"])
+        return endings.contains(where: path.lowercased().hasSuffix) ? Self.csv : nil
     }
 
     /// The query of `POST /api/v1/imports`.

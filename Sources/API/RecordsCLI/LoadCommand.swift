@@ -11,14 +11,15 @@ import LedgerCore
 struct LoadCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "load",
-        abstract: "Load FHIR, HL7 v2, DICOM, EDF, CSV and documents from files and folders.",
+        abstract:
+            "Load FHIR, HL7 v2, DICOM, EDF, spreadsheets and documents from files and folders.",
         discussion: """
             Reads FHIR JSON and XML: bundles, single resources, arrays and NDJSON, in any \
             order. Transaction and batch bundles are sent as they are, once: a later run counts \
             them as already there, even if their records have changed. Other resources are stored \
             under their id, or under a new one if they have none. A .json file that is not FHIR \
-            fails. HL7 v2 messages, C-CDA documents, DICOM files, EDF recordings and CSV \
-            registers are recognised by their content and filed with their patients; what cannot \
+            fails. HL7 v2 messages, C-CDA documents, DICOM files, EDF recordings and CSV or \
+            .xlsx tables are recognised by content and filed with their patients; what cannot \
             be matched or mapped waits in `cairn intake`. Any other file is stored as a document, \
             a Binary with a DocumentReference, unless it contains secret keys. Running a load \
             again stores nothing twice. A FHIR package (.tgz) is installed for validation, which \

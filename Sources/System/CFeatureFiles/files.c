@@ -64,6 +64,10 @@ const unsigned char *const cairn_anchor_runtime = (const unsigned char[]){
 #embed "../../Features/Operations/PublicAnchor/Embedded/Generated/runtime.hex" suffix(,)
     0};
 
+const unsigned char *const cairn_workbook_reader = (const unsigned char[]){
+#embed "../../Features/Connectors/Spreadsheets/Embedded/workbook.py" suffix(,)
+    0};
+
 static const unsigned char rebate[] = {
 #embed "../../App/Demo/Embedded/Generated/rebate.wasm"
 };

@@ -18,8 +18,10 @@ import Testing
         #expect(try await bench.client.count("Patient") == 0)
         let refused = try await run("load", message, register, exit: 3)
         #expect(refused.contains("--date-format") && refused.contains("--as-document"))
-        let queued = try await run("load", "--date-format", "dmy", message, register)
+        let queued = try await run("load", "--date-format", "dmy", message, register, exit: 3)
         #expect(queued.contains("1 already there") && queued.contains("1 waiting"))
+        let unknown = try bench.file("unknown.csv", "Nr,Kalium\n8,6.9\n")
+        #expect(try await run("load", unknown, exit: 3).contains("--column"))
 
         let item = String(try await run("intake", "list").prefix { $0 != " " })
         let found = try await bench.client.get("/fhir/Patient?family=Eze").object["entry"]

@@ -77,7 +77,7 @@ struct ImportResult: Codable {
 /// What became of a file.
 struct FileReport: Codable {
     enum CodingKeys: String, CodingKey {
-        case format, stored, duplicates, queued, failed, created, updated, items
+        case format, stored, duplicates, queued, failed, created, updated, items, notes
         case dryRun = "dry_run"
         case patientsCreated = "patients_created"
     }
@@ -89,6 +89,8 @@ struct FileReport: Codable {
     var updated = 0
     var patientsCreated = 0
     let items: [ImportResult]
+    /// About the file as a whole.
+    var notes: [String]?
 
     init(_ parts: [ImportedPart], _ format: ImportFormat, isDryRun: Bool) {
         let items = parts.map { ImportResult($0.result, place: $0.place) }

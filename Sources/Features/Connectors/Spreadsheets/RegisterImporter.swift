@@ -1,10 +1,12 @@
 import CairnKit
+import IntakeQueue
 import SpreadsheetsParser
 
 /// Cuts a register into rows. Each row's original is the header with that row, so that it is read
 /// and erased with its own patient.
-struct RegisterImporter: Importer {
+struct RegisterImporter: PreparingImporter {
     let clock: @Sendable () -> UInt64
+    let layouts: RegisterFile.Layouts
     let format = ImportFormat(
         name: "csv", title: "Spreadsheet row", mediaType: "text/csv; charset=utf-8", isText: true,
         isOrdered: false, hasOnePatient: true)
@@ -12,11 +14,29 @@ struct RegisterImporter: Importer {
     /// Where the day begins first, it is this much later than in UTC.
     private static let earliestZoneMs = Duration.hours(14).ms
 
-    private var today: String {
+    var today: String {
         FHIRTime.date(Int64(clamping: clock() + Self.earliestZoneMs))
     }
 
-    func recognises(_ head: [UInt8]) -> Bool { Register.recognises(head) }
+    func recognises(_ head: [UInt8]) -> Bool {
+        Workbook.recognises(head) || Register.recognises(head)
+    }
+
+    func prepare(_ input: ImportInput, isDryRun: Bool) async throws -> (
+        ImportInput, notes: [String]
+    ) {
+        let file = try await RegisterFile(input, layouts)
+        guard let register = file.register, file.question == nil else {
+            throw NodeError(.unprocessable, file.question?.message ?? "", hint: file.question?.hint)
+        }
+        try checkPatients(register, isChosen: input.patient != nil)
+        if !isDryRun { try file.remember() }
+        let columns = zip(register.headers, register.readings).map { "\($0)=\($1 ?? "ignore")" }
+        return (
+            file.input,
+            file.notes + (isDryRun ? ["columns: " + columns.joined(separator: ", ")] : [])
+        )
+    }
 
     func parts(of file: ImportInput) throws -> [ImportInput] {
         var settings = try RegisterSettings(file.options)
@@ -26,6 +46,7 @@ struct RegisterImporter: Importer {
         }
         try checkPatients(register, isChosen: file.patient != nil)
         settings.reading = register.options
+        settings.reading.headerRow = register.corrections.isEmpty ? nil : 1
         var seen: [String: Int] = [:]
         let today = today
         let parts = register.rows.map { row -> (status: ResultStatus, input: ImportInput) in

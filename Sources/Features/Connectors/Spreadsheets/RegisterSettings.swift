@@ -13,6 +13,9 @@ struct RegisterSettings: Sendable {
     var row: Int?
     /// How many equal rows stand above it. Two equal measurements are two.
     var repeats = 0
+    /// These are about the file, and no row keeps them.
+    private(set) var charset, sheet, hiddenRows: String?
+    private(set) var remembers = false
 
     private static let column = "column:"
     private static let marks: [String: UInt8] = [
@@ -41,11 +44,23 @@ struct RegisterSettings: Sendable {
                 let isURI = value.contains(":") && !value.contains(where: \.isWhitespace)
                 identifierSystem = try require(isURI ? value : nil, "a URI, such as urn:oid:1.2.3")
             case "sender": sender = value
+            case "charset": charset = value
+            case "sheet": sheet = value
+            case "hidden-rows":
+                hiddenRows = try require(
+                    ["include", "skip"].first { $0 == value }, "include or skip")
+            case "remember": remembers = try require(Bool(value), "true or false")
+            case "header-row": reading.headerRow = try require(Int(value), "a number")
+            case "from-1904": reading.isFrom1904 = try require(Bool(value), "true or false")
             case "row": row = try require(Int(value), "a number")
             case "repeats": repeats = try require(Int(value), "a number")
             case _ where name.hasPrefix(Self.column):
                 reading.columns[String(name.dropFirst(Self.column.count))] = value
-            default: throw NodeError(.unprocessable, "CSV has no option \"\(name)\"")
+            default:
+                throw NodeError(
+                    .unprocessable, "CSV has no option \"\(name)\"",
+                    hint: "--option takes charset, sheet, hidden-rows, header-row, separator, "
+                        + "sender and remember")
             }
         }
     }
@@ -54,12 +69,15 @@ struct RegisterSettings: Sendable {
         func name(_ byte: UInt8) -> String {
             Self.marks.first { $0.value == byte }?.key ?? String(Unicode.Scalar(byte))
         }
-        var options = [
+        let all: [String: String?] = [
             "date-format": reading.dateOrder?.rawValue, "decimal": reading.decimalMark.map(name),
             "separator": reading.separator.map(name), "time-zone": zone,
             "identifier-system": identifierSystem, "row": row.map { "\($0)" },
             "sender": sender, "repeats": "\(repeats)",
-        ].compactMapValues { $0 }
+            "header-row": reading.headerRow.map { "\($0)" },
+            "from-1904": reading.isFrom1904 ? "true" : nil,
+        ]
+        var options = all.compactMapValues { $0 }
         for (header, field) in reading.columns { options[Self.column + header] = field }
         return options
     }

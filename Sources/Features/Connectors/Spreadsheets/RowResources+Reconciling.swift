@@ -30,11 +30,18 @@ extension RowResources {
             }
             new["subject"] = nil
             if new.instantMs == nil { new["effectiveDateTime"] = nil }
+            // A flag belongs to its value.
+            if new["interpretation"] == nil, new.result != nil,
+                new.result != known.content.result
+                    || entry.flags != nil && entry.status == .corrected
+            {
+                new["interpretation"] = .null
+            }
             // A further status is the newer one, whatever its time.
             let time =
                 known.content.status < entry.status
                 ? source.time.latest(known.statedAt) : source.time
-            try known.state(new, by: Source(sender: source.sender, time: time))
+            known.state(elements: new, by: Source(sender: source.sender, time: time))
         }
         return try step.entries() + older
     }
@@ -74,8 +81,11 @@ extension RowResources {
         return found
     }
 
-    /// Whether the row has cells that 0.5.0 did not read, and so another key than it had there.
-    private var hasNewColumns: Bool { entry.order != nil || entry.isRestricted }
+    /// Whether the row may have cells that an earlier load did not read, and so another key.
+    private var hasNewColumns: Bool {
+        entry.order != nil || entry.isRestricted || entry.flags != nil
+            || entry.results.first?.range != nil || !settings.reading.columns.isEmpty
+    }
 
     /// 0.5.0 noted no sender.
     private func isOwn(_ record: ReconciledRecord, _ records: Records) async throws -> Bool {
@@ -107,6 +117,10 @@ extension RowResources {
                 let adds =
                     old.order == nil && new.order != nil
                     || entry.isRestricted && old["meta"]?["security"] == nil
+                    || ["interpretation", "referenceRange"].contains {
+                        new[$0] != nil && old[$0] == nil
+                    }
+                    || old["valueQuantity"]?["unit"] == nil && new["valueQuantity"]?["unit"] != nil
                 return adds && old.result == new.result
             }
             // A cancelled value says nothing about another, such as that of the repeated test.

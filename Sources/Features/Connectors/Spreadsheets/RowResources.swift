@@ -18,6 +18,7 @@ struct RowResources: Sendable {
     /// Units in capitals that mean the same in UCUM. To it MG is a megagauss, and G/L may be a
     /// count or grams.
     private static let capitals = ["U/L", "U", "L", "L/L"]
+    private static let flags = "http://terminology.hl7.org/CodeSystem/v3-ObservationInterpretation"
 
     var patient: JSONObject {
         let cells = entry.patient
@@ -79,8 +80,22 @@ struct RowResources: Sendable {
                 "valueQuantity": result.isNumber ? Self.quantity(result) : nil,
                 "valueString": result.isNumber ? nil : result.value,
                 "note": entry.note.map { [JSONObject(["text": $0])] },
+                "interpretation": entry.flags?.map { JSONObject.concept(Self.flags, $0) },
+                "referenceRange": result.range.map { [Self.range($0, of: result)] },
             ])
         }
+    }
+
+    private static func range(_ range: ReferenceRange, of result: RegisterEntry.Result)
+        -> JSONObject
+    {
+        func bound(_ value: String?) -> JSONObject? {
+            guard let value, result.isNumber else { return nil }
+            var bound = result
+            (bound.value, bound.comparator) = (value, nil)
+            return quantity(bound)
+        }
+        return JSONObject(["low": bound(range.low), "high": bound(range.high), "text": range.text])
     }
 
     private static func quantity(_ result: RegisterEntry.Result) -> JSONObject {

@@ -28,4 +28,7 @@ extern const unsigned char *const _Nonnull cairn_anchor_runtime;
 extern const unsigned char *const _Nonnull cairn_rebate;
 extern const long cairn_rebate_count;
 
+// The Python script that reads Excel workbooks.
+extern const unsigned char *const _Nonnull cairn_workbook_reader;
+
 #endif

@@ -155,11 +155,46 @@ extension TestPerson {
             let misplaced = path.replacing(patient, with: "other")
             #expect(try await other.get(misplaced).status == 404)
             try await labels(doctor, patient)
+            try await opensWrappedFiles(doctor, other)
             let url = try await doctor.find("DocumentReference?patient=\(patient)").first?.at(
                 "content.attachment.url")
             try await network[0].erase(patient: patient)
             #expect(try await doctor.get("/fhir/\(try #require(url))").status >= 404)
         }
+    }
+
+    private func opensWrappedFiles(_ doctor: TestPerson, _ other: TestPerson) async throws {
+        let pdf = "%PDF-1.4"
+        let packed = [
+            "><thumbnail>AAAA</thumbnail>JVBERi0x\n LjQ", "compression='DF'>Uw1wcdM11DMBAA==",
+            "compression='ZL'>eJxTDXBx0zXUMwEACC0BwA==",
+            "compression='GZ'>H4sIAAAAAAACA1MNcHHTNdQzAQCiulnpCAAAAA==", "compression='DF'>AAAA",
+            ">?", "mediaType='text/html'>PGI+",
+        ].map { "xsi:type='ED' representation='B64' " + $0 }
+        let media = packed.map {
+            "<observationMedia ID='m'><value \($0)</value></observationMedia>"
+        }
+        let text = Sample.cda(
+            media.joined(), Sample.result("<value \(packed[1])</value>"),
+            text: "<renderMultiMedia referencedObject='m'/>"
+        ).replacing("A-1", with: "W-1").replacing("Müller", with: "Roe").replacing(
+            "1980", with: "1930")
+        let patient = try await doctor.load(Array(text.utf8))
+        let path = try await doctor.documentPath(patient)
+        #expect(try await doctor.page(path).contains("</h2><a href=\"\(path)/files/6"))
+        for (number, status) in [200, 200, 200, 200, 422, 422, 200, 200, 404].enumerated() {
+            let reply = try await doctor.get("\(path)/files/\(number)")
+            #expect(reply.status == status)
+            #expect(status != 200 || reply.text == (number == 6 ? "<b>" : pdf))
+        }
+        #expect(try await other.get(path + "/files/0").status >= 403)
+        #expect(try await doctor.find("Observation?patient=\(patient)").count == 1)
+        let scan = text.replacing(
+            /(?s)<structuredBody>.*<\/structuredBody>/,
+            with: "<nonXMLBody><text \(packed[1])</text></nonXMLBody>")
+        _ = try await doctor.load(Array(scan.utf8))
+        let found = try await doctor.find("DocumentReference?contenttype=application/pdf")
+        #expect(found.map { $0.items("content").last?.at("attachment.data") } == ["JVBERi0xLjQ="])
     }
 
     private func storesAndShows(_ doctor: TestPerson) async throws -> String {

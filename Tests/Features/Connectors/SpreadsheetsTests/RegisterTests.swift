@@ -90,7 +90,7 @@ private func problem(_ file: String, _ options: RegisterOptions = RegisterOption
         #expect(problem(dates + "Bo;13/01/1990", options).hasPrefix("row 3, column 2"))
         let numbers = "mrn;test;value\nA;x;1.250\n"
         #expect(problem(numbers).contains("--decimal"))
-        #expect(try entries(numbers + "A;x;0,5")[0].results[0].value == "1250")
+        #expect(problem(numbers + "A;x;0,5").contains("--decimal"))
         #expect(try entries(numbers + "A;x;0.5")[0].results[0].value == "1.250")
     }
 

@@ -32,6 +32,8 @@ package struct ClinicalDocument: Sendable {
     package internal(set) var authors: [String] = []
     package internal(set) var custodian: String?
     package internal(set) var sections: [Section] = []
+    /// The files within it, in their order.
+    package internal(set) var files: [WrappedFile] = []
     /// The entries that are not mapped, up to `DocumentLimits.omissionsMax`.
     package private(set) var omissions: [Omission] = []
     /// With those beyond the limit.

@@ -4,6 +4,8 @@ import FHIRXML
 /// styles or scripts.
 package enum NarrativeNode: Sendable {
     case text(String)
+    /// The place of a `WrappedFile`.
+    case media(id: String)
     case element(Tag, [NarrativeNode])
 
     /// The markup that is kept.
@@ -54,6 +56,9 @@ package enum NarrativeNode: Sendable {
         var (tag, inner) = (tags[node.name], content(of: node))
         switch node.name {
         case "script", "style": return []
+        case "renderMultiMedia" where node.attribute("referencedObject") != nil:
+            let ids = node.attribute("referencedObject")?.split(separator: " ") ?? []
+            return ids.map { .media(id: String($0)) } + inner
         case "img", "renderMultiMedia": return [.text("[Image not shown] ")] + inner
         case "caption": tag = parent == "table" ? .caption : .heading
         case "list" where node.attributes["listType"] == "ordered": tag = .orderedList

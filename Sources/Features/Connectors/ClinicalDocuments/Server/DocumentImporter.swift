@@ -24,6 +24,8 @@ struct DocumentImporter: Importer {
             if error.needsReview { throw Unmappable("The header cannot be mapped: \(error).") }
             throw NodeError(.unprocessable, error.description)
         }
+        let wrapped = document.files.first(where: \.isBody)
+        let body = wrapped?.attachment
         let sizeBytes = input.bytes.count
         var item = ImportItem(patient: document.patient.bytes, title: kind == .cda ? "CDA" : "IPS")
         {
@@ -35,11 +37,14 @@ struct DocumentImporter: Importer {
                 patient: context.patient, attachment: file, existing: existing,
                 digest: ClinicalDocument.id)
             let labels = try Self.labels(ofSurroundings: resources, records)
-            return try resources.compactMap { try Self.entry($0, labels, records) }
+            return try resources.compactMap { try Self.entry($0, labels, body, records) }
                 + existing.map(JSONObject.unchanged)
         }
         item.key = ClinicalDocument.id(document.fingerprint)
         item.warnings = document.notes
+        if wrapped?.bytes != nil, body == nil {
+            item.warnings.append("The body is damaged or large. Open it on the document's page.")
+        }
         item.isSerial = true
         item.finish = { patient, reader in
             do { try await DocumentHistory.reconcile(patient, after: document, reader) } catch let
@@ -82,13 +87,18 @@ struct DocumentImporter: Importer {
 
     /// What an earlier document brought is not written: staff may have corrected or deleted it.
     private static func entry(
-        _ resource: ClinicalDocument.Resource, _ labels: [JSONObject], _ records: Records
+        _ resource: ClinicalDocument.Resource, _ labels: [JSONObject], _ body: JSONObject?,
+        _ records: Records
     ) throws -> JSONObject? {
         if let row = try resource.stored(in: records) {
             return row.deleted ? nil : .unchanged(resource.reference)
         }
         var json = resource.json
         if resource.isOriginal { json["meta"] = JSONObject(["security": labels]).jsonValue }
+        if resource.isOriginal, let body {
+            json["content"] = .array(
+                (json["content"]?.items ?? []) + [JSONObject(["attachment": body]).jsonValue])
+        }
         return .updating(resource.reference, with: json)
     }
 

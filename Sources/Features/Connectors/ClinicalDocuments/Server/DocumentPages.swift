@@ -8,7 +8,15 @@ extension ClinicalDocumentsFeature: EndpointProvider {
             permission: .rolesOrOwnRecord(Permissions.authors),
             traits: [.onRecords, .inEmergencies],
             summary: "Shows the sections of a C-CDA document or a patient summary.", problems: [404]
-        ) { try await DocumentPage($0).response() }.translated
+        ) { try await DocumentPage($0).response() }.translated,
+        Endpoint(
+            .get, "/patients/{id}/documents/{rid}/files/{n}", name: "clinicalDocumentFile",
+            permission: .rolesOrOwnRecord(Permissions.authors),
+            traits: [.onRecords, .inEmergencies],
+            documentation: .one(
+                "A file within a C-CDA document, counted from 0.", "*/*", APISchema.binary,
+                problems: [404, 410, 422])
+        ) { try await DocumentPage($0).file() },
     ]
 }
 
@@ -85,14 +93,30 @@ private struct DocumentPage: RouteHandler {
     /// The largest file that can be imported.
     private static let documentBytesMax = 32 << 20
 
-    func response() async throws -> Response {
-        let reader = try reader
+    private func open(_ reader: RecordReader) async throws -> (
+        patient: StoredVersion, reference: StoredVersion, ClinicalDocument
+    ) {
         let patient = try await reader.read(type: "Patient", id: call.resourceID(0))
         let row = try reader.compartment(patient.row.record).row(
             type: "DocumentReference", id: call.resourceID(1))
         let stored = try await reader.opened(row)
-        let reference = try stored.parsed()
-        let document = try Self.document(try await Self.original(reference.attachment, reader))
+        let bytes = try await Self.original(try stored.parsed().attachment, reader)
+        return (patient, stored, try Self.document(bytes))
+    }
+
+    func file() async throws -> Response {
+        try requireNoQuery()
+        let files = try await open(reader).2.files
+        guard let number = Int(call.argument(2)), files.indices.contains(number) else {
+            throw NodeError(.notFound, "this document has no such file")
+        }
+        return try files[number].response()
+    }
+
+    func response() async throws -> Response {
+        let reader = try reader
+        let (patient, stored, document) = try await open(reader)
+        let (row, reference) = (stored.row, try stored.parsed())
         let person = try patient.parsed()
         let path = "/patients/\(patient.row.fhirID)"
         // An import lists its entries. A document that came another way may have brought none.
@@ -135,7 +159,7 @@ private struct DocumentPage: RouteHandler {
                     style: "alert")
             }
             html.omissions(of: document)
-            html.body(of: document)
+            html.body(of: document, at: "\(path)/documents/\(row.fhirID)")
         }
     }
 
@@ -189,7 +213,15 @@ extension HTML {
         }
     }
 
-    fileprivate mutating func body(of document: ClinicalDocument) {
+    fileprivate mutating func body(of document: ClinicalDocument, at path: String) {
+        var files: [String: String] = [:]
+        let items = document.files.enumerated().map { number, file in
+            let link = "\(path)/files/\(number)"
+            if let id = file.id { files[id] = link }
+            return WorkItem(
+                file.title ?? localized("Open attachment"), path: link, detail: file.mediaType)
+        }
+        if !items.isEmpty { section(localized("Attachments"), id: "attachments", listing: items) }
         if document.sections.count > Self.sectionsUnlistedMax {
             let listed = document.sections.enumerated().filter { $0.element.depth == 0 }
             element("details", [("class", "notes")]) { html in
@@ -207,7 +239,7 @@ extension HTML {
                 "section", [("id", "section-\(number)"), ("class", "narrative"), ("dir", "auto")]
             ) { html in
                 html.element(section.depth == 0 ? "h2" : "h3", section.title)
-                html.narrative(section.narrative)
+                html.narrative(section.narrative, files: files)
             }
         }
     }

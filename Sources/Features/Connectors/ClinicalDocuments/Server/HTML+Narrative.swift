@@ -3,17 +3,24 @@ import ClinicalDocumentsParser
 
 extension HTML {
     /// Writes narrative. Its text is escaped, and no name or attribute comes from the document.
-    mutating func narrative(_ nodes: [NarrativeNode]) {
+    ///
+    /// - Parameter files: the path of each wrapped file, by its ID.
+    mutating func narrative(_ nodes: [NarrativeNode], files: [String: String]) {
         for node in nodes {
             switch node {
             case .text(let words): text(words)
+            case .media(let id):
+                if let path = files[id] {
+                    element("a", [("href", path)], localized("Open attachment"))
+                }
+                text(files[id] == nil ? "[Image not shown] " : " ")
             case .element(.lineBreak, _): void("br", [])
             case .element(.table, let rows):
                 element("div", [("class", "scrolls"), ("tabindex", "0")]) {
-                    $0.element("table") { $0.narrative(rows) }
+                    $0.element("table") { $0.narrative(rows, files: files) }
                 }
             case .element(let tag, let content):
-                element(tag.name, tag.attributes) { $0.narrative(content) }
+                element(tag.name, tag.attributes) { $0.narrative(content, files: files) }
             }
         }
     }

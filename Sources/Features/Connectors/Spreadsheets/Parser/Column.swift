@@ -5,6 +5,7 @@ package enum RegisterField: String, CaseIterable, Sendable {
     case deathDate = "death-date"
     case postalCode = "postal-code"
     case date, time, code, test, value, unit, note, status, order, issued, restricted
+    case flag, critical, range
     case codeSystem = "code-system"
 
     /// Headers that need no mapping, folded, the surest first. Its own name always counts.
@@ -12,11 +13,13 @@ package enum RegisterField: String, CaseIterable, Sendable {
         switch self {
         case .identifier:
             "mrn medicalrecordnumber patientid patientidentifier patientnumber patientno "
-                + "hospitalnumber pid patientennummer patientennr patient id"
+                + "hospitalnumber pid patientennummer patientennr patnr patid ptid "
+                + "medicalrecordno medrecno mrnumber mrno hospitalno chartnumber chartno nhsnumber "
+                + "nhsno uhid patient id"
         case .name: "patientname fullname"
         case .family:
-            "familyname lastname surname last nachname familienname nom apellido apellidos"
-        case .given: "givenname givennames firstname forename forenames first vorname prénom"
+            "familyname lastname surname last nachname familienname nom apellido apellidos lname"
+        case .given: "givenname givennames firstname forename forenames first vorname prénom fname"
         case .sex: "gender geschlecht sexe sexo"
         case .phone: "telephone phonenumber tel mobile telefon"
         case .email: "emailaddress mail"
@@ -30,23 +33,82 @@ package enum RegisterField: String, CaseIterable, Sendable {
         case .postalCode: "postcode zip zipcode plz"
         case .date:
             "datetime observationdate effectivedate effectivedatetime effective collected "
-                + "collectiondate testdate visitdate measuredat timestamp datum"
-        case .time: "uhrzeit"
-        case .code: "loinc loinccode testcode observationcode"
-        case .test: "testname analyte observation measurement parameter display description"
-        case .value: "result resultvalue wert messwert ergebnis"
-        case .unit: "units uom einheit"
+                + "collectiondate testdate visitdate measuredat timestamp datum "
+                + Self.collection("datetime dateandtime date dttm dt on at")
+                + " datecollected datetimecollected dateofcollection datedrawn drawn "
+                + "observationdatetime entnahmedatum abnahmedatum"
+        case .time: "uhrzeit timecollected entnahmezeit " + Self.collection("time")
+        case .code: "loinc loinccode testcode observationcode loincnum analytecode componentcode"
+        case .test:
+            "testname analyte observation measurement parameter display description "
+                + "component componentname analytename resultname assay investigation analyt"
+        case .value: "result resultvalue wert messwert ergebnis results numericresult"
+        case .unit: "units uom einheit unitofmeasure unitsofmeasure"
         case .note: "notes comment comments remark remarks bemerkung"
         case .status: "resultstatus observationstatus teststatus reportstatus befundstatus"
         case .order:
-            "specimenid sampleid accession accessionnumber orderid ordernumber orderno"
-        case .issued: "reported reportedat updated updatedat lastupdated modified"
+            "specimenid sampleid accession accessionnumber orderid ordernumber orderno "
+                + "accessionno specimennumber specimenno samplenumber sampleno auftragsnummer"
+        case .issued:
+            "reported reportedat updated updatedat lastupdated modified "
+                + "resultdatetime resultdate resulted resulteddate reportdatetime reportdate "
+                + "reporteddate datereported verifieddate befunddatum"
         case .restricted: "confidential confidentiality vertraulich"
         case .codeSystem: "codingsystem"
+        case .flag: "flags abnormalflag abnormalflags abnflag abnormal hlflag interpretation"
+        case .critical: "criticalflag iscritical panic panicflag"
+        case .range:
+            "referencerange refrange referenceinterval refinterval normalrange referenzbereich "
+                + "normbereich"
         }
     }
 
-    fileprivate static let byHeader: [String: (field: RegisterField, rank: Int)] = Dictionary(
+    private static func collection(_ endings: String) -> String {
+        "collection collected collect coll specimen specimencollection sample draw"
+            .split(separator: " ").flatMap { start in
+                endings.split(separator: " ").map { start + $0 }
+            }.joined(separator: " ")
+    }
+
+    /// Words that laboratory systems put before the headers of some fields.
+    private var prefixes: [String] {
+        switch self {
+        case .test: ["test", "lab"]
+        case .value, .unit, .note, .flag, .range:
+            ["result", "test", "lab", "observation", "obs"]
+        case .date, .time, .status, .order, .issued, .restricted, .code, .codeSystem, .critical: []
+        default: ["patient", "patients", "pat", "pt"]
+        }
+    }
+
+    /// The field of a folded header. Of several columns, that with the lowest rank is read.
+    static func named(_ header: String) -> (field: RegisterField, rank: Int)? {
+        let vague = ["patient", "id"].contains(header) ? 2 * byHeader.count : 0
+        return (byHeader[header] ?? byPrefixedHeader[header]).map { ($0.field, $0.rank + vague) }
+    }
+
+    /// Whether a folded header is one slip of the keyboard away from one of this field's.
+    func isMistyped(as header: String) -> Bool {
+        header.count > 3
+            && [Self.byHeader, Self.byPrefixedHeader].joined().contains { known, claim in
+                guard claim.field == self, known.count > 3 else { return false }
+                let same = zip(known, header).prefix { $0 == $1 }.count
+                let (one, other) = (known.dropFirst(same), header.dropFirst(same))
+                return one.dropFirst() == other || one == other.dropFirst()
+                    || same > 0 && one.dropFirst() == other.dropFirst()
+                    || String(one.prefix(2).reversed()) + one.dropFirst(2) == other
+            }
+    }
+
+    private static let byPrefixedHeader = Dictionary(
+        byHeader.flatMap { header, claim in
+            claim.field.prefixes.map {
+                ($0 + header, (field: claim.field, rank: claim.rank + byHeader.count))
+            }
+        }
+    ) { first, _ in first }
+
+    private static let byHeader: [String: (field: RegisterField, rank: Int)] = Dictionary(
         allCases.flatMap { field in
             "\(SheetText.folded(field.rawValue)) \(field.headers)".split(separator: " ")
                 .enumerated()
@@ -88,7 +150,7 @@ package struct Measure: Sendable, Equatable {
     static func coded(_ loinc: String) -> Measure? { known.first { $0.1.loinc == loinc }?.1 }
 
     /// Whether a code has LOINC's form and check digit (mod 10).
-    static func isLOINC(_ code: String) -> Bool {
+    package static func isLOINC(_ code: String) -> Bool {
         let parts = code.utf8.split(separator: UInt8(ascii: "-"), omittingEmptySubsequences: false)
         guard parts.count == 2, (1...7).contains(parts[0].count), parts[1].count == 1,
             parts.joined().allSatisfy(\.isDigit)
@@ -103,6 +165,8 @@ package struct Measure: Sendable, Equatable {
 /// The meaning of each column, from the header and the user's mapping.
 struct Columns: Sendable {
     let headers: [String]
+    /// What the mapping says about each column.
+    let targets: [String?]
     private(set) var fields: [RegisterField: Int] = [:]
     private(set) var measures: [(column: Int, measure: Measure)] = []
     /// Columns that nothing reads, and that the mapping does not mention.
@@ -113,19 +177,20 @@ struct Columns: Sendable {
     /// Words that follow a measure's name in a header without brackets.
     private static let units = ["kg", "g", "lb", "lbs", "cm", "m", "in", "mmhg", "bpm", "c", "f"]
 
-    /// - Parameter mapping: by folded header.
+    /// - Parameter mapping: by folded header, or by position as `#3`.
     init(_ cells: [String], _ mapping: [String: String]) throws(RegisterError) {
         headers = Array(cells.reversed().drop(while: \.isEmpty).reversed())
+        targets = zip(1..., headers).map { mapping["#\($0)"] ?? mapping[SheetText.folded($1)] }
         var claims: [RegisterField: [(rank: Int, column: Int)]] = [:]
         for (column, header) in headers.enumerated() {
             let (name, unit) = Self.split(header)
-            if let target = mapping[SheetText.folded(header)] {
+            if let target = targets[column] {
                 if let field = RegisterField(rawValue: target.lowercased()) {
                     claims[field, default: []].append((-1, column))
                 } else if target != "ignore" {
                     measures.append((column, try Self.measure(target, name, unit)))
                 }
-            } else if let (field, rank) = RegisterField.byHeader[SheetText.folded(name)] {
+            } else if let (field, rank) = RegisterField.named(SheetText.folded(name)) {
                 claims[field, default: []].append((rank, column))
             } else if var measure = Measure.named(name) {
                 measure.unit = unit ?? measure.unit
@@ -138,14 +203,14 @@ struct Columns: Sendable {
             guard sorted.count > 1, sorted[0].rank == sorted[1].rank else { continue }
             clash = RegisterError(
                 "columns \(sorted[0].column + 1) and \(sorted[1].column + 1) both hold "
-                    + field.rawValue, hint: "rename one of them")
+                    + field.rawValue,
+                hint: "skip one, as in --column '#\(sorted[1].column + 1)=ignore'")
         }
-        settle(mapping)
+        settle()
     }
 
     /// Drops what is too vague in this table, and lists what is not read.
-    private mutating func settle(_ mapping: [String: String]) {
-        let isMapped = headers.map { mapping[SheetText.folded($0)] != nil }
+    private mutating func settle() {
         if fields[.date] == nil, let time = fields.removeValue(forKey: .time) {
             fields[.date] = time
         }
@@ -155,9 +220,11 @@ struct Columns: Sendable {
         {
             fields[.identifier] = nil
         }
-        if !hasResults { [.code, .codeSystem, .test, .value, .unit].forEach { fields[$0] = nil } }
+        if !hasResults {
+            [.code, .codeSystem, .test, .value, .unit, .range].forEach { fields[$0] = nil }
+        }
         if !hasObservations {
-            [.date, .time, .note, .status, .order, .issued, .restricted].forEach {
+            [.date, .time, .note, .status, .order, .issued, .restricted, .flag, .critical].forEach {
                 fields[$0] = nil
             }
         }
@@ -198,6 +265,7 @@ struct Columns: Sendable {
 
     func has(_ any: RegisterField...) -> Bool { any.contains { fields[$0] != nil } }
 
+    var isMapped: [Bool] { targets.map { $0 != nil } }
     var hasName: Bool { has(.name, .family) }
     var namesPatient: Bool { has(.identifier) || hasName && has(.birthDate) }
     /// Whether each row is one result.
@@ -206,7 +274,9 @@ struct Columns: Sendable {
     var listsPatients: Bool { hasName && has(.birthDate, .sex) }
     var count: Int { fields.count + measures.count }
     var lastRead: Int {
-        let optional: [RegisterField] = [.status, .order, .issued, .restricted]
+        let optional: [RegisterField] = [
+            .status, .order, .issued, .restricted, .flag, .critical, .range,
+        ]
         return (fields.filter { !optional.contains($0.key) }.values + measures.map(\.column)).max()
             ?? 0
     }

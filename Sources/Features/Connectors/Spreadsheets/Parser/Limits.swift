@@ -15,6 +15,10 @@ package struct RegisterError: Error, Sendable, Equatable {
     package let message: String
     /// What to do about it.
     package let hint: String?
+    /// The option of the import that answers it.
+    package let option: String?
 
-    init(_ message: String, hint: String? = nil) { (self.message, self.hint) = (message, hint) }
+    package init(_ message: String, hint: String? = nil, option: String? = nil) {
+        (self.message, self.hint, self.option) = (message, hint, option)
+    }
 }

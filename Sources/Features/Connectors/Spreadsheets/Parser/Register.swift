@@ -2,8 +2,12 @@ import FHIR
 
 /// What the user, or the file as a whole, says about how to read a register.
 package struct RegisterOptions: Sendable {
-    /// Fields by header: a `RegisterField`, `loinc:CODE[:UNIT]` or `ignore`.
+    /// Fields by header or position (`#3`): a `RegisterField`, `loinc:CODE[:UNIT]` or `ignore`.
     package var columns: [String: String] = [:]
+    /// The number of the row with the headers.
+    package var headerRow: Int?
+    /// Whether it is from a workbook that counts its days from 1904.
+    package var isFrom1904 = false
     package var separator: UInt8?
     package var dateOrder: DateOrder?
     /// A point or a comma.
@@ -34,13 +38,21 @@ package struct Register: Sendable {
 
     /// Finds the header and the rows, and settles the order of dates and the decimal mark.
     package init(_ file: [UInt8], _ options: RegisterOptions) throws(RegisterError) {
+        try self.init(unchecked: file, options)
+        try check(asFile: false)
+    }
+
+    /// Finds the header and the rows alone. Call `check` before reading a row.
+    package init(unchecked file: [UInt8], _ options: RegisterOptions) throws(RegisterError) {
         let text = SavedText.utf8(file)
         guard var found = try Self.locate(text, options) else {
             throw RegisterError(
                 "no row names the columns of a register",
-                hint: "map at least two columns with --column HEADER=FIELD")
+                hint: "add a header, or give its number with --option header-row=N",
+                option: "header-row")
         }
-        (header, columns, self.options) = (found.header, found.columns, options)
+        (header, self.options) = (found.header, options)
+        columns = try Columns(header.cells, options.foldedColumns)
         self.options.separator = found.separator
         var rows: [Row] = []
         while let row = try found.reader.next() {
@@ -52,11 +64,46 @@ package struct Register: Sendable {
             }
         }
         self.rows = rows
+    }
+
+    /// Throws the first open question, or settles the order of dates and the decimal mark.
+    ///
+    /// - Parameter asFile: `false` for a row that was cut from a file which passed.
+    package mutating func check(asFile: Bool) throws(RegisterError) {
         try checkColumns()
+        if asFile { try requireClearColumns() }
         if options.dateOrder == nil { self.options.dateOrder = try dateOrder() }
         if options.decimalMark == nil { self.options.decimalMark = try decimalMark() }
     }
 
+    /// Maps the columns and fields that the options leave open. Returns whether there were any.
+    package mutating func assume(_ corrections: [Int: String]) throws(RegisterError) -> Bool {
+        let open = corrections.filter { column, target in
+            columns.isMapped.dropFirst(column).first == false
+                && (target == "ignore" || !columns.targets.contains(target))
+        }
+        for (column, target) in open { options.columns["#\(column + 1)"] = target }
+        columns = try Columns(header.cells, options.foldedColumns)
+        return !open.isEmpty
+    }
+
+    /// What the mapping says, by column from 0.
+    package var corrections: [Int: String] {
+        Dictionary(uniqueKeysWithValues: zip(0..., columns.targets)).compactMapValues { $0 }
+    }
+
+    /// How each column is read, in the words of a mapping; `nil` if nothing is known of it.
+    package var readings: [String?] {
+        var readings = columns.targets
+        for (field, column) in columns.fields { readings[column] = field.rawValue }
+        for (column, measure) in columns.measures {
+            readings[column] = "loinc:" + measure.loinc + (measure.unit.map { ":" + $0 } ?? "")
+        }
+        return readings
+    }
+
+    /// Up to the last that is not empty.
+    package var headers: [String] { columns.headers }
     /// Whether rows say whom they are about.
     package var namesPatient: Bool { columns.namesPatient }
     /// Whether rows have measurements or results.
@@ -66,20 +113,30 @@ package struct Register: Sendable {
 
     private typealias Found = (separator: UInt8, reader: CSVReader, header: Row, columns: Columns)
 
-    /// The row near the top, and the separator, with which most columns have a meaning.
+    /// The row near the top, and the separator, with which most columns have a meaning; or else
+    /// the widest that has only words.
     private static func locate(_ text: [UInt8], _ options: RegisterOptions) throws(RegisterError)
         -> Found?
     {
-        let mapping = options.foldedColumns
+        let mapping = options.foldedColumns.filter { $0.key.first != "#" }
         let line = text.prefix(8).filter { $0 != UInt8(ascii: "\"") }
         let stated = line.starts(with: "sep=".utf8) ? line.dropFirst(4).first : nil
         var best: Found?
+        var most = (known: 0, filled: 1)
         for separator in (options.separator ?? stated).map({ [$0] }) ?? separators {
             var reader = CSVReader(text, separator: separator)
             for _ in 0...RegisterLimits.titleRowsMax {
                 guard let row = try? reader.next() else { break }
+                guard options.headerRow ?? row.number == row.number else { continue }
                 let columns = try Columns(row.cells, mapping)
-                guard columns.count > best?.columns.count ?? 1 else { continue }
+                let score =
+                    columns.count > 1 ? (columns.count, 0) : (0, row.cells.count { !$0.isEmpty })
+                // The header is stored with every row, so it must not be a patient's row.
+                guard score > most,
+                    columns.count > 1
+                        || row.cells.allSatisfy({ SheetNumber($0) == nil && SheetDate($0) == nil })
+                else { continue }
+                most = score
                 best = (separator, reader, row, columns)
             }
         }
@@ -88,11 +145,17 @@ package struct Register: Sendable {
 
     private mutating func checkColumns() throws(RegisterError) {
         if let clash = columns.clash { throw clash }
-        let headers = Set(header.cells.map { SheetText.folded($0) })
-        for name in options.columns.keys.sorted() where !headers.contains(SheetText.folded(name)) {
+        let headers = Set(zip(1..., headers).flatMap { ["#\($0)", SheetText.folded($1)] })
+        for name in options.columns.keys.sorted() where !headers.contains(RegisterOptions.key(name))
+        {
             throw RegisterError(
                 "the header in row \(header.number) has no column \"\(name)\"",
                 hint: "check --column")
+        }
+        guard columns.count > 1 else {
+            throw RegisterError(
+                "the headers in row \(header.number) are not those of a register",
+                hint: "map at least two columns with --column HEADER=FIELD")
         }
         if let column = columns.fields[.sex],
             Set(cells(in: [column]).map { SheetText.folded($0.text) }).isSuperset(of: ["h", "m"])
@@ -102,7 +165,7 @@ package struct Register: Sendable {
                 hint: "write the words in full")
         }
         // A column "Patient" holds numbers in some registers, and names in others.
-        if let column = columns.fields[.identifier], options.foldedColumns["patient"] == nil,
+        if let column = columns.fields[.identifier], !columns.isMapped[column],
             SheetText.folded(header.cells[column]) == "patient"
         {
             let isName =
@@ -113,9 +176,9 @@ package struct Register: Sendable {
         }
     }
 
-    private typealias Cell = (row: Int, column: Int, text: String)
+    typealias Cell = (row: Int, column: Int, text: String)
 
-    private func cells(in columns: [Int]) -> [Cell] {
+    func cells(in columns: [Int]) -> [Cell] {
         rows.flatMap { row in
             columns.filter(row.cells.indices.contains).map { (row.number, $0, row.cells[$0]) }
         }
@@ -138,7 +201,7 @@ package struct Register: Sendable {
             "\(place(row: open.cell.row, column: open.cell.column)): the date \(open.cell.text) is "
                 + "ambiguous" + (shown.isEmpty ? "" : ", and other rows use different formats"),
             hint: "give the order of day, month and year: --date-format "
-                + days.joined(separator: " or "))
+                + days.joined(separator: " or "), option: "date-format")
     }
 
     private func decimalMark() throws(RegisterError) -> UInt8? {
@@ -147,21 +210,27 @@ package struct Register: Sendable {
             SheetNumber(cell.text).map { (cell: cell, number: $0) }
         }
         let shown = Set(numbers.compactMap(\.number.decimalMark))
-        if shown.count == 1 { return shown.first }
         // Programs that separate cells by commas write decimal points.
         let isPlain = shown.isEmpty && options.separator == SheetNumber.comma
+        let mark = shown.count == 1 ? shown.first : isPlain ? SheetNumber.point : nil
+        // The other mark may group thousands, or come from an instrument with other settings.
         let open = numbers.first {
-            $0.number.isAmbiguous && (!isPlain || $0.cell.text.contains(","))
+            $0.number.isAmbiguous && mark.map($0.cell.text.utf8.contains) != true
         }
-        guard let open else { return nil }
+        guard let open else { return mark }
         throw RegisterError(
             "\(place(row: open.cell.row, column: open.cell.column)): the number \(open.cell.text) "
-                + "is ambiguous", hint: "give the decimal mark: --decimal point or --decimal comma")
+                + "is ambiguous", hint: "give the decimal mark: --decimal point or --decimal comma",
+            option: "decimal")
     }
 }
 
 extension RegisterOptions {
     fileprivate var foldedColumns: [String: String] {
-        Dictionary(columns.map { (SheetText.folded($0.key), $0.value) }) { min($0, $1) }
+        Dictionary(columns.map { (Self.key($0.key), $0.value) }) { min($0, $1) }
+    }
+
+    fileprivate static func key(_ name: String) -> String {
+        name.first == "#" && Int(name.dropFirst()) != nil ? name : SheetText.folded(name)
     }
 }

@@ -13,6 +13,8 @@ package struct RegisterEntry: Sendable, Equatable {
     package var issuedDate: String?
     package var issuedTime: ClockTime?
     package var isRestricted = false
+    /// Codes of ObservationInterpretation; `nil` if the table has no place for them.
+    package var flags: [String]?
     package var results: [Result] = []
 
     /// One observation.
@@ -26,6 +28,7 @@ package struct RegisterEntry: Sendable, Equatable {
         package var isNumber = false
         package var comparator: String?
         package var unit: String?
+        package var range: ReferenceRange?
     }
 }
 
@@ -58,6 +61,7 @@ private struct RowReader {
 
     private var columns: Columns { register.columns }
 
+    private static let converted = "looks like a date that a spreadsheet made; enter the original "
     private static let loinc = "http://loinc.org"
     private static let systems = [
         "loinc": loinc, "ln": loinc, "snomed": "http://snomed.info/sct",
@@ -84,14 +88,21 @@ private struct RowReader {
                     + "columns", hint: "check its separators and quotation marks")
         }
         var entry = RegisterEntry()
-        for field in Self.texts {
-            entry.patient[field] = cell(field)
-            if cell(field).map(SheetText.isError) == true {
-                throw problem(columns.fields[field], "is a spreadsheet's error value")
-            }
-        }
+        try requireIntact(Self.texts)
+        for field in Self.texts { entry.patient[field] = cell(field) }
         entry.patient[.identifier] = try patientNumber()
         return entry
+    }
+
+    private func requireIntact(_ fields: [RegisterField]) throws(RegisterError) {
+        for field in fields {
+            guard let text = cell(field) else { continue }
+            if SheetText.isError(text) {
+                throw problem(columns.fields[field], "is a spreadsheet's error value")
+            } else if SheetText.isGarbled(text) {
+                throw problem(columns.fields[field], "was saved in a wrong character set")
+            }
+        }
     }
 
     /// Undoes what happens to it in a column of floating-point numbers, where that is possible.
@@ -108,12 +119,13 @@ private struct RowReader {
 
     func entry() throws(RegisterError) -> RegisterEntry {
         var entry = try texts()
+        try requireIntact([.code, .test, .unit, .order, .range])
         entry.patient[.sex] = try sex()
         entry.patient[.birthDate] = try date(.birthDate)?.day
         entry.patient[.deathDate] = try date(.deathDate)?.day
         if let (day, time) = try date(.date) { (entry.date, entry.time) = (day, time) }
         if let text = cell(.time), entry.time == nil {
-            entry.time = ClockTime(text)
+            entry.time = ClockTime(text.trimmingPrefix(entry.date ?? ""))
             guard entry.time != nil, entry.date?.utf8.count == today.utf8.count else {
                 throw problem(columns.fields[.time], "is not a time such as 14:30 on a given day")
             }
@@ -137,12 +149,37 @@ private struct RowReader {
         if entry.results.isEmpty, entry.status > .final {
             throw problem(columns.fields[.status], "is the status of no result")
         }
+        try readFlags(into: &entry)
         return entry
+    }
+
+    private func readFlags(into entry: inout RegisterEntry) throws(RegisterError) {
+        var flags: [(field: RegisterField, code: String)] = []
+        if let text = cell(.critical), !ModifierColumn.denies(text) {
+            guard ResultFlag.code(text) != nil || ["x", "ja"].contains(text.lowercased()) else {
+                throw problem(columns.fields[.critical], "is neither yes nor no")
+            }
+            flags.append((.critical, "AA"))
+        }
+        if let code = cell(.status).flatMap(ResultFlag.code(status:)) {
+            flags.append((.status, code))
+        }
+        if let text = cell(.flag) {
+            if let code = ResultFlag.code(text) {
+                flags.append((.flag, code))
+            } else if !ModifierColumn.denies(text) {
+                throw problem(columns.fields[.flag], "is not a flag such as N, H, L, HH, LL or A")
+            }
+        }
+        if entry.results.count > 1, let flag = flags.first(where: { $0.code != "N" }) {
+            throw problem(columns.fields[flag.field], "does not say which result it is about")
+        }
+        if !flags.isEmpty || columns.has(.flag, .critical) { entry.flags = flags.map(\.code) }
     }
 
     private func readModifiers(into entry: inout RegisterEntry) throws(RegisterError) {
         let remedy = "change it, or load the file with --column HEADER=ignore"
-        if let text = cell(.status) {
+        if let text = cell(.status), ResultFlag.code(status: text) == nil {
             guard let status = ResultStatus(cell: text) else {
                 throw problem(
                     columns.fields[.status],
@@ -156,9 +193,7 @@ private struct RowReader {
             (entry.issuedDate, entry.issuedTime) = (day, time)
         }
         entry.isRestricted =
-            cell(.restricted).map {
-                !ModifierColumn.denials.split(separator: " ").contains(SheetText.folded($0)[...])
-            } ?? false
+            cell(.restricted).map(ModifierColumn.denies) == false
         // A result stays true after its patient's death.
         let hasDeath = entry.patient[.deathDate] != nil || columns.hasObservations
         for column in columns.unread
@@ -198,6 +233,9 @@ private struct RowReader {
         guard let text = cell(field) else { return nil }
         let (column, order) = (columns.fields[field], register.options.dateOrder)
         guard let date = SheetDate(text) else { throw problem(column, "is not a date") }
+        if register.options.isFrom1904, text.count == 5, Int(text) != nil {
+            throw problem(column, "may count days from 1900 or from 1904; write it as a date")
+        }
         if field == .issued, order == nil, date.isAmbiguous {
             throw problem(column, "needs --date-format")
         }
@@ -232,18 +270,43 @@ private struct RowReader {
         } else if result.code == nil, let measure = result.name.flatMap(Measure.named) {
             (result.system, result.code) = (Self.loinc, measure.loinc)
         }
+        try checkCode(of: result)
         if result.system == Self.loinc, let measure = result.code.flatMap(Measure.coded) {
             (result.name, result.isVitalSign) = (result.name ?? measure.name, true)
         }
         result.unit = cell(.unit) ?? Columns.split(columns.headers[column]).unit
+        if cell(.range).map(SheetDate.isConversion) == true {
+            throw problem(columns.fields[.range], Self.converted + "range")
+        }
+        result.range = cell(.range).map(ReferenceRange.init)
         return result
+    }
+
+    private func checkCode(of result: RegisterEntry.Result) throws(RegisterError) {
+        guard let text = result.code ?? result.name, !Measure.isLOINC(text),
+            let column = columns.fields[result.code == nil ? .test : .code],
+            !row.cells[column].contains("|")
+        else { return }
+        if SheetDate.isConversion(text) || result.system == nil && SheetDate.isDayOfLOINC(text) {
+            throw problem(column, Self.converted + "code, or SYSTEM|CODE if it is right")
+        }
+        let header = SheetText.folded(columns.headers[column])
+        if result.code != nil, result.system.map({ $0 == Self.loinc }) ?? header.contains("loinc") {
+            throw problem(column, "is not a valid LOINC code")
+        }
     }
 
     private func readValue(in column: Int, into result: inout RegisterEntry.Result)
         throws(RegisterError)
     {
         let text = row.cells[column]
-        let number = SheetNumber(text)
+        var number = SheetNumber(text)
+        if number == nil, let unit = result.unit, unit.first?.isNumber == false,
+            text.hasSuffix(unit)
+        {
+            number = SheetNumber(SheetText.cleaned(Array(text.dropLast(unit.count).utf8)))
+            if number?.isAmbiguous == true { number = nil }
+        }
         if let decimal = number?.decimal(usual: register.options.decimalMark ?? SheetNumber.point) {
             (result.value, result.isNumber, result.comparator) = (decimal, true, number?.comparator)
             return
@@ -252,9 +315,26 @@ private struct RowReader {
             throw problem(column, "is not a result")
         }
         // A unit in braces is a remark, such as {nominal}.
-        guard !result.isVitalSign, result.unit?.hasPrefix("{") != false else {
-            throw problem(column, "is not a number")
+        let unit = result.unit?.hasPrefix("{") == false ? result.unit : nil
+        guard !result.isVitalSign else { throw problem(column, "is not a number") }
+        let isTime = text.count { $0 == ":" } == 2 && ClockTime(text) != nil
+        let isAboutTime = result.name?.lowercased().split { !$0.isLetter }.contains {
+            ["date", "time"].contains($0)
         }
-        (result.value, result.unit) = (text, nil)
+        if isTime || SheetDate.isConversion(text),
+            unit != nil || result.unit == nil && isAboutTime != true
+        {
+            throw problem(column, Self.converted + "result, or the unit {date} if it is right")
+        }
+        // Words, a range, a titre or a grade, but not a mistyped number such as 6..9 or O.5.
+        let isWords = !text.contains(where: \.isNumber) || text.prefix(2).allSatisfy(\.isLetter)
+        let parts = text.replacing("to", with: "-").filter { $0 != " " }.split {
+            "-–:/+".contains($0)
+        }
+        let isScale =
+            (parts.count == 2 || text.last == "+")
+            && parts.allSatisfy { SheetNumber(String($0)) != nil }
+        guard unit == nil || isWords || isScale else { throw problem(column, "is not a number") }
+        (result.value, result.unit) = (isScale ? text + (unit.map { " " + $0 } ?? "") : text, nil)
     }
 }

@@ -3,14 +3,18 @@ package enum ResultStatus: String, CaseIterable, Comparable, Sendable {
     case preliminary, final, corrected, cancelled
     case enteredInError = "entered-in-error"
 
-    /// Folded spellings, with the letters of HL7's table 0085. Some registers keep the flag here.
+    /// Folded spellings, with the letters of HL7's table 0085.
     private var words: String {
         switch self {
-        case .preliminary: "preliminary prelim p provisional partial pending unverified vorläufig"
+        case .preliminary:
+            "preliminary prelim p provisional partial pending unverified vorläufig "
+                + "preliminaryresult interim"
         case .final:
             "final f complete completed done verified validated released resulted ok endgültig "
-                + "normal abnormal high low critical"
-        case .corrected: "corrected c correction amended revised korrigiert"
+                + "finalresult finalreport finalized finalised authorised authorized authverified"
+        case .corrected:
+            "corrected c correction amended revised korrigiert "
+                + "correctedresult editedresultfinal modified"
         case .cancelled: "cancelled canceled cancel x rejected notdone storniert"
         case .enteredInError:
             "enteredinerror w d error wrong wrongpatient deleted void voided invalid "
@@ -38,20 +42,25 @@ package enum ResultStatus: String, CaseIterable, Comparable, Sendable {
 
 /// Columns that change the meaning of a row, and that no field reads.
 enum ModifierColumn {
-    static let denials = "no n false 0 nein none normal"
+    private static let denials = "no n false 0 nein none normal"
     /// Folded headers, and the cells that change nothing.
     private static let kinds = [
         (
             "cancelled canceled deleted void voided invalid error enteredinerror "
                 + "retracted withdrawn "
                 + "rejected corrected amended preliminary negated notdone testpatient storniert "
-                + "confidential confidentiality restricted comparator",
+                + "confidential confidentiality restricted comparator resultcomparator "
+                + "resultoperator resultqualifier",
             denials
         ),
         ("valid verified validated final", "yes y true 1 ja x"),
     ]
     private static let statuses =
         "status resultstatus orderstatus reportstatus recordstatus specimenstatus samplestatus"
+
+    static func denies(_ cell: String) -> Bool {
+        denials.split(separator: " ").contains(SheetText.folded(cell)[...])
+    }
 
     /// Whether a row must not be stored without this cell.
     static func matters(_ header: String, _ cell: String, hasDeath: Bool) -> Bool {

@@ -131,6 +131,37 @@ struct SheetDate {
         return readings.first { $0.order == nil || $0.order == order }?.day
     }
 
+    /// Whether a cell looks like what a spreadsheet makes of 2823-3 or 5-10: `Mar-23`, `10. Mai`,
+    /// `2823-03` or a whole date.
+    static func isConversion(_ cell: String) -> Bool {
+        let words = cell.lowercased().split { " ./-".contains($0) }
+        let numbers = words.compactMap(number)
+        guard !numbers.isEmpty else { return false }
+        guard words.count == 2 else {
+            // A range such as 3.5-10 has two kinds of separator.
+            return words.count > 2 && !(cell.contains(".") && cell.contains("-"))
+                && SheetDate(cell) != nil
+        }
+        if numbers.count == 2 { return numbers[0] >= 1900 && cell.dropFirst(4).dropLast() == "-0" }
+        return words.contains { month($0) != nil || otherMonths.contains($0) }
+    }
+
+    /// Whether a number is the day that a spreadsheet makes of a LOINC code.
+    static func isDayOfLOINC(_ cell: String) -> Bool {
+        guard cell.first != "0", let serial = number(cell[...]),
+            (100_000..<2_958_466).contains(serial)
+        else { return false }
+        let parts = "\(CivilDate(dayNumber: serial - serialOfEpoch))".split(separator: "-")
+            .compactMap(number)
+        return parts.count == 3 && parts[2] == 1 && Measure.isLOINC("\(parts[0])-\(parts[1])")
+    }
+
+    /// Short names in Polish, Italian, Dutch, Portuguese and Russian.
+    private static let otherMonths = """
+        sty lut kwi maj cze lip sie wrz paź lis gru gen mag giu lug set ott mrt mei fev out \
+        янв фев мар апр май июн июл авг сен окт ноя дек
+        """.split(separator: " ")
+
     private static func month(_ word: Substring) -> Int? {
         guard word.utf8.first?.isDigit == false, word.count >= 3 else { return nil }
         let found = months.indices.filter { months[$0].contains { $0.hasPrefix(word) } }

@@ -31,6 +31,15 @@ enum SheetText {
         ["", "-", "–", "—", "?", "n/a", "n.a.", "null", "#n/a"].contains(cell.lowercased())
     }
 
+    /// Whether an earlier program read the text in a wrong character set, as in `MÃ¼ller`.
+    static func isGarbled(_ cell: String) -> Bool {
+        let values = cell.unicodeScalars.map(\.value)
+        return values.contains(0xfffd)
+            || zip(values, values.dropFirst()).contains {
+                (0xc2...0xc5).contains($0) && (0xa1...0xbf).contains($1)
+            }
+    }
+
     /// Whether a formula failed (`#REF!`, `#NAME?`, `#NV`, `Err:502`), or a column was too narrow.
     static func isError(_ cell: String) -> Bool {
         if cell.hasPrefix("Err:") { return Int(cell.dropFirst(4)) != nil }

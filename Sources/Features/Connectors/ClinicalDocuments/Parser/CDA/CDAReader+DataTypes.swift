@@ -9,6 +9,11 @@ extension CDAReader {
     /// ED: its own text, or the narrative that it points to.
     func text(_ node: XMLTree?) -> String? {
         guard let node else { return nil }
+        if let file = WrappedFile(node),
+            node.attribute("representation") == "B64" || !file.mediaType.hasPrefix("text/")
+        {
+            return file.text ?? "See the attachment (\(file.mediaType)) of the source document."
+        }
         guard let target = node["reference"]?.attribute("value") else { return node.words }
         let id = target.hasPrefix("#") ? String(target.dropFirst()) : target
         if texts[id] == nil {

@@ -150,8 +150,6 @@ extension CDAReader {
             found = ("Quantity", try quantity(node))
         case "BL" where node.nullFlavor != nil: return nil
         case "CD", "CE", "CV", "CO", "CS": found = ("CodeableConcept", concept(node))
-        case "ED" where node.attribute("representation") == "B64":
-            throw DocumentError("its value is an embedded file")
         case "ST", "ED": found = ("String", text(node)?.fhir)
         case "TS": found = ("DateTime", try time(node)?.fhir)
         case "BL":

@@ -17,6 +17,8 @@ extension CDAReader {
     ]
 
     func omit(_ node: XMLTree, _ context: Context, _ reason: String, needsReview: Bool = false) {
+        // It is among the document's files.
+        if node.name == "observationMedia", node["value"]?.words != nil, !needsReview { return }
         let isListed = document.omissions.count < DocumentLimits.omissionsMax
         document.omit(
             isListed ? name(ofStatement: node) : nil,

@@ -74,15 +74,27 @@ final class CDAReader {
         if node.name == "observation", node["code"]?.code == "SECCLASSOBS" {
             document.restrict(to: node["value"]?.code)
         }
-        node.children.forEach(index)
+        for child in node.children where child.name != "thumbnail" {
+            if let file = WrappedFile(child, in: node) {
+                document.files.append(file)
+                if file.bytes == nil {
+                    document.note("The file in the \(child.place) is not valid base64.")
+                }
+            } else if ["nonXMLBody", "observationMedia"].contains(node.name),
+                child["reference"] != nil, child.words == nil
+            {
+                document.note("The \(node.place) refers to a file that was not sent with it.")
+            }
+            index(child)
+        }
     }
 
     private func readUnstructured(_ text: XMLTree?) {
-        guard let text, text.attribute("representation") != "B64", text.words != nil else {
-            return document.note("The body is an embedded or linked file. It is in the original.")
-        }
+        guard let text, text.words != nil,
+            let words = document.files.isEmpty ? text.text : document.files[0].text
+        else { return }
         document.sections = [
-            .init(title: "Text", depth: 0, narrative: [.element(.preformatted, [.text(text.text)])])
+            .init(title: "Text", depth: 0, narrative: [.element(.preformatted, [.text(words)])])
         ]
     }
 

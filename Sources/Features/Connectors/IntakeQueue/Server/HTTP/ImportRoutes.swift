@@ -21,9 +21,14 @@ extension IntakeHandler {
             options: try Self.options(in: parameters))
         let (named, reader) = (parameters.value("format"), try reader)
         func take(_ importer: any Importer) async throws -> Response {
+            let (file, notes) =
+                try await (importer as? any PreparingImporter)?.prepare(input, isDryRun: isDryRun)
+                ?? (input, [])
             let parts = try await node.intake.take(
-                file: input, importer, as: reader, isDryRun: isDryRun)
-            return try .json(encoding: FileReport(parts, importer.format, isDryRun: isDryRun))
+                file: file, importer, as: reader, isDryRun: isDryRun)
+            var report = FileReport(parts, importer.format, isDryRun: isDryRun)
+            report.notes = notes.isEmpty ? nil : notes
+            return try .json(encoding: report)
         }
         guard let size = call.body.announcedBytes, size > IntakeService.fileBytesMax else {
             return try await call.body.collect(limitBytes: IntakeService.fileBytesMax, expansion: 4)

@@ -2,7 +2,8 @@ package import CairnKit
 
 extension IntakeQueueFeature: PageContributor {
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
-        caller.holds(.registrationClerk) ? [PageLink("Intake", "/intake")] : []
+        caller.holds(.registrationClerk) || caller.holds(.laboratoryTechnician)
+            ? [PageLink("Intake", "/intake")] : []
     }
 
     /// Staff are told on their home page while anything waits.
@@ -40,6 +41,7 @@ extension IntakeHandler {
             html.paragraph(
                 "Messages, images and rows that are not yet in a patient's record, oldest first.",
                 style: "lead")
+            html.buttonRow("Import a spreadsheet", "/spreadsheets")
             html.worklist(
                 items,
                 empty: "Nothing waits. An import that cannot be matched or mapped appears here.")

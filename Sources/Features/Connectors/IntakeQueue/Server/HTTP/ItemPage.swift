@@ -1,4 +1,4 @@
-import CairnKit
+package import CairnKit
 import PatientIdentity
 
 /// `/intake/{id}`: why an import waits, and the form to correct and replay it.
@@ -132,15 +132,24 @@ extension IntakeHandler {
         guard choice == Self.matchAgain else {
             throw FormError("other", "Choose a patient above or enter one here, not both.")
         }
+        return Correction(patient: try await handlers.patientID(numbered: words, field: "other", reader))
+    }
+}
+
+extension Handlers {
+    /// The FHIR id of the one patient with the number that was typed into a field.
+    package func patientID(numbered words: String, field: String, _ reader: RecordReader)
+        async throws -> String
+    {
         // Only a whole number counts: a part of a name may find somebody whom nobody meant.
-        let found = try await handlers.found(words, reader).versions.filter { stored in
+        let found = try await self.found(words, reader).versions.filter { stored in
             try stored.parsed().identifiers
                 .contains { $0.value?.lowercased() == words.lowercased() }
         }
         guard found.count == 1 else {
             throw FormError(
-                "other", "\(found.isEmpty ? "No" : "More than one") patient has this number.")
+                field, "\(found.isEmpty ? "No" : "More than one") patient has this number.")
         }
-        return Correction(patient: found[0].row.fhirID)
+        return found[0].row.fhirID
     }
 }
