@@ -27,9 +27,9 @@ struct Downloads {
             ])
         try write("Loinc_2.80/AccessoryFiles/PanelsAndForms/Loinc.csv", [Self.loincHeader])
         let answers = [
-            "AnswerListId,AnswerListName,AnswerStringId,DisplayText",
-            "LL1-1,Result,LA6576-8,Positive",
-            "LL2-2,Screen,LA6576-8,Pos", "LL3-3,External,,",
+            "AnswerListId,AnswerListName,AnswerStringId,DisplayText,SequenceNumber",
+            "LL1-1,Result,LA6576-8,Positive,1",
+            "LL2-2,Screen,LA6576-8,Pos,10", "LL2-2,Screen,LA6577-6,Not seen,9", "LL3-3,External,,,",
         ]
         for folder in ["AnswerFile", "PanelsAndForms"] {
             try write("Loinc_2.80/AccessoryFiles/\(folder)/AnswerList.csv", answers)
@@ -69,7 +69,13 @@ struct Downloads {
 
     private func writeSNOMED() throws {
         func table(_ name: String, _ rows: [String]) throws {
-            let header = "id" + String(repeating: "|column", count: 9)
+            let columns = [
+                "Concept": "definitionStatusId",
+                "Description": "conceptId|languageCode|typeId|term|caseSignificanceId",
+                "Relationship": "sourceId|destinationId|relationshipGroup|typeId|"
+                    + "characteristicTypeId|modifierId",
+            ]
+            let header = "id|effectiveTime|active|moduleId|" + columns[name, default: ""]
             try write(
                 "SnomedCT/Full/Terminology/sct2_\(name)_Full_INT.txt",
                 ([header] + rows).map { $0.replacing("|", with: "\t") })

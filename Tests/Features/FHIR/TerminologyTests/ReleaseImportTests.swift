@@ -54,6 +54,7 @@ import Testing
             #","subject":{"reference":"Patient/p"},"#
                 + #""code":{"coding":[{"system":"\#(sct)","code":"44054006"}]}"#)
         let (check, edition) = ("CodeSystem/$validate-code?url=", sct + "/900000000000207008")
+        let lists = "http://loinc.org/vs/"
         for (query, part) in [
             "\(check)http://loinc.org&code=LA6576-8&display=Pos": ":true",
             "\(check)http://loinc.org&code=LA1-1": ":false",
@@ -70,6 +71,11 @@ import Testing
             "CodeSystem/$validate-code?url=\(sct)&code=44054006&display=NIDDM": ":true",
             "CodeSystem/$validate-code?url=\(sct)&code=1": ":false",
             "CodeSystem/$subsumes?system=\(sct)&codeA=44054006&codeB=73211009": "subsumed-by",
+            "ValueSet/$expand?url=\(lists)LL2-2&count=1": #""LA6577-6","display":"Not seen""#,
+            "ValueSet/$expand?url=\(lists)LL2-2": #""LA6576-8","display":"Pos""#,
+            "ValueSet/$expand?url=\(lists)LL3-3": "OperationOutcome",
+            "ValueSet/$validate-code?url=\(lists)LL1-1&system=http://loinc.org&code=LA6577-6":
+                ":false",
             "ValueSet/v/$expand": #""total":2"#,
             "ValueSet/v/$validate-code?system=\(sct)&code=44054006": ":true",
             "ValueSet/v/$validate-code?system=\(sct)&code=100002": ":false",
@@ -78,7 +84,7 @@ import Testing
             #expect(
                 try await site.administrator.get("/fhir/" + query).text.contains(part), "\(query)")
         }
-        for (code, isValid) in ["2823-3": true, "LA6576-8": true, "LP1-1": true, "9-9": false] {
+        for (code, isValid) in ["2823-3": true, "LA6576-8": true, "LP1-1": true, "8867-4": false] {
             let coding = #"{"system":"http://loinc.org","code":"\#(code)"}"#
             let reply = try await site.administrator.post(
                 "/fhir/Basic/$validate",
@@ -101,6 +107,29 @@ import Testing
         try await site.start()
         try await site.administrator.expectFirst([("K ion", .test, nil), ("zirc", .test, "2-6")])
         #expect(site.node.terms.healthWarnings.count == 1 && site.node.terms.indexes.count == 2)
+    }
+
+    @Test func editedRF2GivesTheSameConceptsOrNamesTheCause() throws {
+        let files = try Downloads()
+        defer { files.remove() }
+        let name = "SnomedCT/Full/Terminology/sct2_Description_Full_INT.txt"
+        let text = try String(contentsOfFile: "\(files.root)/\(name)", encoding: .utf8)
+        let clean = try TermRelease.all(at: files.root + "/SnomedCT")[0].lines
+        for (old, new, cause) in [
+            ("\t", " \t ", nil), ("\r\n", "\r\n\t\t\r\n", nil), ("typeId", "TYPEID", nil),
+            ("\n1\t20020131", "\n1\t", nil), ("\t", ";", "RF2 uses tabs"),
+            ("term", "name", "term is missing"), ("20020131", "37287", "YYYYMMDD"),
+            ("03001", "03000", "rounded"), ("0131\t1", "0131\tTRUE", "not 0 or 1"),
+        ] as [(String, String, String?)] {
+            let edited = Array(text.utf8).replacing(old.utf8, with: new.utf8)
+            let path = try files.write(name, [String(decoding: edited, as: UTF8.self)])
+            do {
+                let lines = try TermRelease.all(at: path)[0].lines
+                #expect(lines == clean && cause == nil, "\(new)")
+            } catch let error as CommandFailure {
+                #expect(cause.map { error.message.contains($0) } == true, "\(error.message)")
+            }
+        }
     }
 
     @Test func eachPackagingGivesTheSameConceptsOrAClearError() throws {

@@ -22,6 +22,7 @@ enum LOINC {
         }
         // An answer has a row in each list that offers it.
         var others: [String: TermEntry] = [:]
+        var lists: [String?: [(place: Int, answer: TermEntry)]] = [:]
         for case (let table?, let column, let prefix, let names) in [
             (answers, "ANSWERLISTID", "LL", ["ANSWERLISTNAME"]),
             (answers, "ANSWERSTRINGID", "LA", ["DISPLAYTEXT"]),
@@ -31,10 +32,16 @@ enum LOINC {
                 guard row[column] != "" else { return }
                 let next = try entry(row, column, prefix: prefix, names: names)
                 others[next.code, default: next].names += next.names
+                // An external list's rows are only examples.
+                guard prefix == "LA", row["EXTDEFINEDYN"] != "Y" else { return }
+                let place = row["SEQUENCENUMBER"].flatMap { Int($0) } ?? .max
+                lists[row["ANSWERLISTID"], default: []].append((place, next))
             }
         }
         for var other in others.values.sorted(by: { $0.code < $1.code }) {
             if other.names.isEmpty { other.names = [other.code] }
+            other.answers = lists[other.code, default: []].sorted { $0.place < $1.place }
+                .map { ($0.answer.code, $0.answer.display) }
             release.add(other)
         }
         return release

@@ -55,6 +55,7 @@ struct ReleaseFile {
     func lines(_ visit: (Bytes) throws -> Void) throws {
         var (rest, number) = ([UInt8](), 1)
         let start = try head().utf8
+        if start.prefix(16).contains(0) { throw failure("it is UTF-16 or binary, not UTF-8 text") }
         let lineEnd: UInt8 = start.contains(0x0d) && !start.contains(0x0a) ? 0x0d : 0x0a
         func emit() throws {
             if number == 1, rest.starts(with: [0xef, 0xbb, 0xbf]) { rest.removeFirst(3) }
@@ -123,6 +124,9 @@ extension UnsafeRawBufferPointer {
 
     func equals(_ text: String) -> Bool { elementsEqual(text.utf8) }
 
+    /// For a message.
+    var quoted: String { "\"\(String(decoding: prefix(40), as: UTF8.self))\"" }
+
     func text() throws -> String {
         guard let text = String(validating: self, as: UTF8.self) else {
             throw RowError("the text is not UTF-8")
@@ -132,7 +136,7 @@ extension UnsafeRawBufferPointer {
 
     func number() throws -> Int {
         guard (1...18).contains(count), allSatisfy(Words.isDigit) else {
-            throw RowError("\"\(String(decoding: prefix(40), as: UTF8.self))\" is not a number")
+            throw RowError("\(quoted) is not a number in plain digits")
         }
         return reduce(0) { $0 * 10 + Int($1 - 0x30) }
     }

@@ -3,8 +3,8 @@ import CairnKit
 /// Reads the concepts, descriptions and is-a relationships of SNOMED CT in RF2. An edition may be
 /// in several packages, such as the International Edition and a national extension.
 struct SNOMED {
-    static let fullySpecifiedName = "900000000000003001"
-    private static let isA = "116680003"
+    static let fullySpecifiedName = 900_000_000_000_003_001
+    private static let isA = 116_680_003
     /// By semantic tag.
     private static let kinds: [Substring: [TermKind]] = [
         "disorder": [.diagnosis], "finding": [.diagnosis], "situation": [.diagnosis],
@@ -36,20 +36,21 @@ struct SNOMED {
     }
 
     /// The latest version of each component for which `value` gives one, in order of id.
+    /// It gets the cells of `id`, `effectiveTime`, `active` and `columns`.
     private mutating func latest<Value>(
-        _ component: String, columns: Int, _ value: ([ReleaseFile.Bytes]) throws -> Value?
+        _ component: String, columns: [String], _ value: ([ReleaseFile.Bytes]) throws -> Value?
     ) throws -> [(isActive: Bool, value: Value)] {
         var found: [Int: (time: Int, isActive: Bool, value: Value)] = [:]
         for file in tables(component) {
             // A release may be later than its last change.
             let date = file.name.firstMatch(of: /_([0-9]{8})\.txt$/).flatMap { Int($0.1) }
             newest = max(newest, date ?? 0)
-            try file.rows(separator: "\t", columns: columns) { row in
-                guard !row[0].equals("id"), let value = try value(row) else { return }
-                let (id, time) = try (row[0].number(), row[1].number())
-                newest = max(newest, time)
-                guard time >= found[id]?.time ?? 0 else { return }
-                found[id] = (time, try row[2].number() == 1, value)
+            try file.rf2Rows(["id", "effectiveTime", "active"] + columns) { row in
+                guard let value = try value(row) else { return }
+                let (id, time) = try (row[0].number(), row[1].effectiveTime())
+                newest = max(newest, time ?? 0)
+                guard time ?? .max >= found[id]?.time ?? 0 else { return }
+                found[id] = (time ?? .max, try row[2].isActive(), value)
             }
         }
         return found.keys.sorted().compactMap { found[$0].map { ($0.isActive, $0.value) } }
@@ -58,22 +59,23 @@ struct SNOMED {
     /// The descriptions that a language reference set prefers. A national set ranks highest.
     private func preferred() throws -> [Int: Int] {
         let (british, american, preferred) = (
-            "900000000000508004", "900000000000509007", "900000000000548007"
+            "900000000000508004", "900000000000509007", 900_000_000_000_548_007
         )
         let all = files.filter {
             $0.name.hasPrefix("der2_crefset_language") && !$0.name.contains("delta")
         }
         let snapshots = all.filter { $0.name.contains("snapshot") }
         var newest: [SIMD2<Int>: (time: Int, isPreferred: Bool)] = [:]
+        let columns = [
+            "effectiveTime", "active", "refsetId", "referencedComponentId", "acceptabilityId",
+        ]
         for file in snapshots.isEmpty ? all : snapshots {
-            try file.rows(separator: "\t", columns: 7) { row in
-                guard !row[0].equals("id") else { return }
+            try file.rf2Rows(columns) { row in
                 let key = SIMD2(
-                    try row[5].number(),
-                    row[4].equals(british) ? 0 : row[4].equals(american) ? 1 : 2)
-                let (time, isPreferred) = (
-                    try row[1].number(), row[2].equals("1") && row[6].equals(preferred)
-                )
+                    try row[3].number(),
+                    row[2].equals(british) ? 0 : row[2].equals(american) ? 1 : 2)
+                let time = try row[0].effectiveTime() ?? .max
+                let isPreferred = try row[1].isActive() && row[4].identifies(preferred)
                 if time > newest[key]?.time ?? 0 || time == newest[key]?.time && isPreferred {
                     newest[key] = (time, isPreferred)
                 }
@@ -85,12 +87,13 @@ struct SNOMED {
 
     private mutating func release() throws -> TermRelease {
         var entries: [Int: TermEntry] = [:]
-        for (isActive, id) in try latest("Concept", columns: 5, { try $0[0].number() }) {
+        for (isActive, id) in try latest("Concept", columns: [], { try $0[0].number() }) {
             entries[id] = TermEntry(code: "\(id)", isActive: isActive, names: [])
         }
-        let descriptions = try latest("Description", columns: 9) {
+        let descriptions = try latest("Description", columns: ["conceptId", "typeId", "term"]) {
             try (
-                $0[4].number(), $0[6].equals(Self.fullySpecifiedName), $0[7].text(), $0[0].number()
+                $0[3].number(), $0[4].identifies(Self.fullySpecifiedName), $0[5].text(),
+                $0[0].number()
             )
         }
         for case (true, let (id, isFull, term, _)) in descriptions where !term.isEmpty {
@@ -112,8 +115,8 @@ struct SNOMED {
             entries[id]?.names.removeAll { $0 == term }
             entries[id]?.names.insert(term, at: 0)
         }
-        let edges = try latest("Relationship", columns: 10) {
-            try $0[7].equals(Self.isA) ? ($0[4].number(), $0[5].number()) : nil
+        let edges = try latest("Relationship", columns: ["typeId", "sourceId", "destinationId"]) {
+            try $0[3].identifies(Self.isA) ? ($0[4].number(), $0[5].number()) : nil
         }
         for case (true, let (child, parent)) in edges {
             entries[child]?.parents.append("\(parent)")

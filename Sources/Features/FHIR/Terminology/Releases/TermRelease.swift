@@ -38,16 +38,19 @@ struct TermRelease {
         if head.hasPrefix("PK") { return try read(ZipReader(file).members()) }
         if ICD10CM.recognises(head) { return [try ICD10CM.read(file)] }
         if LOINC.recognises(head) { return [try LOINC.read(file)] }
-        func siblings() throws -> [ReleaseFile] {
+        func siblings(in path: String = "") throws -> [ReleaseFile] {
             let folder = file.path.lastIndex(of: "/").map { String(file.path[..<$0]) }
-            return try ReleaseFile.all(at: folder ?? ".", depth: 1)
+            return try ReleaseFile.all(at: (folder ?? ".") + path, depth: 1)
         }
         if RxNorm.recognises(head) {
             return [try RxNorm.read(file, siblings().first { $0.name == RxNorm.relationsName })]
         }
-        let family = ["rxn", "sct2_"].first(where: file.name.hasPrefix)
-        return try family.map { start in try read(siblings().filter { $0.name.hasPrefix(start) }) }
-            ?? []
+        if file.name.hasPrefix("sct2_") {
+            return try SNOMED.read(siblings() + siblings(in: "/../Refset/Language")).map { [$0] }
+                ?? []
+        }
+        return file.name.hasPrefix("rxn")
+            ? try read(siblings().filter { $0.name.hasPrefix("rxn") }) : []
     }
 
     private static func read(_ files: [ReleaseFile]) throws -> [TermRelease] {

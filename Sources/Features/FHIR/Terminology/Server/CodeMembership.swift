@@ -56,7 +56,9 @@ package struct CodeMembership: Sendable {
                 ? FHIRDefinitions.shared.codes(ofValueSet: wanted.url) : nil
             if let core { return .listing(core) }
             let inner = container?.items("contained").first { "#\($0["id"]?.string ?? "")" == name }
-            guard let valueSet = try? inner ?? find("ValueSet", wanted) ?? wanted.implicitValueSet()
+            guard
+                let valueSet = try? inner ?? find("ValueSet", wanted)
+                    ?? wanted.implicitValueSet(terms)
             else { return .unknown }
             let expansion = Expander.completeExpansion(of: valueSet).map { concepts in
                 CodeMembership.listing(
@@ -77,17 +79,23 @@ package struct CodeMembership: Sendable {
         {
             var parts = rule.strings("valueSet").map { named($0, in: scope, depth: depth + 1) }
             if let url = rule["system"]?.string {
-                let test = codes(of: Canonical(url, version: rule["version"]?.string), rule)
+                let test = codes(
+                    of: Canonical(url, version: rule["version"]?.string), rule, in: scope)
                 parts.append(CodeMembership { $0 ?? url == url ? test($1) : false })
             }
             return parts.isEmpty ? .unknown : .intersection(parts)
         }
 
-        private func codes(of wanted: Canonical, _ rule: JSONView) -> @Sendable (String) -> Bool? {
+        private func codes(of wanted: Canonical, _ rule: JSONView, in scope: JSONView?)
+            -> @Sendable (String) -> Bool?
+        {
             let listed = Set(rule.items("concept").compactMap { $0["code"]?.string })
             guard listed.isEmpty else { return { listed.contains($0) } }
             let filters = rule.items("filter")
-            let system = find("CodeSystem", wanted).map(CodeSystem.init)
+            let contained = scope?.items("contained").first {
+                $0.resourceType == "CodeSystem" && Canonical(of: $0).satisfies(wanted)
+            }
+            let system = (contained ?? find("CodeSystem", wanted)).map(CodeSystem.init)
             let selected = try? system?.codes(passing: filters)
             return { [weak terms] code in
                 if let system, let selected {

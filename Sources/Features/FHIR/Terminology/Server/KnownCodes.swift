@@ -34,11 +34,14 @@ package struct KnownCodes: Sendable {
         }
         switch kind {
         case .loinc where LOINC.prefix(of: code) == nil: return .undefined
+        case .loinc where LOINC.prefix(of: code) == "" && !CheckDigit.passesLuhn(code):
+            return .undefined
         case .snomed:
             let isExpression = code.contains(where: ":+|".contains)
             guard (6...18).contains(code.utf8.count), code.utf8.allSatisfy(Words.isDigit) else {
                 return isExpression ? .unknown : .undefined
             }
+            guard CheckDigit.passesVerhoeff(code) else { return .undefined }
             // This partition holds the concepts of extensions, which may be another country's.
             if code.dropLast().hasSuffix("10") { return .unknown }
         default: break

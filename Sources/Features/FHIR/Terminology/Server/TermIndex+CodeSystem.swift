@@ -34,7 +34,7 @@ extension TermIndex {
             }
             entries += try below.compactMap(entry)
         }
-        let full = JSONObject.coding(system.rawValue, SNOMED.fullySpecifiedName)
+        let full = JSONObject.coding(system.rawValue, "\(SNOMED.fullySpecifiedName)")
         var seen = Set<String>()
         let concepts = entries.filter { seen.insert($0.code).inserted }.map { entry in
             let links = entry.parents.map {
@@ -58,20 +58,37 @@ extension TermIndex {
 }
 
 extension Canonical {
-    /// The ValueSet that SNOMED CT's `?fhir_vs` or `?fhir_vs=isa/CODE` stands for.
-    func implicitValueSet() throws -> JSONView? {
+    /// The ValueSet that a URL of SNOMED CT or LOINC stands for.
+    func implicitValueSet(_ terms: TermStore?) throws -> JSONView? {
+        guard let rule = try snomedRule ?? loincRule(terms?.index(.loinc)) else { return nil }
+        return try JSONObject([
+            "resourceType": "ValueSet", "url": url, "version": version, "status": "active",
+            "compose": JSONObject(["include": [rule]]),
+        ]).parsed()
+    }
+
+    /// For all of LOINC, or an answer list.
+    private func loincRule(_ index: TermIndex?) throws -> JSONObject? {
+        let system = TermSystem.loinc.rawValue
+        if url == system + "/vs" { return JSONObject(["system": system, "version": version]) }
+        guard url.hasPrefix(system + "/vs/"), let index, try index.isVersion(version),
+            let list = try index.entry(String(url.trimmingPrefix(system + "/vs/"))),
+            !list.answers.isEmpty
+        else { return nil }
+        let concepts = list.answers.map { JSONObject(["code": $0.code, "display": $0.display]) }
+        return JSONObject(["system": system, "concept": concepts])
+    }
+
+    /// For `?fhir_vs` or `?fhir_vs=isa/CODE`.
+    private var snomedRule: JSONObject? {
         let form = #/(http://snomed\.info/x?sct(/[^?]+)?)\?fhir_vs(?:=isa/([0-9]+))?/#
         guard let (_, base, edition, root) = url.wholeMatch(of: form)?.output else { return nil }
-        let rule = JSONObject([
+        return JSONObject([
             "system": TermSystem.snomed.rawValue,
             "version": edition == nil ? version : String(base),
             "filter": root.map {
                 [JSONObject(["property": "concept", "op": "is-a", "value": String($0)])]
             },
         ])
-        return try JSONObject([
-            "resourceType": "ValueSet", "url": url, "version": version, "status": "active",
-            "compose": JSONObject(["include": [rule]]),
-        ]).parsed()
     }
 }

@@ -27,7 +27,8 @@ final class TerminologyLibrary {
         for source in reader.access.services.all((any CanonicalSource).self) {
             if let found = try await source.resource(type, wanted) { return found }
         }
-        return type == "ValueSet" ? try wanted.implicitValueSet() : nil
+        guard type == "ValueSet" else { return nil }
+        return try wanted.implicitValueSet(reader.access.services[TermStore.self])
     }
 
     /// The resource with an id; `nil` alike where it is unknown, deleted or hidden.
