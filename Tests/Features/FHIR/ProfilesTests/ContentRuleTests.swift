@@ -13,7 +13,7 @@ import Testing
         "{resourceType:'CodeSystem',url:'a:part',content:'fragment',concept:[{code:'a'}]}",
         "{resourceType:'CodeSystem',url:'a:more',content:'supplement',supplements:'a:s'}",
         "{resourceType:'ValueSet',url:'a:v',compose:{include:[{system:'a:s',concept:[{code:'a'}]}]}}",
-        "{resourceType:'Measure',url:'a:m',group:[{population:[{code:{text:'all'}}]}]}",
+        "{resourceType:'Measure',url:'a:m',scoring:{coding:[{code:'proportion'}]},group:[{population:[{code:{text:'all'}}]}]}",
         "{resourceType:'Library',url:'a:l',content:[{contentType:'text/cql',data:'ZGVmaW5lIEE6'}]}",
         "{resourceType:'ImplementationGuide',global:[{type:'Device',profile:'http://x/d'}]}",
         differential("d", "Device", elements: "{id:'Device.lotNumber',min:1,fixedString:'a'}"),
@@ -91,6 +91,10 @@ import Testing
               {url:'severity',valueCode:'error'},{url:'expression',valueString:'answer.value mod 2=1'}]}
               ] = Integer:3
             > 3 | 4 | (odd)
+            'integer',extension:[{url:'~variable',valueExpression:{name:'n',language:'text/fhirpath',
+              expression:'answer.value'}},{url:'\(QuestionRules.sdc)enableWhenExpression',
+              valueExpression:{language:'text/fhirpath',expression:'%n < 4'}}] = Integer:3
+            > 3 | 4 | enableWhen is not met
             """
         ) {
             let parts = $0.split(separator: " = ")
@@ -117,6 +121,8 @@ import Testing
             > item:[{linkId:'a' | item:[{linkId:'b'},{linkId:'a' | order
             status:'in-progress'
             > in-progress | completed | [item g]
+            status:'in-progress',item:[{linkId:'g',item:[{linkId:'a',answer:[{valueInteger:1},{valueInteger:2}]}]}]
+            > in-progress | completed | At most 1
             """
         ) { response(items, $0[...]) }
     }
@@ -157,9 +163,77 @@ import Testing
             > collection | document | No references connect
             {resourceType:'MeasureReport',status:'complete',type:'summary',measure:'a:m',
               period:{end:'2020'},group:[{population:[{code:{text:'all'}}]}]}
+            > [{population | [{measureScore:{value:2},population | between 0 and 1
             > all | some | no population
             > a:m | ~Basic | must name a Measure
             """)
+    }
+
+    @Test func links() throws {
+        try run(
+            """
+            {resourceType:'Basic',meta:{source:'#c',profile:['a:p']},author:{type:'Patient'},
+              subject:{reference:'X/_history/1'},extension:[{url:'http://example.org/e',valueCode:'c'}],
+              code:{id:'c',coding:[{system:'http://loinc.org',code:'29463-7'},
+              {system:'http://snomed.info/sct',code:'900000000000207008'}]},text:{status:'generated',
+              div:'<div xmlns=`http://www.w3.org/1999/xhtml`><a href=`#n`>a</a><a name=`n`/></div>'}}
+            > #c | #d | #fragment
+            > #n | #m | #fragment
+            > #n | urn:a:b | not a URN
+            > #c | urn:uuid:A0000000-0000-4000-8000-000000000000 | lower case
+            > a:p | StructureDefinition/p | absolute URI
+            > a:p | #c | no contained resource
+            > Patient | patient | kind of
+            > _history/ | a/ | A reference is
+            > example.org | clinic.test | Unknown extension
+            > 29463 | 29436 | not in code system
+            > 207008 | 270008 | not in code system
+            {resourceType:'Bundle',type:'message',entry:[{fullUrl:'a:h',resource:{
+              resourceType:'MessageHeader',eventUri:'a:e',source:{endpoint:'a:e'},focus:[{reference:'a:h'}],
+              sender:{reference:'Practitioner/a0000000-0000-4000-8000-000000000000'}}},
+              {fullUrl:'urn:uuid:a0000000-0000-4000-8000-000000000000',resource:{resourceType:'Practitioner'}}]}
+            > ce:'a:h | ce:'a:i | focus
+            > Practitioner/ | Organization/ | not Organization
+            """)
+    }
+
+    @Test func profilesReachContainedValueSetsPartsAndOtherFiles() throws {
+        let profile = differential(
+            "p", "Patient",
+            """
+            contained:[{resourceType:'ValueSet',id:'v',
+            compose:{include:[{system:'a:g',concept:[{code:'male'}]}]}}],
+            """,
+            elements: """
+                {id:'Patient.gender',binding:{strength:'required',valueSet:'#v'}},
+                {id:'Patient.link.other',type:[{code:'Reference',targetProfile:['http://x/p']}]},
+                {id:'Patient.contact',type:[{code:'BackboneElement',profile:['http://x/q'],_profile:[
+                {extension:[{url:'\(ProfileLibrary.corePrefix)elementdefinition-profile-element',
+                valueString:'Patient.contact:a'}]}]}]}
+                """)
+        let parts = differential(
+            "q", "Patient",
+            elements: "{id:'Patient.contact:a'},{id:'Patient.contact:a.gender',min:1}")
+        let library = try ProfileLibrary([
+            FHIRPackage(id: "x", resources: [profile, parts].map(json))
+        ])
+        func patient(_ members: String, to other: String) throws -> JSONView {
+            try json(
+                "{resourceType:'Patient',\(members),link:[{type:'refer',other:{reference:'Patient/\(other)'}}]}"
+            )
+        }
+        var validator = ProfileValidator(library, nowMs: 0)
+        validator.durationMax = .seconds(3_600)
+        validator.demanded = [[try library.profile(named: "p")]]
+        let first = try patient("gender:'male'", to: "b")
+        for (members, fault) in [
+            "gender:'male'": nil, "gender:'other'": "value set #v",
+            "contact:[{name:{text:'A'}}]": "contact[0].gender",
+        ] {
+            validator.targets = ["Patient/a": first, "Patient/b": try patient(members, to: "a")]
+            let errors = validator.issues(of: first).filter(\.isError).map(\.diagnostics).joined()
+            #expect(fault.map { errors.contains($0) } ?? errors.isEmpty, "\(members): \(errors)")
+        }
     }
 
     @Test func definitions() throws {
@@ -199,6 +273,7 @@ import Testing
               {id:'Device.lotNumber',path:'Device.lotNumber',min:1,max:'1',fixedString:'a'},
               {id:'Device.owner',path:'Device.owner',type:[{code:'Reference',targetProfile:['~Organization']}]},
               {id:'Device.note',path:'Device.note',slicing:{rules:'open',discriminator:[{type:'value',path:'text'}]}}]}
+            > slicing: | binding:{strength:'example'},slicing: | coded element
             > min:1 | min:0 | at least the base's
             > max:'1' | max:'*' | at most the base's
             > 'a' | 'b' | base fixes

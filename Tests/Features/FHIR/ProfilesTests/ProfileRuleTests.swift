@@ -228,7 +228,7 @@ import Testing
                 "extension:[{url:'http://x/e',valueString:'a'}]": "must be code",
                 "name:[{extension:[\(one)]}]": "only allowed on Patient",
                 "modifierExtension:[\(one)]": "belongs in 'extension'",
-                "extension:[{url:'http://x/f',valueCode:'a'}]": "Not checked",
+                "extension:[{url:'http://x/f',valueCode:'a'}]": "Unknown extension",
             ])
         try expect(
             """

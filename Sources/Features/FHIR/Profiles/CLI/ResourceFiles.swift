@@ -19,6 +19,21 @@ enum ResourceFiles {
         throw CommandFailure.usage("\(path) has no JSON or XML file", hint: "name another folder")
     }
 
+    /// By `Type/id`, the resources that have a file of their own and a name that no other has.
+    static func targets(in paths: [String]) throws -> [String: JSONView] {
+        var found: [String: [JSONView]] = [:]
+        for path in Set(try paths.flatMap(list))
+        where [".json", ".xml"].contains(where: path.lowercased().hasSuffix) {
+            guard case (path, .success(let resource))? = try read(path).first,
+                let type = resource.resourceType, type != "Bundle", let id = resource["id"]?.string
+            else { continue }
+            found["\(type)/\(id)", default: []].append(resource)
+        }
+        return found.compactMapValues { all in
+            all.dropFirst().allSatisfy { $0.matches(all[0], exactly: true) } ? all[0] : nil
+        }
+    }
+
     /// The resource of a file, or those of its lines or its array, each with its place.
     static func read(_ path: String) throws -> [(String, Result<JSONView, any Error>)] {
         let bytes = try FileWriting.read(path, bytesMax: bytesMax)

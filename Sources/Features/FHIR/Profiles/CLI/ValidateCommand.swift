@@ -20,6 +20,9 @@ struct ValidateCommand: ParsableCommand {
         name: .customLong("profile"), help: "A canonical URL or its last part. Can be repeated.")
     var profiles: [String] = []
 
+    @Flag(help: "Only warn of extensions that no package defines.")
+    var allowUnknownExtensions = false
+
     @OptionGroup var output: OutputOptions
 
     func run() throws {
@@ -28,6 +31,8 @@ struct ValidateCommand: ParsableCommand {
         validator.demanded = try CommandFailure.telling {
             try profiles.map { [try library.profile(named: $0)] }
         }
+        validator.allowsUnknownExtensions = allowUnknownExtensions
+        if !packages.isEmpty { validator.targets = try ResourceFiles.targets(in: paths + packages) }
         var results: [JSONObject] = []
         var (count, errors, warnings) = (0, 0, 0)
         for path in try paths.flatMap(ResourceFiles.list) {

@@ -24,7 +24,7 @@ struct Constraint: Sendable {
 
     /// Those of an element, without the invariants of R4 that a snapshot repeats.
     static func all(in tree: ElementTree) -> [Constraint] {
-        tree.layers.flatMap { layer in
+        (tree.layers + tree.partLayers).flatMap { layer in
             let stated = layer.element.items("constraint").compactMap { json -> Constraint? in
                 let (key, human) = (json["key"]?.string ?? "", json["human"]?.string ?? "")
                 let text = json["expression"]?.string ?? ""

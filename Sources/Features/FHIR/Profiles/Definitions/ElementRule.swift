@@ -132,7 +132,9 @@ final class ElementRule: Sendable {
             let isPart = type.items("_profile").contains {
                 !$0.coreExtensions("elementdefinition-profile-element").isEmpty
             }
-            if isPart { gaps.append("the extension profile-element is not supported") }
+            if isPart, tree.partLayers.isEmpty {
+                gaps.append("its profile-element is not available")
+            }
             return AllowedType(
                 code: code, profiles: isPart ? [] : links("profile"),
                 targets: links("targetProfile"), aggregation: type.strings("aggregation"))

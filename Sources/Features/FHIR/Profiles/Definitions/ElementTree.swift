@@ -8,9 +8,13 @@ struct ElementTree: Sendable {
     struct Layer: Sendable {
         let element: JSONView
         let origin: Int?
+        /// The profile's canonical.
+        let source: String
 
         func link(_ canonical: String) -> Profile.Link {
-            .init(canonical: canonical, origin: origin)
+            .init(
+                canonical: canonical, origin: origin,
+                container: canonical.hasPrefix("#") ? source : nil)
         }
     }
 
@@ -18,6 +22,8 @@ struct ElementTree: Sendable {
     let name: String
     /// The most derived first.
     var layers: [Layer] = []
+    /// Those of the element of another profile that it takes its children and invariants from.
+    var partLayers: [Layer] = []
     var children: [ElementTree] = []
     var slices: [ElementTree] = []
 
@@ -42,7 +48,12 @@ struct ElementTree: Sendable {
             let place = Self.place(of: slice, in: &slices)
             return slices[place].add(layer, in: path.dropFirst(), at: steps, find)
         }
-        guard let step = steps.first else { return layers.insert(layer, at: 0) }
+        guard let step = steps.first else {
+            if children.isEmpty, let part = Self.part(namedBy: layer, find) {
+                (children, partLayers) = (part.children, part.layers)
+            }
+            return layers.insert(layer, at: 0)
+        }
         // A differential may constrain slices that the profile of the element's type defines.
         if children.isEmpty, let typed = self.layer(with: "type") {
             let types = typed.element.items("type")
@@ -57,6 +68,18 @@ struct ElementTree: Sendable {
         let isRenamed = step.slices == [step.name] && children[place]["slicing"] == nil
         children[place].add(
             layer, in: isRenamed ? [] : step.slices[...], at: steps.dropFirst(), find)
+    }
+
+    /// Follows the extension `elementdefinition-profile-element`.
+    private static func part(namedBy layer: Layer, _ find: (Profile.Link) -> Profile?)
+        -> ElementTree?
+    {
+        guard let type = layer.element["type"]?.first,
+            let id = type["_profile"]?.first?.coreValue("elementdefinition-profile-element")?
+                .string,
+            case let urls = type.strings("profile"), urls.count == 1
+        else { return nil }
+        return find(layer.link(urls[0]))?.tree.descendant(Profile.steps(in: id).dropFirst())
     }
 
     private static func place(of name: String, in trees: inout [ElementTree]) -> Int {

@@ -44,6 +44,7 @@ final class Profile: Sendable {
                 gaps = ["its base profile \(url) is not available"]
             }
         }
+        let source = "\(entry.canonical)"
         var steps: [ElementTree.Step] = []
         for element in elements {
             steps = Self.steps(to: element, after: steps)
@@ -53,7 +54,8 @@ final class Profile: Sendable {
                 gaps.append("\(element["path"]?.string ?? "a path") is not an element of \(type)")
                 continue
             }
-            tree.add(.init(element: element, origin: entry.origin), at: steps.dropFirst(), find)
+            let layer = ElementTree.Layer(element: element, origin: entry.origin, source: source)
+            tree.add(layer, at: steps.dropFirst(), find)
         }
         if tree.exceeds(ValidationLimits.elementsMax) {
             tree = ElementTree(name: type)
@@ -63,17 +65,19 @@ final class Profile: Sendable {
         root = ElementRule(tree, profile: Self.name(of: entry.canonical.url))
     }
 
+    static func steps(in id: String) -> [ElementTree.Step] {
+        id.split(separator: ".").map { part in
+            let names = part.split { $0 == ":" || $0 == "/" }.map(String.init)
+            return (names.first ?? "", Array(names.dropFirst()))
+        }
+    }
+
     /// An id names the slices on its path. Without one, an element is in those of its predecessor.
     static func steps(to element: JSONView, after previous: [ElementTree.Step])
         -> [ElementTree.Step]
     {
-        func parse(_ member: String) -> [ElementTree.Step] {
-            (element[member]?.string ?? "").split(separator: ".").map { part in
-                let names = part.split { $0 == ":" || $0 == "/" }.map(String.init)
-                return (names.first ?? "", Array(names.dropFirst()))
-            }
-        }
-        var (steps, path) = (parse("id"), parse("path"))
+        var steps = steps(in: element["id"]?.string ?? "")
+        var path = Self.steps(in: element["path"]?.string ?? "")
         if !path.isEmpty, steps.count != path.count || steps[0].name != path[0].name {
             let shared = zip(previous, path.dropLast()).prefix { $0.name == $1.name }.count
             path.replaceSubrange(..<shared, with: previous[..<shared])

@@ -8,6 +8,8 @@ package final class ProfileLibrary: Sendable {
     struct Link: Hashable, Sendable {
         let canonical: String
         var origin: Int?
+        /// For `#id`, the profile that contains it.
+        var container: String?
 
         var url: String { Canonical(canonical).url }
     }
@@ -103,7 +105,10 @@ package final class ProfileLibrary: Sendable {
 
     func valueSet(_ link: Link) -> CodeMembership {
         if let known = valueSets.withLock({ $0[link] }) { return known }
-        let compiled = CodeMembership.of(link.canonical, terms: terms) {
+        let container = link.container.flatMap {
+            find("StructureDefinition", Link(canonical: $0, origin: link.origin))?.resource
+        }
+        let compiled = CodeMembership.of(link.canonical, in: container, terms: terms) {
             self.find($0, Link(canonical: "\($1)", origin: link.origin))?.resource
         }
         valueSets.withLock { $0[link] = compiled }

@@ -8,7 +8,12 @@ extension ProfilePass {
         guard url.utf8.contains(UInt8(ascii: ":")) else { return }
         guard let profile = applied(url, to: node) ?? library.profile(Profile.Link(canonical: url))
         else {
-            if reportsUnknown {
+            let isDemanded = settings.scope == .everything && !Self.needsNoDefinition(url)
+            if isDemanded, !settings.allowsUnknownExtensions {
+                fail(
+                    node, "Unknown extension \(url.prefix(200)): add its package or definition",
+                    .notFound)
+            } else if reportsUnknown || isDemanded {
                 unchecked(node, "the extension \(url.prefix(200)) is not available")
             }
             return
@@ -26,6 +31,17 @@ extension ProfilePass {
             }
             fail(part, "The parts of this extension are " + parts.joined(separator: ", "))
         }
+    }
+
+    /// Only HL7's extensions of 2019 are built in. Examples and Synthea's have no package.
+    private static let lenientDomains = [
+        ".hl7.org", ".example", ".example.org", ".example.com", ".acme.com",
+        ".synthetichealth.github.io",
+    ]
+
+    private static func needsNoDefinition(_ url: String) -> Bool {
+        let host = "." + (url.split(separator: "/").dropFirst().first ?? "")
+        return url.hasPrefix("urn:cairn:") || lenientDomains.contains(where: host.hasSuffix)
     }
 
     private func checkPlace(

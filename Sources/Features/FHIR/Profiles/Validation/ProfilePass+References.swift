@@ -1,7 +1,7 @@
 import CairnKit
 
 extension ProfilePass {
-    /// Checks the target's type, and its profile if it is contained or in the same Bundle.
+    /// Checks the target's type, and its profile if the target is at hand.
     func check(reference node: FHIRPathNode, _ type: ElementRule.AllowedType, _ rule: ElementRule) {
         let target = evaluator.target(of: node)
         if !type.aggregation.isEmpty, let text = node.json?["reference"]?.string {
@@ -23,6 +23,12 @@ extension ProfilePass {
             check(target, againstOneOf: fitting)
         } else if fitting.allSatisfy({ library.profile($0) == nil }) {
             unchecked(node, "the profile \(fitting[0].canonical) is not available")
+        } else if let found = outcome(ofTarget: node, fitting) {
+            if let fault = found.errors.last {
+                fail(node, "In the target, \(fault.expression ?? ""): \(fault.diagnostics)")
+            } else if found.others.contains(where: { $0.code == .notSupported }) {
+                unchecked(node, severity: .information, "some rules for referenced resources")
+            }
         } else if fitting.contains(where: { library.profile($0)?.entry != nil }) {
             unchecked(
                 node, severity: .information,

@@ -17,7 +17,15 @@ final class ProfilePass {
     /// Why the item that is being sliced did not conform to profiles of its own type.
     var nearMisses: [Findings] = []
     let root: FHIRPathNode
-    private let start = ContinuousClock.now
+    /// The ids and anchors that a `#fragment` can name, and the links that name one.
+    var anchors: Set<String> = []
+    var fragmentLinks: [(node: FHIRPathNode, name: String)] = []
+    /// The types of the entries whose fullUrl is a URN.
+    var entryTypes: [String: String] = [:]
+    private var start = ContinuousClock.now
+    /// The first pass keeps one for each of `settings.targets` that was reached.
+    private var targetPasses: [String: ProfilePass] = [:]
+    private weak var first: ProfilePass?
     /// By the offset of an element.
     private var visits: [Int?: [(profile: Profile, found: Findings)]] = [:]
     private var depth = 0
@@ -101,6 +109,20 @@ final class ProfilePass {
         }
         visits[node.offset]?[visited.count].found = found
         return found
+    }
+
+    /// The findings about the target of a reference, if that is one of `settings.targets`.
+    func outcome(ofTarget reference: FHIRPathNode, _ links: [Profile.Link]) -> Findings? {
+        guard let name = reference["reference"], reference.rootResource.parent == nil,
+            let target = settings.targets[name].flatMap({ FHIRPathNode(resource: $0) })
+        else { return nil }
+        let owner = first ?? self
+        let pass = owner.targetPasses[name] ?? ProfilePass(target, settings)
+        owner.targetPasses[name] = pass
+        let outerDepth = pass.depth
+        (pass.first, pass.start, pass.depth) = (owner, start, depth)
+        defer { (pass.depth, excess) = (outerDepth, excess ?? pass.excess) }
+        return pass.trial { pass.check(pass.root, againstOneOf: links) }
     }
 
     /// The version of a profile that an element was already checked against.

@@ -34,6 +34,12 @@ package struct ProfileValidator: Sendable {
     var scope = Scope.everything
     /// Stored definitions, by the text that names them.
     var definitions: [String: JSONView] = [:]
+    /// Other resources that references may lead to, by `Type/id`.
+    var targets: [String: JSONView] = [:]
+    /// Whether an extension without a definition is only a warning.
+    var allowsUnknownExtensions = false
+    /// Whether the question is if a node would store the resource.
+    var isForWrite = false
     let nowMs: Int64
     /// The resource must conform to one profile of each group.
     var demanded: [[Profile]] = []
@@ -72,7 +78,7 @@ package struct ProfileValidator: Sendable {
         var (nested, content) = ([FHIRPathNode](), [FHIRPathNode]())
         issues += Invariants.check(root, nowMs: nowMs, isWellFormed: issues.isEmpty) {
             if $0.isResource || $0.typeName == "Extension" { nested.append($0) }
-            if scope == .everything, !$0.isPrimitive || $0.json == nil { content.append($0) }
+            if scope == .everything, ProfilePass.hasContentRules($0) { content.append($0) }
         }.filter {
             $0.code != .invariant || !reported.contains($0.diagnostics.split(separator: " ").last)
         }
@@ -87,6 +93,23 @@ package struct ProfileValidator: Sendable {
             pass.check(extension: node, reportsUnknown: hasProfile)
         }
         pass.checkContent(content)
-        return issues + pass.issues
+        return (isForWrite ? issues : Self.admittingUntyped(issues, content)) + pass.issues
+    }
+
+    /// `id/_history/version` is a valid relative URL, although a node cannot follow it.
+    private static func admittingUntyped(_ issues: [Issue], _ nodes: [FHIRPathNode]) -> [Issue] {
+        guard issues.contains(where: { $0.code == .value }) else { return issues }
+        let untyped = nodes.filter { node in
+            guard node.typeName == "Reference",
+                let parts = node["reference"]?.split(separator: "/_history/")
+            else { return false }
+            return parts.count == 2 && parts.allSatisfy { ReferenceTarget.isID(String($0)) }
+        }
+        let places = Set(untyped.map(\.location))
+        return issues.map {
+            guard $0.code == .value, places.contains($0.expression ?? "") else { return $0 }
+            let text = "The reference names no resource type, so a node refuses to store it"
+            return Issue(.value, severity: .warning, at: $0.expression, text)
+        }
     }
 }

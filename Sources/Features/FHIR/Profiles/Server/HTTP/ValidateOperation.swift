@@ -34,6 +34,7 @@ struct ValidateOperation: RouteHandler {
         validator.definitions = try await definitions(for: resource)
         validator.demanded = try input.texts("profile").map { [try library.profile(named: $0)] }
         if mode == "create" || mode == "update" {
+            (validator.isForWrite, validator.allowsUnknownExtensions) = (true, true)
             validator.demanded.append(try node.profiles.settings().profiles(for: type, in: library))
         }
         var issues = try await BlockingPool.run { [validator] in

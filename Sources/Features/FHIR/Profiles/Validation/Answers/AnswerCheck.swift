@@ -42,7 +42,7 @@ final class AnswerCheck {
     private let questionnaire: JSONView
     /// Has the value sets that the Questionnaire names by `#id`.
     private let container: JSONView?
-    /// An unfinished response may lack answers.
+    /// An unfinished response may have too few answers, or too many.
     private let isFinished: Bool
     private var valueSets: [String: CodeMembership] = [:]
 
@@ -90,9 +90,8 @@ final class AnswerCheck {
             pass.fail(place, "\(text) [item \(definition.linkID)]", code, isError: isError)
         }
         var isEnabled = rules.isEnabled(level.values)
-        if !definition.extensions(QuestionRules.sdc + "enableWhenExpression").isEmpty {
-            pass.unchecked(place, "the Questionnaire's enableWhenExpression")
-            isEnabled = nil
+        if let formula = definition.values(of: QuestionRules.sdc + "enableWhenExpression").first {
+            isEnabled = holds(formula, in: Level(place, definition, in: level))
         }
         let (answers, isGroup) = (items.flatMap { $0.children("answer") }, rules.type == "group")
         let count = isGroup ? items.count { $0.json?.hasAnswer == true } : answers.count
@@ -102,13 +101,8 @@ final class AnswerCheck {
             }
             return
         }
-        let isRequired = definition["required"]?.bool == true
-        let least = max(
-            definition.coreValue("questionnaire-minOccurs")?.integer ?? 0, isRequired ? 1 : 0)
-        if isEnabled == true, count < least, isRequired || !items.isEmpty {
-            fail(
-                "The item requires \(Counted.text(least, "answer"))", .required, isError: isFinished
-            )
+        if isEnabled == true, let fault = rules.fault(ofCount: count) {
+            fail(fault.text, .required, isError: isFinished)
         }
         if items.count > rules.occursMax {
             fail("The item may occur \(Counted.text(rules.occursMax, "time"))")
@@ -116,7 +110,9 @@ final class AnswerCheck {
         if ["group", "display", "question"].contains(rules.type), !answers.isEmpty {
             return fail("An item of the type \(rules.type) cannot have an answer")
         }
-        if let fault = rules.fault(ofAll: answers.compactMap(\.json)) { fail(fault.text) }
+        if let fault = rules.fault(ofAll: answers.compactMap(\.json)) {
+            fail(fault.text, isError: isFinished)
+        }
         for answer in answers { pass.descend(at: answer) { check(answer: answer, rules) } }
         for item in items {
             checkConstraints(of: definition, on: item)
@@ -127,6 +123,40 @@ final class AnswerCheck {
                 pass.descend(at: holder) { checkItems(in: Level(holder, definition, in: level)) }
             }
         }
+    }
+
+    /// Evaluates an `enableWhenExpression` with the variables of the items around it.
+    private func holds(_ formula: JSONView, in level: Level) -> Bool? {
+        var options = FHIRPathOptions(nowMs: pass.settings.nowMs)
+        options.allowsRegularExpressions = false
+        options.variables["questionnaire"] = FHIRPathNode(resource: questionnaire).map {
+            [.node($0)]
+        }
+        func values(_ formula: JSONView, on node: FHIRPathNode) -> [FHIRPathValue]? {
+            guard formula["language"]?.string == "text/fhirpath",
+                let text = formula["expression"]?.string
+            else { return nil }
+            var found: [FHIRPathValue]?
+            pass.descend(at: node) {
+                found = try? FHIRPathExpression(text).evaluate(on: node, options: options)
+            }
+            return found
+        }
+        for scope in sequence(first: level, next: \.outer).reversed() {
+            for variable in scope.definition.coreValues("variable") {
+                let value = values(variable, on: scope.holder)
+                options.variables[variable["name"]?.string ?? ""] = value
+            }
+        }
+        // Form fillers differ on whether the item or the response is the context.
+        let results = [level.holder, response].map { node in
+            values(formula, on: node).flatMap {
+                $0.count > 1 ? nil : Bool($0.first?.text ?? "false")
+            }
+        }
+        if let result = results[0], result == results[1] { return result }
+        pass.unchecked(level.holder, "the Questionnaire's enableWhenExpression")
+        return nil
     }
 
     private func check(answer: FHIRPathNode, _ rules: QuestionRules) {

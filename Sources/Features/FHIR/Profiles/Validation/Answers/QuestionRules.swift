@@ -4,6 +4,7 @@ package import CairnKit
 package struct QuestionRules {
     /// What is wrong with the answers to one question.
     package enum Fault {
+        case tooFew(Int)
         case tooMany(Int)
         case tooLong(Int)
         /// The value of an option that must stand alone.
@@ -13,6 +14,7 @@ package struct QuestionRules {
         /// A sentence for an OperationOutcome.
         package var text: String {
             switch self {
+            case .tooFew(let count): "The item requires \(Counted.text(count, "answer"))"
             case .tooMany(let count): "At most \(Counted.text(count, "answer")) may be given"
             case .tooLong(let count): "The answer must have at most \(count) characters"
             case .exclusive: "One of the chosen options excludes all others"
@@ -59,6 +61,12 @@ package struct QuestionRules {
                     value.order(wanted).map { sign.contains($0 == 0 ? "=" : $0 < 0 ? "<" : ">") })
             }.max() ?? .no
         }
+    }
+
+    /// The fault of an enabled item with so many answers, or answered repetitions of a group.
+    package func fault(ofCount count: Int) -> Fault? {
+        let least = max(item.coreValue("questionnaire-minOccurs")?.integer ?? 1, 1)
+        return count < least && (count > 0 || item["required"]?.bool == true) ? .tooFew(least) : nil
     }
 
     /// The fault of the answers taken together.

@@ -3,20 +3,45 @@ import Terminology
 
 /// The rules that apply by a resource's or element's type, without any profile.
 extension ProfilePass {
+    /// R4's limit on the characters of a string.
+    private static let stringLengthMax = 1_024 * 1_024
+
+    static func hasContentRules(_ node: FHIRPathNode) -> Bool {
+        guard node.isPrimitive, let json = node.json else { return true }
+        return node.name == "id" || node.hasType("uri") || json.range.count > stringLengthMax
+    }
+
     func checkContent(_ nodes: [FHIRPathNode]) {
         let resources = nodes.filter(\.isResource)
         enclosed = Dictionary(grouping: resources.compactMap(\.json).filter { $0["url"] != nil }) {
             Canonical(of: $0).url
         }
+        for node in resources {
+            guard let url = node.parent?["fullUrl"] else { continue }
+            // HL7's publisher gives each entry of a Bundle this anchor.
+            anchors.insert("\(node.typeName)_\(node["id"] ?? "")")
+            if url.hasPrefix("urn:") { entryTypes[url] = node.typeName }
+        }
         for node in nodes where !node.isResource { descend(at: node) { check(element: node) } }
         for node in resources { descend(at: node) { check(resource: node) } }
+        for (node, name) in fragmentLinks where !anchors.contains(name) {
+            fail(node, "A #fragment names no id or anchor in the resource", .notFound)
+        }
     }
 
     private func check(element node: FHIRPathNode) {
+        if node.name == "id", let id = node.json?.string { anchors.insert(id) }
         switch node.typeName {
+        case "uri", "url", "canonical": check(uri: node)
+        case "string", "markdown":
+            if node.json?.string?.unicodeScalars.count ?? 0 > Self.stringLengthMax {
+                fail(node, "A string has at most \(Self.stringLengthMax) characters", .value)
+            }
         case "Coding": check(coding: node)
         case "Narrative": check(narrative: node)
-        case "Reference": checkTarget(of: node)
+        case "Reference":
+            checkStatedType(of: node)
+            checkTarget(of: node)
         case "Expression" where node["language"] == "text/fhirpath":
             for text in node.children("expression") { check(expression: text) }
         case "Identifier" where node["system"] == "urn:ietf:rfc:3986":
@@ -46,7 +71,10 @@ extension ProfilePass {
         }
         if node.defines("publisher"), let url = node["url"], !url.contains(":") || url.contains("|")
         {
-            fail(node, "The url must be absolute, and without a version", .value)
+            // R4 itself publishes some tables of HL7 v2 with a version in their url.
+            fail(
+                node, "The url must be absolute, and without a version", .value,
+                isError: !url.contains(":"))
         }
         for link in library.globals[node.typeName] ?? [] { check(node, againstOneOf: [link]) }
         switch node.typeName {
@@ -116,82 +144,10 @@ extension ProfilePass {
         }
     }
 
-    /// The structural pass knows a target's type only from the text of the reference.
-    private func checkTarget(of node: FHIRPathNode) {
-        guard let target = evaluator.target(of: node) else { return }
-        let ends = (node.rootResource.offset, target.rootResource.offset)
-        neighbours[ends.0, default: []].append(ends.1)
-        neighbours[ends.1, default: []].append(ends.0)
-        if case .relative(target.typeName, _, _) = ReferenceTarget(node["reference"] ?? "") {
-            return
-        }
-        guard
-            let allowed = Self.typeName(ofReference: node).flatMap({
-                $0 == target.typeName ? nil : [$0]
-            })
-                ?? BaseElement(node)?.rules?.targets?.sorted(),
-            !allowed.contains(where: target.hasType)
-        else { return }
-        fail(
-            node, "The target must be \(allowed.joined(separator: " or ")), not \(target.typeName)")
-    }
-
-    private func check(bundle: FHIRPathNode) {
-        let paging = ["self", "first", "previous", "next", "last"]
-        requireDistinct(
-            "relation", in: bundle.children("link").filter { paging.contains($0["relation"] ?? "") }
-        )
-        let resources = bundle.all("entry", "resource")
-        for resource in resources
-        where resource.parent?.json?["search"]?["mode"]?.string == "outcome"
-            && resource.typeName != "OperationOutcome"
-        {
-            fail(resource, "An entry with the search mode outcome must be an OperationOutcome")
-        }
-        guard let type = bundle["type"], type == "document" || type == "message" else { return }
-        var (pending, reached) = (resources.prefix(1).map(\.offset), Set<Int?>())
-        while let next = pending.popLast() {
-            if reached.insert(next).inserted { pending += neighbours[next] ?? [] }
-        }
-        for resource in resources {
-            if resource.parent?["fullUrl"] == nil {
-                fail(resource, "An entry of a \(type) needs a fullUrl", .required)
-            }
-            // Style sheets, attachments and definitions are named by URLs.
-            guard !reached.contains(resource.offset), resource.typeName != "Binary",
-                resource["url"] == nil
-            else { continue }
-            fail(
-                resource, "No references connect this entry with the first",
-                isError: type == "document")
-        }
-    }
-
     func requireDistinct(_ name: String, in nodes: [FHIRPathNode]) {
         var seen = Set<String>()
         for node in nodes where node[name].map({ seen.insert($0).inserted }) == false {
             fail(node, "Another \(node.name) has the same \(name)", .duplicate)
         }
-    }
-}
-
-/// What R4 requires of vital signs (https://hl7.org/fhir/R4/observation-vitalsigns.html).
-private enum VitalSignProfiles {
-    /// The LOINC code that each requires, then SNOMED CT's codes for the same measurement.
-    private static let codes = [
-        "vitalspanel": ["85353-1"], "resprate": ["9279-1", "86290005"],
-        "heartrate": ["8867-4", "364075005"],
-        "oxygensat": ["2708-6", "442476006"], "bodytemp": ["8310-5", "386725007", "276885007"],
-        "bodyheight": ["8302-2", "50373000"], "headcircum": ["9843-4", "363812007"],
-        "bodyweight": ["29463-7", "27113001"], "bmi": ["39156-5", "60621009"],
-        "bp": ["85354-9", "75367002"],
-    ]
-
-    /// That for an Observation with this Coding, if any.
-    static func name(for coding: JSONView) -> String? {
-        guard [.loinc, .snomed].contains(TermSystem(rawValue: coding["system"]?.string ?? "")),
-            let code = coding["code"]?.string
-        else { return nil }
-        return codes.first { $0.value.contains(code) }?.key
     }
 }

@@ -122,6 +122,13 @@ extension ProfilePass {
             fail(part, "The Measure has no \(part.name) with this code or id")
             return nil
         }
+        let isProportion = measure["scoring"]?.hasCode(["proportion"]) == true
+        for score in node.all("group", "measureScore")
+        where isProportion && score["unit"] ?? score["code"] == nil {
+            if !(0...1).contains(score.json?["value"]?.double ?? 0) {
+                fail(score, "A proportion without a unit must be between 0 and 1", .value)
+            }
+        }
         for group in node.children("group") {
             descend(at: group) {
                 guard let defined = counterpart(of: group, in: measure) else { return }

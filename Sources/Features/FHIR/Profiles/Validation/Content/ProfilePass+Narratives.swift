@@ -7,7 +7,7 @@ extension ProfilePass {
         "h6",
     ]
     private static let sources: Set<Substring> = [
-        "boilerplate", "generated", "extension", "additional",
+        "boilerplate", "generated", "extension", "additional", "original",
     ]
 
     /// `nil` if it is malformed, which the structural pass reports.
@@ -27,6 +27,11 @@ extension ProfilePass {
             }
             if let source = element.attributes["src"], source.hasPrefix("#") {
                 images.insert(String(source.dropFirst()))
+            }
+            anchors.formUnion(["id", "name"].compactMap { element.attributes[$0] })
+            if let link = element.attributes["href"], link != "#" {
+                if link.hasPrefix("#") { fragmentLinks.append((node, String(link.dropFirst()))) }
+                if link.hasPrefix("urn:") { faults.insert("A hyperlink must be a URL, not a URN") }
             }
             for child in element.children { visit(child, isInParagraph: element.name == "p") }
         }

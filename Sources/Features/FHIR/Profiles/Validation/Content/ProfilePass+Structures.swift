@@ -91,6 +91,10 @@ extension ProfilePass {
         where !Self.fits(value.typeName, allowed) {
             fail(value, "The type must be " + allowed.joined(separator: " or "))
         }
+        let coded = ["Coding", "CodeableConcept", "Quantity", "string", "uri"]
+        if node.json?["binding"] != nil, !allowed.contains(where: { Self.fits($0, coded) }) {
+            fail(node, "Only a coded element can have a binding")
+        }
         for text in node.all("constraint", "expression") { check(expression: text) }
         for text in node.all("slicing", "discriminator", "path") {
             check(expression: text, on: types)
