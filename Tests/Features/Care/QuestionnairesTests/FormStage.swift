@@ -66,13 +66,13 @@ struct FormStage {
         """
     }
 
-    func store(_ id: String, _ items: String) async throws {
+    func store(_ id: String, mode: String = "random", _ items: String) async throws {
         try await hospital.put(
             "Questionnaire", id,
             """
             ,"url":"urn:\(id)","title":"Form \(id)","status":"active","item":[\(items)],
             "extension":[{"url":"\(sdc)observationExtract","valueBoolean":true},
-              {"url":"\(sdc)entryMode","valueCode":"random"}]
+              {"url":"\(sdc)entryMode","valueCode":"\(mode)"}]
             """)
     }
 

@@ -15,6 +15,7 @@ import Testing
             try await stage.theOperationExtractsOnce()
             try await stage.aTaskWithFocusGivesDerivedValues()
             try await stage.eachTypeHasItsAnswer()
+            try await stage.questionsComeOneAtATime()
             try await stage.whatCannotBeHonouredIsRefused()
         }
     }
@@ -70,6 +71,14 @@ extension FormStage {
             values[0].at("effectiveDateTime") == usual["time"]
                 && values[0].at("performer.display") == "Dr. Lee")
         #expect(values[1].items("component").map { $0.at("valueQuantity.value") } == ["120", "80"])
+        #expect(
+            values.map { $0.at("category.coding.code") } == [
+                "vital-signs", "vital-signs", "survey",
+            ])
+        for id in values.compactMap({ $0.at("id") }) {
+            #expect(
+                try await !doctor.page("/fhir/Observation/\(id)/$validate").contains(#""error""#))
+        }
         #expect(values[2].at("valueInteger") == "6")
         let outcome = try await doctor.page("/fhir/\(response(page))/$validate")
         #expect(!outcome.contains(#""error""#) && !outcome.contains("Not checked"), "\(outcome)")
@@ -254,6 +263,43 @@ extension FormStage {
         #expect(reply.header("cairn-sensitivity") == "psy")
     }
 
+    fileprivate func questionsComeOneAtATime() async throws {
+        for mode in ["sequential", "prior-edit"] {
+            try await store(
+                mode, mode: mode,
+                """
+                {"linkId":"a","text":"Postcode","type":"string","required":true,"extension":[
+                  {"url":"\(core)regex","valueString":"[0-9]+"},{"url":"\(core)minLength","valueInteger":2}]},
+                {"linkId":"b","text":"Skipped","type":"string","required":true,
+                  "enableWhen":[{"question":"a","operator":"=","answerString":"00"}]},
+                {"linkId":"c","text":"Length","type":"decimal","repeats":true,"extension":[
+                  {"url":"\(core)maxDecimalPlaces","valueInteger":1},
+                  {"url":"\(core)questionnaire-minOccurs","valueInteger":2}]}
+                """)
+            let path = "/care/patients/ben/questionnaires/" + mode
+            var (page, typed) = (try await doctor.get(path), usual)
+            #expect(page.shows("Postcode", "Continue") && !page.shows("Length"))
+            for (more, words) in [
+                ([:], "Answer this"), (["q-a": "1x"], "Postcode: This answer does not have"),
+                (["q-a": "1"], "at least 2 characters"), (["q-a": "12"], "Length"),
+                (["q-c_1": "1"], "at least 2 answers"),
+                (["q-c.count": "2", "q-c_2": "1.25"], "Length (2): Decimal places"),
+                (["q-c_2": "1.5"], "Who gave the answers"),
+            ] {
+                typed.merge(more) { $1 }
+                typed["step"] = try page.value("step")
+                page = try await doctor.post(path, form: typed)
+                #expect(page.shows(words), "\(mode) \(more)")
+            }
+            #expect(
+                try page.shows("Postcode") == (mode == "prior-edit") && page.value("q-a") == "12")
+            typed["step"] = try page.value("step")
+            let changed = try await doctor.post(path, form: typed.merging(["q-a": "xx"]) { $1 })
+            #expect(changed.status == 422 && changed.shows("required format", "Length"))
+            #expect(try await doctor.get(doctor.save(path, typed)).shows("1; 1.5"))
+        }
+    }
+
     fileprivate func whatCannotBeHonouredIsRefused() async throws {
         let when = #""string","enableWhen":[{"operator":"=","question":"#
         for (item, words) in [
@@ -261,7 +307,7 @@ extension FormStage {
             (#""choice","answerValueSet":"urn:none""#, "urn:none"), (#""quantity""#, "unitOption"),
             (when + #""nobody","answerString":"x"}]"#, "not asked before"),
             (when + #""first","answerString":"yes"}]"#, "cannot compare"),
-            (#""string","extension":[{"url":"\#(core)regex","valueString":"a"}]"#, "regex"),
+            (#""string","extension":[{"url":"\#(core)regex","valueString":"(a+)+"}]"#, "regex"),
         ] {
             try await store(
                 "bad", #"{"linkId":"first","type":"boolean"},{"linkId":"odd","type":\#(item)}"#)

@@ -1,4 +1,5 @@
 import CairnKit
+import Profiles
 
 /// What SDC's observation-based extraction makes of one item's answers.
 struct ExtractionRule {
@@ -62,6 +63,18 @@ struct ExtractionRule {
 
     var isGroup: Bool { item["type"]?.string == "group" }
 
+    /// The stated ones, and the one that R4 requires of a vital sign; otherwise `survey`.
+    var allCategories: [JSONObject] {
+        let system = "http://terminology.hl7.org/CodeSystem/observation-category"
+        var all = categories.map { JSONObject(copying: $0) }
+        if codes.contains(where: VitalSignProfiles.includes),
+            !categories.contains(where: { $0.hasCode(["vital-signs"]) })
+        {
+            all.append(.concept(system, "vital-signs"))
+        }
+        return all.isEmpty ? [.concept(system, "survey")] : all
+    }
+
     /// `code`, and the `value[x]` of an answer.
     func members(_ answer: JSONView) throws -> JSONObject {
         let code = JSONObject([
@@ -100,8 +113,6 @@ struct Extraction {
     private let sources: [JSONObject]
     private var counts = [String: Int]()
 
-    private static let survey = JSONObject.concept(
-        "http://terminology.hl7.org/CodeSystem/observation-category", "survey")
     /// Bounds the work of one request.
     static let observationsMax = 1_000
 
@@ -169,9 +180,8 @@ struct Extraction {
                         .unprocessable,
                         "the response is beyond the limit of \(Self.observationsMax) answers")
                 }
-                let categories = rule.categories.map { JSONObject(copying: $0) }
                 members = members.adding([
-                    "category": categories.isEmpty ? [Self.survey] : categories,
+                    "category": rule.allCategories,
                     "derivedFrom": sources,
                     "component": below.components, "hasMember": below.members,
                 ])

@@ -19,6 +19,8 @@ struct Item {
     let conditions: [Condition]
     let formula: Formula?
     var children: [Item] = []
+    /// When it appears, if questions are asked one at a time.
+    var step = 0
 
     /// FHIR's integers have 32 bits.
     private static let numberMax = 999_999_999.0
@@ -57,6 +59,10 @@ struct Item {
             (
                 !limits.isEmpty && !(isNumber && limits.allSatisfy { $0.double != nil }),
                 "minValue and maxValue need a number with one unit"
+            ),
+            (
+                json.setting(JSONView.core + "questionnaire-minOccurs")?.integer ?? 0 > answersMax,
+                "its minOccurs is more than it can have"
             ),
             (bounds.low > bounds.high, "its minValue is above its maxValue"),
             (conditions.count > 1 && json["enableBehavior"] == nil, "it has no enableBehavior"),

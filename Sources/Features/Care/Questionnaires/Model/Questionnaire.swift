@@ -5,9 +5,11 @@ import Terminology
 struct Questionnaire {
     let row: VersionRow
     let json: JSONView
+    let entryMode: EntryMode
     private(set) var items: [Item] = []
     /// By `linkId`, without their children.
     private var earlier: [String: Item] = [:]
+    private var stepCount = 0
 
     /// More would not fit a drop-down list.
     private static let optionsMax = 300
@@ -15,6 +17,7 @@ struct Questionnaire {
     /// - Throws: `NodeError.unprocessable`, naming the item at fault.
     init(_ stored: StoredVersion, _ reader: RecordReader) async throws {
         (row, json) = (stored.row, try stored.parsed())
+        entryMode = try EntryMode(of: json)
         let nowMs = Int64(clamping: reader.access.clock())
         guard json["status"]?.string == "active",
             json.period("effectivePeriod")?.contains(nowMs) != false
@@ -48,6 +51,14 @@ struct Questionnaire {
             }
             if item.formula != nil, isRepeated || item.repeats {
                 throw json.unsupported("a calculated item cannot repeat")
+            }
+            try item.requireUsablePattern()
+            // A repeating group is one step, and a text below a question is its help.
+            let isHelp = !item.isAsked && earlier[parent["linkId"]?.string ?? ""]?.isAsked == true
+            item.step = isRepeated || isHelp ? stepCount - 1 : stepCount
+            if !isRepeated, item.isAsked || item.repeats {
+                item.step = stepCount
+                stepCount += 1
             }
             item.children = try await read(json, isRepeated: isRepeated || item.repeats, reader)
             if item.type != .group, item.repeats || item.formula != nil || item.type == .display,
@@ -86,9 +97,8 @@ extension JSONView {
     ]
     /// Other extensions that change which answers are valid, or what is asked.
     private static let unknownRules: Set<Substring> = [
-        "cqf-library", "maxDecimalPlaces", "minLength", "questionnaire-constraint",
-        "questionnaire-minOccurs", "questionnaire-signatureRequired", "questionnaire-unitValueSet",
-        "regex", "targetConstraint",
+        "cqf-library", "questionnaire-constraint", "questionnaire-signatureRequired",
+        "questionnaire-unitValueSet", "targetConstraint",
     ]
 
     var title: String { self["title"]?.filled ?? self["name"]?.filled ?? "Questionnaire" }

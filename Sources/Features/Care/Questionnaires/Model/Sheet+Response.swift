@@ -7,12 +7,12 @@ extension Sheet {
     static let unitURL = "urn:cairn:question-unit"
 
     /// The answered items, with the calculated ones worked out in their order.
-    func responseItems() throws -> [JSONObject] {
-        func all(_ parts: [Part]) -> [Item] {
-            parts.filter(\.isEnabled).flatMap { [$0.item] + all($0.instances.flatMap(\.parts)) }
-        }
+    func responseItems() throws -> [JSONObject] { items(parts, try scores()) }
+
+    /// The calculated answers, by `linkId`.
+    func scores() throws -> [String: JSONObject] {
         var scores = [String: JSONObject]()
-        for item in all(parts) {
+        for item in parts.flatMap(\.flattened).filter(\.isEnabled).map(\.item) {
             guard let formula = item.formula else { continue }
             let response = JSONObject([
                 "resourceType": "QuestionnaireResponse", "item": items(parts, scores),
@@ -23,10 +23,13 @@ extension Sheet {
             }
             scores[item.linkID] = answer
         }
-        return items(parts, scores)
+        return scores
     }
 
-    private func items(_ parts: [Part], _ scores: [String: JSONObject]) -> [JSONObject] {
+    /// - Parameter withIDs: whether each answer has the name of its field as its id.
+    func items(_ parts: [Part], _ scores: [String: JSONObject], withIDs: Bool = false)
+        -> [JSONObject]
+    {
         parts.filter(\.isEnabled).flatMap { part -> [JSONObject] in
             let item = part.item
             let unit = item.type == .quantity ? [] : item.units
@@ -38,11 +41,13 @@ extension Sheet {
             ])
             guard item.type != .group else {
                 return part.instances.filter { !item.repeats || $0.isAnswered }
-                    .map { items($0.parts, scores) }.filter { !$0.isEmpty }
+                    .map { items($0.parts, scores, withIDs: withIDs) }.filter { !$0.isEmpty }
                     .map { head.adding(["item": $0]) }
             }
             let given = part.instances.flatMap { instance in
-                instance.answers.map { $0.adding(["item": items(instance.parts, scores)]) }
+                let id = withIDs ? instance.fields.first?.name : nil
+                let below = items(instance.parts, scores, withIDs: withIDs)
+                return instance.answers.map { $0.adding(["id": id, "item": below]) }
             }
             let answers = scores[item.linkID].map { [$0] } ?? given
             return answers.isEmpty ? [] : [head.adding(["answer": answers])]

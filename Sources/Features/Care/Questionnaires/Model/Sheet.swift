@@ -12,6 +12,9 @@ struct Sheet {
         let conditions: [(condition: Condition, fields: [String])]
         let isEnabled: Bool
         var instances: [Instance] = []
+
+        /// It and all below it.
+        var flattened: [Part] { [self] + instances.flatMap(\.parts).flatMap(\.flattened) }
     }
 
     /// One repetition.
@@ -74,13 +77,20 @@ struct Sheet {
             part.instances.append(instance)
         }
         let first = part.instances[0].fields.first
-        if part.isEnabled, item.isRequired, !part.instances.contains(where: \.isAnswered) {
-            if item.type == .group {
-                errors.append(
-                    FormError(nil, localized("\(item.label): Answer at least one question.")))
-            } else if let first, values[first.name] == nil {
-                errors.append(FormError(first.name, localized("Answer this question.")))
-            }
+        let count = part.instances.map {
+            item.type == .group ? ($0.isAnswered ? 1 : 0) : $0.answers.count
+        }
+        guard part.isEnabled, item.isAsked || item.type == .group,
+            case .tooFew(let least) = QuestionRules(item.json).fault(ofCount: count.reduce(0, +))
+        else { return part }
+        if least > 1 {
+            let lead = first == nil ? "\(item.label): " : ""
+            errors.append(
+                FormError(first?.name, lead + localized("Give at least \(least) answers.")))
+        } else if item.type == .group {
+            errors.append(FormError(nil, localized("\(item.label): Answer at least one question.")))
+        } else if let first, values[first.name] == nil {
+            errors.append(FormError(first.name, localized("Answer this question.")))
         }
         return part
     }

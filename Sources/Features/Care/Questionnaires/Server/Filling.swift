@@ -1,5 +1,6 @@
 import CairnKit
 import Orders
+import Profiles
 
 /// One questionnaire's form for one patient.
 struct Filling {
@@ -40,6 +41,11 @@ struct Filling {
         guard handler.call.head.method == .post else {
             var first = Sheet.values(questionnaire.items, from: earlier)
             (first["version"], first["time"]) = ([version], [earlier?["authored"]?.string ?? "now"])
+            if questionnaire.entryMode != .random {
+                first["step"] = [
+                    "\(try Sheet(questionnaire.items, FormValues(first)).step(after: -1))"
+                ]
+            }
             return try await page(FormValues(first))
         }
         let values = try await FormValues(handler.call)
@@ -53,7 +59,18 @@ struct Filling {
         }
         guard values["redraw"] == nil else { return try await page(values) }
         let sheet = try Sheet(questionnaire.items, values)
-        let errors = sheet.errors + values.errors(in: extraFields)
+        let step = Self.step(in: values)
+        var errors = try await sheet.errors(
+            ProfileValidator(handler.context), questionnaire.json,
+            isFinished: step == EntryMode.lastStep)
+        guard step == EntryMode.lastStep else {
+            let shown = sheet.fieldNames(in: sheet.steps(at: step, questionnaire.entryMode))
+            errors.removeAll { !$0.concerns(shown) }
+            let next = errors.isEmpty ? sheet.step(after: step) : step
+            return try await page(
+                FormValues(values.values.merging(["step": ["\(next)"]]) { $1 }), errors)
+        }
+        errors += values.errors(in: extraFields)
         guard errors.isEmpty else { return try await page(values, errors) }
         do {
             let (result, warnings) = try await check(sheet, values)
@@ -66,10 +83,15 @@ struct Filling {
         }
     }
 
-    private func form(_ sheet: Sheet) -> Form {
-        Form(
+    private static func step(in values: FormValues) -> Int {
+        max(0, values["step"].flatMap { Int($0) } ?? EntryMode.lastStep)
+    }
+
+    private func form(_ sheet: Sheet, isLast: Bool = true) -> Form {
+        let save = isStaff ? localized("Save") : localized("Send answers")
+        return Form(
             questionnaire.json.title, action: action, fields: sheet.fields + extraFields,
-            button: isStaff ? localized("Save") : localized("Send answers"),
+            button: isLast ? save : localized("Continue"),
             cancel: "/patients/\(patient.row.fhirID)")
     }
 
@@ -77,7 +99,12 @@ struct Filling {
         async throws -> Response
     {
         let sheet = try Sheet(questionnaire.items, values)
-        let form = form(sheet)
+        let step = Self.step(in: values)
+        let isLast = step == EntryMode.lastStep
+        let (form, extras) = (form(sheet, isLast: isLast), isLast ? extraFields : [])
+        let needsReview = isLast && errors.contains { !$0.concerns(Set(extras.map(\.name))) }
+        let steps = sheet.steps(at: step, needsReview ? .random : questionnaire.entryMode)
+        let shown = sheet.fieldNames(in: steps).union(extras.map(\.name))
         return await handler.page(
             title: form.title, kind: "form", status: errors.isEmpty ? .ok : .unprocessableContent
         ) { html in
@@ -85,8 +112,13 @@ struct Filling {
             introduction?(&html)
             form.write(&html, draft: values, errors: errors) { html, field in
                 if let box { field(box, &html) }
-                for part in sheet.parts { part.write(&html, field) }
-                for extra in extraFields { field(extra, &html) }
+                for part in sheet.parts { part.write(&html, steps, field) }
+                for extra in extras { field(extra, &html) }
+                for name in form.fields.map(\.name) + ["step"] where !shown.contains(name) {
+                    for value in values.list(name) {
+                        html.void("input", [("type", "hidden"), ("name", name), ("value", value)])
+                    }
+                }
                 if let copyright = questionnaire.json["copyright"]?.filled {
                     html.paragraph(copyright, style: "quiet")
                 }

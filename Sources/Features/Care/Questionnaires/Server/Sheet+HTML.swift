@@ -2,10 +2,16 @@ import CairnKit
 
 extension Sheet.Part {
     /// - Parameters:
+    ///   - steps: those to show.
     ///   - parent: the fields of the question that must be answered first.
     ///   - field: writes a field with its value and error.
-    func write(_ html: inout HTML, parent: [Field] = [], _ field: (Field, inout HTML) -> Void) {
-        guard !item.isHidden else { return }
+    func write(
+        _ html: inout HTML, _ steps: ClosedRange<Int>, parent: [Field] = [],
+        _ field: (Field, inout HTML) -> Void
+    ) {
+        guard !item.isHidden, flattened.contains(where: { steps.contains($0.item.step) }) else {
+            return
+        }
         let tests = conditions.map { condition, fields in
             JSONObject([
                 "fields": fields, "comparison": condition.comparison, "value": condition.value,
@@ -24,9 +30,11 @@ extension Sheet.Part {
         }
         html.element("div", attributes) { html in
             for (place, instance) in instances.enumerated() {
-                write(instance, place + 1, &html, field)
+                write(instance, place + 1, &html, steps, field)
             }
-            guard item.instancesMax > 1, item.isAsked || item.type == .group else { return }
+            guard steps.contains(item.step), item.instancesMax > 1,
+                item.isAsked || item.type == .group
+            else { return }
             let counter = Sheet.counter(name)
             html.void(
                 "input", [("type", "hidden"), ("name", counter), ("value", "\(instances.count)")])
@@ -42,12 +50,12 @@ extension Sheet.Part {
     }
 
     private func write(
-        _ instance: Sheet.Instance, _ number: Int, _ html: inout HTML,
+        _ instance: Sheet.Instance, _ number: Int, _ html: inout HTML, _ steps: ClosedRange<Int>,
         _ field: (Field, inout HTML) -> Void
     ) {
         func content(_ html: inout HTML) {
-            for one in instance.fields { field(one, &html) }
-            for part in instance.parts { part.write(&html, parent: instance.fields, field) }
+            for one in instance.fields where steps.contains(item.step) { field(one, &html) }
+            for part in instance.parts { part.write(&html, steps, parent: instance.fields, field) }
         }
         if item.type == .group {
             return html.element("fieldset", [("class", "group")]) { html in
