@@ -251,7 +251,7 @@ let features = [
         uses: ["ClinicalDocuments", "ClinicalDocumentsParser", "ImagingParser", "PatientIdentity"],
         [.parser, .tests], settings: unoptimised),
     Feature(
-        .connectors, "HL7v2", uses: ["CFeatureFiles", "PatientIdentity"],
+        .connectors, "HL7v2", uses: ["CFeatureFiles", "Imaging", "PatientIdentity"],
         [.parser, .embedded, .tests]),
     Feature(.connectors, "Imaging", uses: ["ChildProcess"], [.parser, .assets, .tests]),
     Feature(

@@ -29,6 +29,7 @@ import Testing
         try await site.put(
             "ServiceRequest", "s",
             subject + #","status":"active","intent":"order","code":{"text":"Biopsy"},"#
+                + #""category":[{"coding":[{"code":"363679005"}]}],"#
                 + #""requester":{"reference":"Practitioner/d"}"#)
         for file in ["b", "missing"] {
             try await site.put(
@@ -39,6 +40,7 @@ import Testing
         }
         #expect(try await newest("ORU", relay).shows("^Lind^Eva", "pdf^Base64^JVBERi0x||||||P"))
         #expect(try await relay.second.find("DiagnosticReport").count == 1)
+        #expect(try await relay.second.get("/fhir/ServiceRequest").shows("ACSN", "urn:oid:2.25."))
         #expect(try await relay.first.page("/interfaces").contains("An attachment is missing"))
     }
 

@@ -78,7 +78,10 @@ import Testing
                 panel("F"), panel("C"),
             ],
             [growth("Coliform", "P"), growth("E. coli", "F"), growth("Klebsiella", "C")], tests,
-            ["ORM^O01; ORC|NW" + scan, "ORM^O01; ORC|HD" + scan, "ORM^O01; ORC|CA" + scan],
+            [
+                "ORM^O01; \(visit) @15=B6; ORC|NW" + scan + "; OBX|1|NM|W^Weight^L||71|kg @11=F",
+                "ORM^O01; ORC|HD" + scan, "ORM^O01; ORC|CA" + scan,
+            ],
             [
                 "OMP^O09; ORC|NW|X1; TQ1|1||BID; RXO|X^Saline^L|5||mL; RXR|PO",
                 "OMP^O09; ORC|HD|X1", "OMP^O09; ORC|DC|X1",

@@ -63,7 +63,8 @@ extension OutboundMessage {
         // An order can always be stopped, whatever it says.
         let lost = unsupported(in: order)
         if status == "SC", let lost { throw HL7Error("HL7 v2 cannot carry the order's \(lost)") }
-        add(patient, visit: order["encounter"])
+        add("PID", identity(of: patient))
+        addVisit(of: order)
         for fields in allergies(of: patient) { add("AL1", fields) }
         let (placer, filler) = (placerNumber(of: order), number("FILL", of: order) ?? "")
         let urgency = order["priority"]?.text
@@ -106,6 +107,23 @@ extension OutboundMessage {
         addStudy(of: order)
     }
 
+    /// PV1, with what the order itself says for the modality worklist, such as a pregnancy.
+    private mutating func addVisit(of order: FHIRValue) {
+        func stated(_ name: String) -> [FHIRValue] {
+            order.all("extension").filter { $0["url"]?.text == "urn:cairn:" + name }
+        }
+        let own = [
+            3: stated("patient-location").map { text($0["valueString"]) },
+            8: stated("referring-doctor").compactMap { $0["valueHumanName"] }.map {
+                "^" + personName($0)
+            },
+            15: stated("ambulatory-status").map { text($0["valueString"]) },
+        ].filter { !$1.isEmpty }.mapValues { joined($0, "~") }
+        let visit = order.at("encounter.resource").map(fields(ofVisit:))?.filter { $0.key <= 19 }
+        guard visit != nil || !own.isEmpty else { return }
+        add("PV1", (visit ?? [1: "1", 2: "U"]).merging(own) { $0.contains($1) ? $0 : $1 })
+    }
+
     private mutating func addRequest(_ order: FHIRValue, _ common: [Int: String]) {
         let details =
             order.all("bodySite")
@@ -120,7 +138,9 @@ extension OutboundMessage {
         fields[18] = accession(of: order)
         for (field, own) in [19: 2, 20: 4, 24: 5] { fields[field] = steps(own, of: order).first }
         if fields[24] == nil, order.all("category.coding.code").contains(.string("363679005")) {
-            fields[24] = "RAD"
+            fields[24] =
+                order.extended(by: "urn:cairn:service-section").map { text($0["valueString"]) }
+                ?? "RAD"
         }
         fields[46] = coded(details)
         add("OBR", fields)
@@ -139,13 +159,21 @@ extension OutboundMessage {
 
     /// IHE's ZDS, and IPC for what OBR cannot hold: a station, or several steps.
     private mutating func addStudy(of order: FHIRValue) {
-        let uid = order.identifiers(in: "urn:dicom:uid").first.map {
+        let uids = order.identifiers(in: "urn:dicom:uid").map {
             encoding.escaped(String($0.trimmingPrefix("urn:oid:")))
         }
-        if let uid { add("ZDS", [1: uid + "^CAIRN^Application^DICOM"]) }
+        let accessions = order.all("identifier").filter {
+            $0.at("type.coding.code")?.text == "ACSN"
+        }.map(entity)
+        if let uid = uids.first { add("ZDS", [1: uid + "^CAIRN^Application^DICOM"]) }
+        let procedures = steps(2, of: order)
         let count = Self.stepSystems.keys.map { steps($0, of: order).count }.max() ?? 0
         for step in 0..<count where count > 1 || !steps(9, of: order).isEmpty {
-            var fields = [1: number("ACSN", of: order) ?? "", 3: uid ?? ""]
+            // There is a number for each step, for each requested procedure, or for all.
+            let rank = Set(procedures.prefix { $0 != procedures.dropFirst(step).first }).count
+            var fields = [1: accessions, 3: uids].compactMapValues {
+                $0.dropFirst($0.count == count ? step : rank).first ?? $0.first
+            }
             for field in Self.stepSystems.keys {
                 fields[field] = steps(field, of: order).dropFirst(step).first
             }

@@ -1,3 +1,4 @@
+import Imaging
 import CairnKit
 import HL7v2Parser
 
@@ -235,6 +236,9 @@ struct MessageComposer {
         let isWanted =
             settings.topics.contains(.orders) || codes.isEmpty
             || settings.topics.contains { Self.categories[$0]?.isDisjoint(with: codes) == false }
+        if Self.categories[.imagingOrders]?.isDisjoint(with: codes) == false {
+            order = try await withStudyNumbers(order)
+        }
         let performer = try await follow(
             order["performer"]?.items.first, to: "Organization", in: order)
         let member = performer?["identifier"]?.items.first {
@@ -246,4 +250,26 @@ struct MessageComposer {
         return order
     }
 
+    /// An imaging order that no radiology system has numbered, with the numbers on the worklist.
+    private func withStudyNumbers(_ order: FHIRValue) async throws -> FHIRValue {
+        let index = node.records.index
+        guard
+            !order.all("identifier.type.coding.code").contains(where: {
+                ["ACSN", "FILL"].contains($0.text)
+            }),
+            let newest = try index.found(type: "ServiceRequest", fhirID: order["id"]?.text ?? "")?
+                .row
+        else { return order }
+        let row = try node.records.row(newest, version: order.at("meta.versionId")?.text ?? "1")
+        let (listed, system) = (try ImagingOrder(await node.records.open(row)), "urn:dicom:uid")
+        let kind = FHIRValue.object(["coding": .object(["code": .string("ACSN")])])
+        var order = order
+        order["identifier"] = .list(
+            order.all("identifier").filter { $0["system"]?.text != system }
+                + listed.accessions.map { .object(["type": kind, "value": .string($0)]) }
+                + listed.studyUIDs.map {
+                    .object(["system": .string(system), "value": .string($0)])
+                })
+        return order
+    }
 }

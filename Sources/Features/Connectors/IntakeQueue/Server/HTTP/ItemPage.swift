@@ -132,7 +132,8 @@ extension IntakeHandler {
         guard choice == Self.matchAgain else {
             throw FormError("other", "Choose a patient above or enter one here, not both.")
         }
-        return Correction(patient: try await handlers.patientID(numbered: words, field: "other", reader))
+        return Correction(
+            patient: try await handlers.patientID(numbered: words, field: "other", reader))
     }
 }
 
