@@ -57,7 +57,8 @@ struct Prefetcher: PeerRule {
             FailureLog.note(
                 "fetching prior studies",
                 AssociationError(
-                    "\(link.title) has another name or birth date for record \(patient.found.row.record)"
+                    "\(link.title) has another name or birth date for record "
+                        + "\(patient.found.row.record)"
                 ))
         }
         func time(_ study: TextDataSet) -> String {

@@ -159,7 +159,7 @@ struct PatientFacts {
         return "\((value * factor * 1_000).rounded() / 1_000)".replacing(/\.0$/, with: "")
     }
 
-    /// Scanners copy these into images, so a record that is more sensitive than the order is not named.
+    /// Scanners copy these into images, so it names no record more sensitive than the order.
     private mutating func names(_ records: [Record]) -> [String] {
         sources += records.map(\.found)
         return records.map { found, json in

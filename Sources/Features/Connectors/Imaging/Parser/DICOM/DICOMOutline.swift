@@ -21,7 +21,8 @@ package struct DICOMOutline: Sendable {
         _ environment: any DICOMEnvironment, read: @escaping Read
     ) async throws {
         let unfit = DICOMError(
-            "a file of this size must not be deflated, and may have \(limit >> 20) MiB beside one value"
+            "a file of this size must not be deflated, "
+                + "and may have \(limit >> 20) MiB beside one value"
         )
         let head = try await read(0..<min(limit, sizeBytes))
         guard DICOMFile.hasPrefix(head) else { throw DICOMError("the prefix DICM is missing") }

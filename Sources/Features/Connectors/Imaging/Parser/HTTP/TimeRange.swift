@@ -5,7 +5,7 @@ struct TimeRange: Sendable {
     private struct Moment {
         /// Without punctuation, and as precise as stated. Empty for an open end.
         var digits: String
-        var offsetMinutes: Int64?
+        var offsetSeconds: Int64?
 
         init?(_ text: Substring, _ type: ValueRepresentation) {
             let body = type == .dt ? text.prefix { $0 != "+" && $0 != "-" } : text
@@ -22,18 +22,18 @@ struct TimeRange: Sendable {
             guard !zone.isEmpty else { return }
             guard zone.count == 5, let offset = Int64(zone), (-1_200...1_400).contains(offset)
             else { return nil }
-            offsetMinutes = offset / 100 * 60 + offset % 100
+            offsetSeconds = (offset / 100 * 60 + offset % 100) * 60
         }
 
         /// Its start on another's clock, with that one's precision.
         func digits(like other: Moment, _ type: ValueRepresentation) -> String {
             let start = type == .tm ? "000000000000" : "00000101000000000000"
             var all = Array(digits + start.dropFirst(digits.count))
-            if let own = offsetMinutes, let wanted = other.offsetMinutes {
+            if let own = offsetSeconds, let wanted = other.offsetSeconds {
                 let parts = [0..<4, 4..<6, 6..<8, 8..<10, 10..<12].map { String(all[$0]) }
                 let text = "\(parts[0])-\(parts[1])-\(parts[2])T\(parts[3]):\(parts[4]):00Z"
                 if let ms = FHIRTime.range(text)?.lowMs {
-                    let shifted = Instant.format(ms + (wanted - own) * 60_000)
+                    let shifted = Instant.format(ms + (wanted - own) * 1_000)
                     all.replaceSubrange(0..<12, with: shifted.filter(\.isNumber).prefix(12))
                 }
             }

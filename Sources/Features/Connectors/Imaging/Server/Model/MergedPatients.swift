@@ -1,8 +1,8 @@
 package import CairnKit
 import ImagingParser
 
-/// Lets studies follow a merge, a changed number or a corrected name. All can be undone, so they are applied when
-/// searching and retrieving, and the stored files stay as they came.
+/// Lets studies follow a merge, a changed number or a corrected name. All can be undone, so they
+/// are applied when searching and retrieving, and the stored files stay as they came.
 struct MergedPatients {
     let reader: RecordReader
 

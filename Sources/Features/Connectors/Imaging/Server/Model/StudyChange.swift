@@ -20,7 +20,7 @@ package struct StudyChange: Sendable {
         "113038": "Incorrect Modality Worklist Entry",
     ]
 
-    /// - Parameter version: the one that the archive has whole, or 0. It may have parts of later ones.
+    /// - Parameter version: the last that the archive has whole, or 0.
     package init(_ found: FoundRecord, since version: UInt32, _ records: Records, rule: Rule)
         async throws
     {

@@ -53,8 +53,8 @@ struct InstanceStore: Sendable {
         return outcomes
     }
 
-    /// Stores those before the next rejection note or streamed file if their study is filed with a patient, and
-    /// otherwise the first.
+    /// Stores those before the next rejection note or streamed file if their study is filed with a
+    /// patient, and otherwise the first.
     private func storeSome(_ instances: [IncomingInstance]) async throws -> [Outcome] {
         let (first, batch) = (
             instances[0], Array(instances.prefix { $0.rejection == nil && $0.large == nil })
