@@ -59,6 +59,10 @@ import Testing
             (medicine(stated("421139008")), "status", "on-hold"),
             (medicine("<statusCode code='aborted'/>" + stated("55561003")), "status", "stopped"),
             (allergy("", agent: peanuts, "negationInd='true'"), "code.text", "Peanuts"),
+            (
+                Sample.result("<value xsi:type='ED' representation='B64'>bmVn</value>"),
+                "valueString", "neg"
+            ),
         ] {
             #expect(try map(entry).0?.at(path) == value, "\(entry)")
         }
@@ -74,7 +78,6 @@ import Testing
             (medicine("", code: "410942007", "negationInd='true'"), "takes no medication"),
             (Sample.problem("1", "<code code='75315-2'/>"), "another person"),
             (Sample.statement(4, absent), "a qualifier"),
-            (Sample.result("<value xsi:type='ED' representation='B64'>AA==</value>"), "embedded"),
         ] {
             let (resource, note) = try map(entry, section: "<code code='55109-3'/>")
             #expect(resource == nil && note.contains(words), "\(note)")

@@ -30,7 +30,7 @@ import Testing
             ("HPV-16;6.5%;%;C;H*;3.5-10", "1|6.5|%|3.5|10|HH"), ("K;1;g;;;-2 - 2", "1|1|g|-2|2"),
             ("urn:lab|DEC-1;1;g;;;<5", "1|1|g|5"),
         ] { #expect(read(header + row) == expected) }
-        let codes = ["Mar-23", "Mrz 23", "lut.51", "2823-03", "3/1/2823", "2823-03-01", "337179"]
+        let codes = ["Mar-23", "Mrz 23", "lut.51", "2823-03", "3/1/2823", "2823-03-01", "337180"]
         for row in codes.map({ $0 + ";1;g" }) + ["K;10-May;/HPF", "K;01:16:00;", "K;1;g;;;5-Mar"] {
             #expect(read(header + row).contains("looks like a date"), "\(row)")
         }
@@ -117,7 +117,10 @@ import Testing
             "column:#4": "loinc:",
         ]
         #expect(try await submit(columns).contains("valid LOINC code"))
-        #expect(try await submit(["column:#4:code": "2823-3:g"]).contains("Potas 6.9 g"))
+        #expect(try await submit(["column:#4": "value"]).contains("Results need a column"))
+        #expect(
+            try await submit(["column:#4": "loinc:", "column:#4:code": "2823-3:g"]).contains(
+                "Potas 6.9 g"))
         #expect(try await submit(["column:#4:code": "2823-3:mmol/L"]).contains("Rows to store"))
         #expect(try await clerk.find("Patient?identifier=7").isEmpty)
         #expect(try await submit([:]).contains("Rows stored"))

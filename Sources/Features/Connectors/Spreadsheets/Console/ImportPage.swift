@@ -46,7 +46,8 @@ struct ImportPage: RouteHandler {
             if let question = read.question { throw form.error(question) }
             input = read.input
             if let number = form.values["patient"] {
-                input.patient = try await handlers.patientID(numbered: number, field: "patient", reader)
+                input.patient = try await reader.patientID(
+                    numbered: number, field: "patient", handlers)
                 preview.patient = try await reader.read(type: "Patient", id: input.patient ?? "")
                     .parsed()["name"]?.humanName
             } else if read.register?.namesPatient == false {

@@ -58,7 +58,10 @@ struct ImportPreview {
         }
         html.facts([
             ("Filed with", patient), (stored, count(.stored)),
-            ("For a new patient", "\(outcomes.count(where: \.createdPatient))"),
+            (
+                register == nil ? "New patients" : "Rows of new patients",
+                "\(outcomes.count(where: \.createdPatient))"
+            ),
             ("Already there", count(.duplicate)), ("For review", count(.queued)),
             ("Refused", "\(parts.count - outcomes.count)"),
         ])

@@ -18,6 +18,12 @@ extension Register {
                     "map it, as in --column '\(name)=\(field)', or give --column '\(name)=ignore'",
                 option: "column:#\(column + 1)")
         }
+        if !columns.hasResults, ["value", "test", "code"].contains(where: columns.targets.contains)
+        {
+            throw RegisterError(
+                "results need a column for the value, and one for the test's name or code",
+                hint: "map both, or a measurement with --column HEADER=loinc:CODE:UNIT")
+        }
         guard columns.hasObservations || columns.hasName else {
             throw RegisterError(
                 "no column holds results or patients' names",

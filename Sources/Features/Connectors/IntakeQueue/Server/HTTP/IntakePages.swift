@@ -3,6 +3,7 @@ package import CairnKit
 extension IntakeQueueFeature: PageContributor {
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
         caller.holds(.registrationClerk) || caller.holds(.laboratoryTechnician)
+            || caller.holds(.administrator) && caller.holds(.practitioner)
             ? [PageLink("Intake", "/intake")] : []
     }
 

@@ -132,17 +132,18 @@ extension IntakeHandler {
         guard choice == Self.matchAgain else {
             throw FormError("other", "Choose a patient above or enter one here, not both.")
         }
-        return Correction(patient: try await handlers.patientID(numbered: words, field: "other", reader))
+        return Correction(
+            patient: try await reader.patientID(numbered: words, field: "other", handlers))
     }
 }
 
-extension Handlers {
+extension RecordReader {
     /// The FHIR id of the one patient with the number that was typed into a field.
-    package func patientID(numbered words: String, field: String, _ reader: RecordReader)
+    package func patientID(numbered words: String, field: String, _ handlers: Handlers)
         async throws -> String
     {
         // Only a whole number counts: a part of a name may find somebody whom nobody meant.
-        let found = try await self.found(words, reader).versions.filter { stored in
+        let found = try await handlers.found(words, self).versions.filter { stored in
             try stored.parsed().identifiers
                 .contains { $0.value?.lowercased() == words.lowercased() }
         }
