@@ -145,7 +145,9 @@ struct Participant: Sendable {
         .init(IntakeQueueFeature.self, stores: ["intake-candidates"]) {
             try await $0.queueImports()
         },
-        .init(SpreadsheetsFeature.self) { try await $0.importRows() },
+        .init(SpreadsheetsFeature.self, stores: ["spreadsheet-columns"]) {
+            try await $0.importRows()
+        },
         .init(
             HL7v2Feature.self,
             stores: ["hl7v2-activity", "hl7v2-cursors", "hl7v2-log", "hl7v2-parked"],
