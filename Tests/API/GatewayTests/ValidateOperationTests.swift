@@ -71,12 +71,7 @@ import Testing
     /// Cases on which `$validate` and HL7's validator disagree, and why.
     private static let exceptions: [String: String] = [
         "bundle-id-collection.json": "a wrong display in CVX, which is not installed",
-        "uk-msg.json": "unknown codes of SNOMED CT, which is not imported",
         "pat-security-bad-string.json": "invalid only with that validator's option security-checks",
-        "message.xml": "that validator refuses narrative links to URNs",
-        "bad-bundle-reference-type.xml": "that validator matches Type/id with a urn:uuid entry",
-        "list-bad-reference.xml":
-            "a relative reference that is not Type/id is refused, as in writes",
     ]
 
     @Test(.enabled(if: SharedData.isPresent, "\(SharedData.absence)"))

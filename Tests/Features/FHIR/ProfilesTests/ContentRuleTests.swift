@@ -194,6 +194,14 @@ import Testing
               {fullUrl:'urn:uuid:a0000000-0000-4000-8000-000000000000',resource:{resourceType:'Practitioner'}}]}
             > ce:'a:h | ce:'a:i | focus
             > Practitioner/ | Organization/ | not Organization
+            {resourceType:'Bundle',type:'document',identifier:{system:'a:i',value:'1'},
+              timestamp:'2020-01-01T00:00:00Z',entry:[{fullUrl:'http://x/Composition/c',resource:{
+              resourceType:'Composition',id:'c',status:'final',type:{text:'T'},date:'2020',title:'T',
+              author:[{reference:'Patient/p/_history/1'},{reference:'Patient/p/_history/2'}]}},
+              {fullUrl:'http://x/Patient/p',resource:{resourceType:'Patient',id:'p',meta:{versionId:'1'}}},
+              {fullUrl:'http://x/Patient/p',resource:{resourceType:'Patient',id:'p',meta:{versionId:'2'}}}]}
+            > y/1 | y/3 | lacks this version
+            > p/_history/1 | p | several versions
             """)
     }
 

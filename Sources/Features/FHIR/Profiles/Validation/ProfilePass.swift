@@ -20,8 +20,8 @@ final class ProfilePass {
     /// The ids and anchors that a `#fragment` can name, and the links that name one.
     var anchors: Set<String> = []
     var fragmentLinks: [(node: FHIRPathNode, name: String)] = []
-    /// The types of the entries whose fullUrl is a URN.
-    var entryTypes: [String: String] = [:]
+    /// By the offset of a Bundle, and then by fullUrl, the types of its entries.
+    var entryTypes: [Int?: [String: [String]]] = [:]
     private var start = ContinuousClock.now
     /// The first pass keeps one for each of `settings.targets` that was reached.
     private var targetPasses: [String: ProfilePass] = [:]

@@ -6,16 +6,20 @@ extension ReleaseFile {
             guard cells.contains(where: { !$0.unpadded.isEmpty }) else { return }
             guard width > 0 else {
                 (places, width) = (try Self.places(of: columns, in: cells), cells.count)
+                while cells[width - 1].isEmpty { width -= 1 }
                 return
             }
             guard cells.count >= width, cells[width...].allSatisfy(\.isEmpty) else {
-                throw RowError(cells.count, of: width)
+                throw RowError(
+                    "expected \(width) columns, found \(cells.count): "
+                        + "a cell is missing, or has a tab or line break")
             }
             picked.removeAll(keepingCapacity: true)
             for place in places { picked.append(cells[place].unpadded) }
             // Files that were joined repeat the header.
             if !picked[0].equals(columns[0]) { try visit(picked) }
         }
+        guard width > 0 else { throw failure("it is empty") }
     }
 
     private static func places(of columns: [String], in header: [Bytes]) throws -> [Int] {
@@ -43,6 +47,15 @@ extension UnsafeRawBufferPointer {
         var rest = drop { $0 == 0x20 }
         while rest.last == 0x20 { rest.removeLast() }
         return Self(rebasing: rest)
+    }
+
+    /// A term. A spreadsheet encloses one that has quotation marks, and doubles them.
+    func term() throws -> String {
+        let text = try text()
+        guard first == 0x22, last == 0x22 else { return text }
+        let inner = text.dropFirst().dropLast()
+        let isEnclosed = inner.contains("\"\"") && !inner.replacing("\"\"", with: "").contains("\"")
+        return isEnclosed ? String(inner.replacing("\"\"", with: "\"")) : text
     }
 
     /// An `effectiveTime`. A change that is not yet published has none.

@@ -135,6 +135,7 @@ extension UnsafeRawBufferPointer {
     }
 
     func number() throws -> Int {
+        guard !isEmpty else { throw RowError("an identifier is missing") }
         guard (1...18).contains(count), allSatisfy(Words.isDigit) else {
             throw RowError("\(quoted) is not a number in plain digits")
         }

@@ -92,7 +92,7 @@ struct SNOMED {
         }
         let descriptions = try latest("Description", columns: ["conceptId", "typeId", "term"]) {
             try (
-                $0[3].number(), $0[4].identifies(Self.fullySpecifiedName), $0[5].text(),
+                $0[3].number(), $0[4].identifies(Self.fullySpecifiedName), $0[5].term(),
                 $0[0].number()
             )
         }

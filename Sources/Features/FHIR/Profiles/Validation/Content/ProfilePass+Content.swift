@@ -20,7 +20,8 @@ extension ProfilePass {
             guard let url = node.parent?["fullUrl"] else { continue }
             // HL7's publisher gives each entry of a Bundle this anchor.
             anchors.insert("\(node.typeName)_\(node["id"] ?? "")")
-            if url.hasPrefix("urn:") { entryTypes[url] = node.typeName }
+            entryTypes[node.parent?.parent?.offset, default: [:]][url, default: []].append(
+                node.typeName)
         }
         for node in nodes where !node.isResource { descend(at: node) { check(element: node) } }
         for node in resources { descend(at: node) { check(resource: node) } }

@@ -35,14 +35,26 @@ extension ProfilePass {
 
     /// The structural pass knows a target's type only from the text of the reference.
     func checkTarget(of node: FHIRPathNode) {
+        let isInComposition =
+            node.resource.typeName == "Composition"
+            && node.resource.parent?.parent?["type"] == "document"
+        let entryTypes = entryTypes[node.rootResource.parent?.parent?.offset] ?? [:]
         guard let target = evaluator.target(of: node) else {
             if !entryTypes.isEmpty,
                 case .relative(let type, let id, _) = ReferenceTarget(node["reference"] ?? ""),
-                let found = entryTypes["urn:uuid:" + id], found != type
+                let found = entryTypes["urn:uuid:" + id]?.first, found != type
             {
                 fail(node, "The entry with this UUID is of the type \(found), not \(type)")
             }
+            if isInComposition, node["reference"]?.contains("/_history/") == true {
+                fail(node, "The document lacks this version of the target", .notFound)
+            }
             return
+        }
+        if isInComposition, node["reference"]?.contains("/_history/") == false,
+            entryTypes[target.parent?["fullUrl"] ?? ""]?.count ?? 0 > 1
+        {
+            fail(node, "The document has several versions of the target; name one")
         }
         let ends = (node.rootResource.offset, target.rootResource.offset)
         neighbours[ends.0, default: []].append(ends.1)
