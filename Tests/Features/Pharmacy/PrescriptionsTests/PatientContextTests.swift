@@ -135,15 +135,16 @@ struct PatientContextTests {
 
     private func importSNOMED(at site: TestMember) throws {
         let files = [
-            "sct2_Concept_Snapshot": "372912004|1|1|1|1",
+            "sct2_Concept_Snapshot": "moduleId\n372912004||1|1",
             "sct2_Description_Snapshot":
-                "1|1|1|1|372912004|en|900000000000003001|Long (substance)|1\n"
-                + "2|1|1|1|372912004|en|9|Statin|1\n3|1|1|1|372912004|en|9|Preferred|1",
-            "der2_cRefset_LanguageSnapshot": "a|1|1|1|900000000000509007|3|900000000000548007",
+                "conceptId|typeId|term\n1||1|372912004|900000000000003001|Long (substance)\n"
+                + "2||1|372912004|9|Statin\n3||1|372912004|9|Preferred",
+            "der2_cRefset_LanguageSnapshot": "refsetId|referencedComponentId|acceptabilityId\n"
+                + "a||1|900000000000509007|3|900000000000548007",
         ]
         let folder = try TestFolder()
         for (name, text) in files {
-            try Data((text + "\n").replacing("|", with: "\t").utf8).write(
+            try Data("id|effectiveTime|active|\(text)\n".replacing("|", with: "\t").utf8).write(
                 to: URL(filePath: "\(folder.path)/\(name).txt"))
         }
         let release = try withExtendedLifetime(folder) { try TermRelease.all(at: folder.path) }
