@@ -28,7 +28,8 @@ import Testing
             ("Patient/q/$validate?mode=update", plain, "id of its URL"),
             ("Observation/$validate", plain, "expects Observation"),
             (
-                "Patient/$validate", #"{"resourceType":"Patient","extension":[{"url":"a:b"}]}"#,
+                "Patient/$validate",
+                #"{"resourceType":"Patient","extension":[{"url":"urn:cairn:b"}]}"#,
                 "ext-1"
             ),
             ("Patient/$validate", "{", "JSON"),
@@ -53,7 +54,7 @@ import Testing
         (#""extension":[{"url":"a","valueString":"x"}]"#, "must be absolute"),
         (#""generalPractitioner":[{"type":"Practitioner","reference":"Organization/1"}]"#, "type"),
         (
-            #""extension":[{"url":"a:b","valueQuantity":"#
+            #""extension":[{"url":"urn:cairn:b","valueQuantity":"#
                 + #"{"system":"http://unitsofmeasure.org","code":"mmHg"}}]"#, "UCUM"
         ),
     ])
