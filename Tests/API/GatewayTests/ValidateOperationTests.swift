@@ -28,7 +28,8 @@ import Testing
             ("Patient/q/$validate?mode=update", plain, "id of its URL"),
             ("Observation/$validate", plain, "expects Observation"),
             (
-                "Patient/$validate", #"{"resourceType":"Patient","extension":[{"url":"a:b"}]}"#,
+                "Patient/$validate",
+                #"{"resourceType":"Patient","extension":[{"url":"urn:cairn:b"}]}"#,
                 "ext-1"
             ),
             ("Patient/$validate", "{", "JSON"),
@@ -53,7 +54,7 @@ import Testing
         (#""extension":[{"url":"a","valueString":"x"}]"#, "must be absolute"),
         (#""generalPractitioner":[{"type":"Practitioner","reference":"Organization/1"}]"#, "type"),
         (
-            #""extension":[{"url":"a:b","valueQuantity":"#
+            #""extension":[{"url":"urn:cairn:b","valueQuantity":"#
                 + #"{"system":"http://unitsofmeasure.org","code":"mmHg"}}]"#, "UCUM"
         ),
     ])
@@ -71,12 +72,7 @@ import Testing
     /// Cases on which `$validate` and HL7's validator disagree, and why.
     private static let exceptions: [String: String] = [
         "bundle-id-collection.json": "a wrong display in CVX, which is not installed",
-        "uk-msg.json": "unknown codes of SNOMED CT, which is not imported",
         "pat-security-bad-string.json": "invalid only with that validator's option security-checks",
-        "message.xml": "that validator refuses narrative links to URNs",
-        "bad-bundle-reference-type.xml": "that validator matches Type/id with a urn:uuid entry",
-        "list-bad-reference.xml":
-            "a relative reference that is not Type/id is refused, as in writes",
     ]
 
     @Test(.enabled(if: SharedData.isPresent, "\(SharedData.absence)"))
