@@ -242,7 +242,7 @@ struct Participant: Sendable {
         ) { try await $0.connectReceiver() },
         .init(withoutPatientData: ReindexingFeature.self),
         // It has no routes. DICOMNetworkTests hides and erases what it serves.
-        .init(withoutPatientData: DICOMNetworkFeature.self),
+        .init(withoutPatientData: DICOMNetworkFeature.self, stores: ["dicom-cursors"]),
         // It shows only writes that were made offline. OfflineTests holds and erases some.
         .init(withoutPatientData: OfflineFeature.self, stores: ["revocations"]),
         // Emergency sets need a fourth member. KeyEscrowTests reads and erases them.

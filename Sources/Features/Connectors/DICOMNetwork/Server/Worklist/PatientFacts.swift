@@ -86,7 +86,7 @@ struct PatientFacts {
             ward ?? order.extensions("urn:cairn:patient-location").first?["valueString"]?.string)
         let doctor = visit?.json.items("participant").first { $0.codes("type").contains("REF") }?
             .reference("individual")
-        let known = try await target(doctor)?.currentName
+        let known = try await target(doctor)?.currentName ?? doctor?.receivedName
         let name = order.extensions("urn:cairn:referring-doctor").first?["valueHumanName"] ?? known
         if let name = name?.dicomName ?? doctor?.display { item.set(.referrer, .pn, name) }
     }
@@ -113,6 +113,16 @@ struct PatientFacts {
         let deciding = stated.filter { $0.0.row == sources[0].row } + stated.prefix(1)
         if let (found, _) = deciding.first(where: { $1.contains("B6") }) {
             sources.append(found)
+            return true
+        }
+        for visit in try await records(
+            "Encounter",
+            [
+                recent, Self.codes("special-arrangement", ["B6"]),
+                Self.codes("status", ["planned", "arrived", "in-progress"]),
+            ])
+        {
+            sources.append(visit.found)
             return true
         }
         let tests = IndexClause.any([
@@ -222,4 +232,9 @@ extension DICOMTag {
     static let pregnancy: Self = 0x0010_21c0
     static let admissionID: Self = 0x0038_0010
     static let location: Self = 0x0038_0300
+}
+
+extension ReferenceView {
+    /// The HumanName behind its display, if it came from HL7 v2.
+    var receivedName: JSONView? { json.extensions("urn:cairn:hl7v2:name").first?["valueHumanName"] }
 }

@@ -69,7 +69,9 @@ struct WorklistItem {
 
     private var procedure: TextDataSet {
         let priorities = ["stat": "STAT", "asap": "HIGH", "urgent": "HIGH", "routine": "ROUTINE"]
-        let requester = json.reference("requester")?.display?.replacing(/[\^=]/, with: " ")
+        let doctor = json.reference("requester")
+        let requester =
+            doctor?.receivedName?.dicomName ?? doctor?.display?.replacing(/[\^=]/, with: " ")
         var set = TextDataSet()
         set.set(.referrer, .pn, requester)
         set.set(0x0032_1032, .pn, requester)

@@ -176,7 +176,10 @@ extension OutboundMessage {
             8: doctors("REF"), 9: doctors("CON"),
             10: self.code(visit.all("serviceType"), table: "0069"),
             14: self.code(visit.all("hospitalization.admitSource"), table: "0023"),
-            17: doctors("ADM"),
+            15: joined(
+                visit.all("hospitalization.specialArrangement").map {
+                    self.code([$0], table: "0009")
+                }.filter { !$0.isEmpty }, "~"), 17: doctors("ADM"),
             36: self.code(visit.all("hospitalization.dischargeDisposition"), table: "0112"),
             19: number.map(extended) ?? text(visit["id"]) + "^^^CAIRN^VN",
             44: time(visit.at("period.start")), 45: time(visit.at("period.end")),
