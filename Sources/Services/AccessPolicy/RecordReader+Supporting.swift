@@ -56,8 +56,8 @@ extension RecordReader {
         data.subject == nil && !request.own.isEmpty && Self.supportingTypes.contains(data.type)
     }
 
-    /// A version as the caller gets it. Of a supporting resource that is without what staff write for
-    /// each other, which may name another patient, and without staff's private details.
+    /// A version as the caller gets it. A supporting resource loses what staff write for each
+    /// other, which may name another patient, and staff's private details.
     func redacted(_ stored: StoredVersion) throws -> StoredVersion {
         guard isSupporting(stored.row) else { return stored }
         let whole = JSONValue(copying: try stored.parsed())

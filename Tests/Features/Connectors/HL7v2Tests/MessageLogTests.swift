@@ -12,7 +12,8 @@ import Testing
 
     private func result(_ order: String, _ value: String, _ status: String) -> String {
         Shorthand.text(
-            "ORU^R01; OBR|1||\(order)|K @7=20260301 @25=\(status); OBX|1|NM|K||\(value) @11=\(status); ZXY|kept",
+            "ORU^R01; OBR|1||\(order)|K @7=20260301 @25=\(status); "
+                + "OBX|1|NM|K||\(value) @11=\(status); ZXY|kept",
             id: order + status)
     }
 

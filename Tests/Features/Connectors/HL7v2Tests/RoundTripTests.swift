@@ -42,22 +42,27 @@ import Testing
     private static func day(using random: inout SeededGenerator) -> [String] {
         func any(_ choices: String...) -> String { choices.randomElement(using: &random) ?? "" }
         let doctor = any("410^van Berg^Ilse", "411^Öz^Tom^^^Dr")
-        let visit = "PV1|1|I|W4^12^B @7=\(doctor) @8=9^Ode^Tom @19=V1 @44=202603010800"
-        let (obr, culture) = ("@7=202603010900 @16=\(doctor)", "630-4^Urine culture^LN")
+        let visit = "PV1|1|I|W4^12^B @7=\(doctor) @8=9^Ode^Tom @15=B6 @19=V1 @44=202603010800"
+        let (obr, culture) = ("@7=202603010900 @13=Fasting @16=\(doctor)", "630-4^Urine culture^LN")
         func panel(_ status: String) -> String {
             "ORU^R01; \(visit); OBR|1|P1|F1|E^Panel^L \(obr) @24=CH @25=\(status); "
-                + "OBX|1|\(any("NM|K^Potassium^L||4.10", "SN|K^Potassium^L||>^9"))|mmol/L|3.5-5.1|H @11=\(status); "
+                + "OBX|1|\(any("NM|K^Potassium^L||4.10", "SN|K^Potassium^L||>^9"))|"
+                + "mmol/L|3.5-5.1|H @15=7^Elm Lab @11=\(status); "
                 + "NTE|1||\(any(#"a\F\b"#, #"one\.br\two"#)); "
-                + "OBX|2|\(any("SN|T^Titre^L||^1^:^64", "ST|T^Titre^L||low", "CWE|T^Titre^L||A^a^L~B^b^L")) @11=\(status); "
-                + "OBX|3|ED|PDF^Report^L||^AP^PDF^Base64^JVBERi0x\(any("AAAA", "BBBB")) @11=\(status); SPM|1|^S1||SER^Serum"
+                + "OBX|2|\(any("SN|T^T||^1^:^64", "ST|T^T||low", "CWE|T^T||A^a^L~B^b^L"))"
+                + " @11=\(status); "
+                + "OBX|3|ED|PDF^Report^L||^AP^PDF^Base64^JVBERi0x\(any("AAAA", "BBBB"))"
+                + " @11=\(status); SPM|1|^S1||SER^Serum"
         }
         func growth(_ name: String, _ status: String) -> String {
-            "ORU^R01; OBR|1||M1|\(culture) \(obr) @25=\(status); OBX|1|CWE|\(culture)|1|^\(name) @11=\(status); "
+            "ORU^R01; OBR|1||M1|\(culture) \(obr) @25=\(status); "
+                + "OBX|1|CWE|\(culture)|1|^\(name) @11=\(status); "
                 + "OBX|2|CWE|\(culture)|2|^E. faecalis @11=F"
         }
         let isByParent = Bool.random(using: &random)
         let tests = [("1", ">=^32|||R"), ("2", "<=^2|||S")].map { isolate, value in
-            "ORU^R01; OBR|1||M1|MIC^Panel^L \(obr) @25=F\(isByParent ? " @26=630-4^\(isolate) @29=^M1" : ""); "
+            "ORU^R01; OBR|1||M1|MIC^Panel^L \(obr) @25=F"
+                + "\(isByParent ? " @26=630-4^\(isolate) @29=^M1" : ""); "
                 + "OBX|1|SN|28-1^Ampicillin^LN|\(isByParent ? "" : isolate)|\(value) @11=F"
         }
         let scan =
@@ -79,7 +84,7 @@ import Testing
             ],
             [growth("Coliform", "P"), growth("E. coli", "F"), growth("Klebsiella", "C")], tests,
             [
-                "ORM^O01; \(visit) @15=B6; ORC|NW" + scan + "; OBX|1|NM|W^Weight^L||71|kg @11=F",
+                "ORM^O01; \(visit); ORC|NW" + scan + "; OBX|1|NM|W^Weight^L||71|kg @11=F",
                 "ORM^O01; ORC|HD" + scan, "ORM^O01; ORC|CA" + scan,
             ],
             [
@@ -89,7 +94,7 @@ import Testing
             [("S12", "09"), ("S13", "10"), (any("S15", "S26"), "10")].map {
                 "SIU^\($0); SCH||B1 @7=^Review @11=^^^20260401\($1)00^20260401\($1)30" + booking
             },
-            [dose + " @15=L1; RXR|IM|LD", dose + " @15=L2 @21=U", dose + " @21=D"],
+            [dose + " @15=L1; RXR|IM|LD", dose + " @15=L2 @17=MSD^Merck @21=U", dose + " @21=D"],
             [
                 "MDM^T02; \(letter) @12=D1; OBX|1|TX|N^Letter||Dear; OBX|2|TX|N^Letter||  colleague",
                 "MDM^T10; \(letter) @12=D2 @13=D1; OBX|1|ED|N^Letter||^AP^PDF^Base64^JVBERi0x",
@@ -116,7 +121,7 @@ import Testing
         "Procedure?", "ServiceRequest?", "Specimen?",
     ]
 
-    /// Every element of a patient's records, without ids and the keys that a node composes. A list's
+    /// Every element of a patient's records, without ids and composed keys. A list's
     /// item that ended before the list went out never reaches the second node.
     private func content(_ number: String, _ doctor: TestPerson) async throws -> [String] {
         func text(_ value: JSONView) -> String? {

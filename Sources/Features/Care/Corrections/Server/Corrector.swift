@@ -148,7 +148,7 @@ struct Corrector {
     private func plan(_ change: Change) async throws -> (Correction, [Version], VersionRow) {
         switch change {
         case .amend(let next):
-            return (.amend, [(stored.row, try await amended(next))], patient)
+            return (.amend, try await [(stored.row, amended(next))] + renamed(after: next), patient)
         case .error:
             guard !resource.isEnteredInError else { throw Corrector.retracted }
             let all = try await withResults().filter { try !$0.parsed().isEnteredInError }
@@ -240,6 +240,13 @@ struct Corrector {
         while next < all.count {
             let whole = try all[next].parsed()
             next += 1
+            // A culture's susceptibilities may be in reports of their own.
+            for child in stored.row.type == "DiagnosticReport"
+                ? try await children(of: all[next - 1].row) : []
+            {
+                let reports = try await naming(child.row, "DiagnosticReport", "result")
+                all += reports.filter { !all.map(\.row).contains($0.row) }
+            }
             for part in whole.references("result") + whole.references("hasMember") {
                 guard let id = part.id(ofType: "Observation"),
                     let found = try reader.referenced(type: "Observation", id: id),

@@ -94,7 +94,8 @@ extension OutboundMessage {
             addResult([2: "RP", 3: name, 5: joined([url, ""] + kind), 11: status])
         } else if !url.isEmpty, status != "W", status != "X" {
             throw HL7Error(
-                "an attachment is missing, may not be read, or is larger than \(HL7Limits.attachmentBytesMax >> 20) MiB"
+                "an attachment is missing, may not be read, or is larger than "
+                    + "\(HL7Limits.attachmentBytesMax >> 20) MiB"
             )
         }
     }

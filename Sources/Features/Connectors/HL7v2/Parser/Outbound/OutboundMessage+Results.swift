@@ -51,6 +51,7 @@ extension OutboundMessage {
             3: fillerNumber(of: report),
             4: coded(report["code"]), 7: effective(report),
             8: time(report.at("effectivePeriod.end")),
+            13: text(report.extended(by: "urn:cairn:hl7v2:clinical-information")?["valueString"]),
             16: requester(of: report), 18: accession(of: report) ?? order.flatMap(accession) ?? "",
             22: time(report["issued"]), 24: code(report.all("category"), table: "0074"),
             25: tables.source(of: nearest[status] ?? status, in: "report-status") ?? "R",
@@ -146,7 +147,7 @@ extension OutboundMessage {
                 result.all("performer"), Self.subID(of: result, among: results, tables)
             )
             let laboratory = performers.first {
-                $0.at("resource.resourceType")?.text == "Organization"
+                ($0["type"] ?? $0.at("resource.resourceType"))?.text == "Organization"
             }
             let hasValue = components.isEmpty || !own.type.isEmpty
             for (part, value) in (hasValue ? [(result, own)] : [])
@@ -161,6 +162,7 @@ extension OutboundMessage {
                         "~"),
                     11: tables.source(of: status, in: "observation-status") ?? "R",
                     14: effective(result),
+                    15: joined(["", display(laboratory)]),
                     16: clinicians(performers.filter { $0 != laboratory }),
                     17: coded(result["method"]),
                     20: coded(result["bodySite"]), 23: display(laboratory),

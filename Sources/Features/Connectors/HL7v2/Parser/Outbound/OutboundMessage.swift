@@ -58,7 +58,9 @@ package struct OutboundMessage: Sendable {
     }
 
     /// A message as it was received, but with CR after each segment, and asking for an answer.
-    package init(original bytes: [UInt8], tables: MappingTables) throws(HL7Error) {
+    ///
+    /// - Parameter part: its place in a message about several patients, for its own control id.
+    package init(original bytes: [UInt8], part: Int?, tables: MappingTables) throws(HL7Error) {
         let bytes = Charset.withoutMark(bytes).drop { $0 <= 0x20 }
         guard let header = HL7Message.header(of: Array(bytes)) else {
             throw HL7Error("the original has no MSH segment")
@@ -67,14 +69,14 @@ package struct OutboundMessage: Sendable {
         let end = bytes.first(where: HL7Message.isLineEnd) ?? 0x0D
         var lines = bytes.split(separator: end).map { $0.drop(while: HL7Message.isLineEnd) }.filter
         { !$0.isEmpty }
-        let modes = [15, 16].map(header.code)
-        if modes != ["", ""], !modes.contains("AL") {
-            let fields = header.fields.enumerated().filter { $0.offset != 1 }.map {
-                [15, 16].contains($0) ? [] : $1
-            }
-            lines[0] = ArraySlice(fields.joined(separator: [header.encoding.field]))
+        let (modes, suffix) = ([15, 16].map(header.code), part.map { "-\($0)" } ?? "")
+        let fields = header.fields.enumerated().filter { $0.offset != 1 }.map { place, field in
+            place == 10
+                ? field + suffix.utf8
+                : [15, 16].contains(place) && !modes.contains("AL") ? [] : field
         }
-        original = (lines.flatMap { $0 + [0x0D] }, header[10].text)
+        lines[0] = ArraySlice(fields.joined(separator: [header.encoding.field]))
+        original = (lines.flatMap { $0 + [0x0D] }, header[10].text + suffix)
     }
 
     /// The message, with CR after each segment.

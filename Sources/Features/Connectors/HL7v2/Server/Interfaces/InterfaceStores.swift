@@ -89,7 +89,8 @@ struct ParkedMessage: Codable, Sendable {
         // A receiver may hold on to what it refused, so it is told when that is cancelled.
         for earlier in min(known, version - 1)..<version {
             let messages = try await composer.messages(row, since: max(known, earlier))
-            if !messages.isEmpty { return messages }
+            // Crediting a refused charge would take money off the bill.
+            if !messages.isEmpty || row.type == "ChargeItem" { return messages }
         }
         return []
     }

@@ -7,6 +7,8 @@ struct LogHandler: RouteHandler {
     let context: RouteContext
 
     static let path = "/hl7-messages"
+    /// Ends the source of an import that was replayed.
+    static let replayMark = "(replay)"
     private static let pageMax = 100
 
     private var isClinical: Bool {
@@ -52,7 +54,11 @@ struct LogHandler: RouteHandler {
         }
         return LoggedMessageList(
             messages: found.prefix(Self.pageMax).map(LoggedMessage.init),
-            more: found.count > Self.pageMax)
+            more: found.count > Self.pageMax,
+            notice: about == nil
+                ? nil
+                : "A number finds messages by the records that have it now. Refused and unmatched "
+                    + "messages, and those of moved records, may be missing.")
     }
 
     /// The readable records of the patient with a number, or those with it and their imports.
@@ -69,6 +75,21 @@ struct LogHandler: RouteHandler {
         for type in Set(MLLPSettings.Topic.allCases.flatMap(\.types)) {
             for found in try reader.find(type, [clause], limit: Self.pageMax) {
                 try reader.require(.read, found.row)
+                for other in type == "Encounter"
+                    ? [
+                        "DiagnosticReport", "ServiceRequest", "MedicationRequest",
+                        "DocumentReference", "ChargeItem",
+                    ] : []
+                {
+                    let visit = [ReferenceMatch(type: type, id: found.row.fhirID)]
+                    all += try reader.find(
+                        other,
+                        [
+                            .reference(
+                                parameter: other == "ChargeItem" ? "context" : "encounter",
+                                anyOf: visit)
+                        ], limit: .max)
+                }
                 all +=
                     try type == "Patient"
                     ? PatientResolver(reader).subjects(mergedInto: found.row).flatMap {
@@ -103,7 +124,8 @@ struct LogHandler: RouteHandler {
                 ? "A refused message is not stored."
                 : !isClinical
                     ? "Reading a message takes a clinical role."
-                    : "It cannot be shown: its records were erased or moved, are hidden from you, or do not fit in a message."
+                    : "It cannot be shown: its records were erased or moved, are hidden from "
+                        + "you, or do not fit in a message."
             return message
         }
         message.content =
@@ -113,7 +135,8 @@ struct LogHandler: RouteHandler {
             message.acknowledgement = node.hl7Log.answer(to: number)
         } else {
             message.notice =
-                "This differs from what was sent. You see other records than the interface did, or they or its settings have changed."
+                "This differs from what was sent. You see other records than the interface "
+                + "did, or they or its settings have changed."
         }
         return message
     }
@@ -139,7 +162,11 @@ struct LogHandler: RouteHandler {
             let all = try await item.messages(composer).filter {
                 [nil, $0.type].contains(entry.type)
             }.map(composer.bytes)
-            return all.first { LogEntry.checksum($0) == entry.checksum } ?? all.last
+            // After a move, another message would be about another patient.
+            let wasMoved =
+                try records.index.found(record: row.record).map(records.moves.wasMoved) == true
+            return all.first { LogEntry.checksum($0) == entry.checksum }
+                ?? (wasMoved ? nil : all.last)
         } catch {
             guard
                 error is HL7Error
@@ -204,7 +231,7 @@ struct LogHandler: RouteHandler {
         }
         try await requireUnchanged(since: row)
         let input = ImportInput(
-            bytes, source: MLLPSettings.source(settings.name) + "(replay)",
+            bytes, source: MLLPSettings.source(settings.name) + Self.replayMark,
             options: settings.options)
         guard var item = try? node.hl7Importer.read(input), item.finish == nil,
             !item.warnings.contains(where: { $0.hasPrefix(HL7Message.documentOnly) })
@@ -217,13 +244,7 @@ struct LogHandler: RouteHandler {
     }
 
     private func requireUnchanged(since provenance: VersionRow) async throws {
-        let plain = MessageComposer(node: node, reader: nil)
-        let isADT =
-            try await plain.original(of: provenance).flatMap(HL7Message.header)?[9].first == "ADT"
-        for row in try plain.targets(of: provenance)
-        where row.lastUpdatedMs > provenance.lastUpdatedMs
-            && (isADT || !["Patient", "Encounter"].contains(row.type))
-        {
+        if try await MessageComposer(node: node, reader: nil).isOutdated(provenance) {
             throw NodeError(
                 .conflict, "its records have changed since, which a replay could undo",
                 hint: "replay the newest message about them")

@@ -46,6 +46,7 @@ extension LogHandler {
                 }
                 html.element("button", [("class", "first")], "Search")
             }
+            if let notice = found.notice { html.paragraph(notice, style: "quiet") }
             html.table(
                 ["Message", "Time (UTC)", "Interface", "Control id", "Outcome", "Reason"],
                 rows: rows, empty: "No message fits.")

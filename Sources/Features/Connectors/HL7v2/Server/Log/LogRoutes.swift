@@ -19,6 +19,8 @@ enum LogRoutes {
 struct LoggedMessageList: Codable {
     let messages: [LoggedMessage]
     let more: Bool
+    /// What the search cannot find.
+    let notice: String?
 }
 
 struct LoggedMessage: Codable {

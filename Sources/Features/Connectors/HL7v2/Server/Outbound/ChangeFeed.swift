@@ -110,8 +110,8 @@ struct ChangeFeed {
         }
     }
 
-    /// Whether a change of a record is not for the receiver: it came from there, it goes as its original, or it is a visit
-    /// or an order that an imported document only tells of.
+    /// Whether a change of a record is not for the receiver: it came from there, it goes as its
+    /// original, or it is a visit or an order that an imported document only tells of.
     func isExcluded(_ change: Change, of row: VersionRow) async throws -> Bool {
         if settings.isImplicit {
             let report = try await plain.read(row.type, row.fhirID, "1")
@@ -121,16 +121,21 @@ struct ChangeFeed {
             let provenance = try await plain.read(imported.type, imported.fhirID, "1")
         else { return try await isOwnMove(change.row) }
         if provenance.at("activity.coding.code")?.text == "hl7v2" {
-            guard !isOwn(provenance) else { return true }
-            guard settings.sendsOriginals, row.type != "Provenance" else { return false }
-            do { return try await !plain.originals(of: imported).isEmpty } catch let error
-                as NodeError where error.code == .unprocessable
-            {
-                // The original is parked with that reason.
-                return true
-            }
+            return row.type == "Provenance"
+                ? isOwn(provenance) : try await isCovered(provenance, imported)
         }
         return !["AllergyIntolerance", "DiagnosticReport", "Patient"].contains(row.type)
+    }
+
+    /// Whether the receiver sent a message, or gets its original.
+    private func isCovered(_ provenance: FHIRValue, _ imported: VersionRow) async throws -> Bool {
+        guard !isOwn(provenance), settings.sendsOriginals else { return isOwn(provenance) }
+        do { return try await !plain.originals(of: imported).isEmpty } catch let error as NodeError
+            where error.code == .unprocessable
+        {
+            // The original is parked with that reason.
+            return true
+        }
     }
 
     private static func isImport(_ row: VersionRow) -> Bool {
@@ -176,7 +181,7 @@ struct ChangeFeed {
             }
         for imported in imports {
             guard let provenance = try await plain.read(imported.type, imported.fhirID),
-                isOwn(provenance) || settings.sendsOriginals && settings.topics.contains(.adt),
+                try await isCovered(provenance, imported),
                 let bytes = try await plain.original(of: imported)
             else { continue }
             let merges =

@@ -5,9 +5,30 @@ extension MessageComposer {
     /// Of `resolve()` after `resolve()`.
     private static let roundsMax = 8
 
-    /// The first version of a record that passes the receiver's filter. All later ones follow it, or
-    /// the receiver would miss a correction or a cancellation.
+    /// The first version of a record that passes the receiver's filter. All later ones follow it,
+    /// or the receiver would miss a correction. Susceptibilities pass with their culture.
     func firstWanted(upTo row: VersionRow) async throws -> UInt32? {
+        if let first = try await firstPassing(upTo: row) { return first }
+        guard row.type == "DiagnosticReport",
+            let report = try await Self(node: node, reader: nil).read(
+                row.type, row.fhirID, "\(row.version - (row.deleted ? 1 : 0))")
+        else { return nil }
+        for case .relative(let type, let id, _) in report.all("result.reference").map({
+            ReferenceTarget($0.text ?? "")
+        }) {
+            for source in try current(type, id).map({
+                try node.records.index.references("derived-from", of: $0.record)
+            }) ?? [] {
+                let clause = IndexClause.reference(
+                    parameter: "result", anyOf: [ReferenceMatch(type: source.type, id: source.id)])
+                for culture in try rows(row.type, clause)
+                where try await firstPassing(upTo: culture) != nil { return 1 }
+            }
+        }
+        return nil
+    }
+
+    private func firstPassing(upTo row: VersionRow) async throws -> UInt32? {
         guard let filter = settings.filter else { return 1 }
         let index = node.records.index
         let versions = Array(try index.history(record: row.record).reversed())

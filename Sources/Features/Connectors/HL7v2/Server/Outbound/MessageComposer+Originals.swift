@@ -35,11 +35,13 @@ extension MessageComposer {
 
     /// The original, if the receiver gets any of what it is about.
     func originals(of provenance: VersionRow) async throws -> [OutboundMessage] {
-        guard let bytes = try await original(of: provenance) else { return [] }
-        let message = try OutboundMessage(original: bytes, tables: tables)
+        guard let message = try await forwardable(provenance) else { return [] }
         let types = Self.subjects.first { $0.key.contains(message.type.prefix(3)) }?.value ?? []
         let wanted = settings.topics.flatMap(\.types)
         var rows = try targets(of: provenance).filter { types.contains($0.type) }
+        if rows.isEmpty, settings.filter == nil, types.contains(where: wanted.contains) {
+            return [message]
+        }
         // The filter is asked about the visit or the report, if there is one.
         if rows.contains(where: { ["Encounter", "DiagnosticReport"].contains($0.type) }) {
             rows.removeAll { ["Patient", "Observation"].contains($0.type) }
@@ -49,8 +51,58 @@ extension MessageComposer {
                 order["status"] = nil
                 guard try await addressed(order)["status"] == nil else { continue }
             }
-            if try await firstWanted(upTo: row) != nil { return [message] }
+            guard try await firstWanted(upTo: row) != nil else { continue }
+            guard isResend, try await isOutdated(provenance) else { return [message] }
+            return try await replacing(provenance, rows)
         }
         return []
+    }
+
+    /// Whether an import's records have changed since, so that its message could undo that.
+    func isOutdated(_ provenance: VersionRow) async throws -> Bool {
+        let isADT = try await original(of: provenance).flatMap(HL7Message.header)?[9].first == "ADT"
+        return try targets(of: provenance).contains {
+            $0.lastUpdatedMs > provenance.lastUpdatedMs
+                && (isADT || !["Patient", "Encounter"].contains($0.type))
+        }
+    }
+
+    /// An outdated original's records as they are now.
+    private func replacing(_ provenance: VersionRow, _ rows: [VersionRow]) async throws
+        -> [OutboundMessage]
+    {
+        let before = Self(node: node, reader: nil, asOfMs: provenance.lastUpdatedMs - 1)
+        var all = [OutboundMessage]()
+        for row in rows {
+            guard Self.companions[row.type] == nil, row.type != "ChargeItem" else {
+                throw NodeError(.unprocessable, "the original's records have changed since")
+            }
+            all += try await messages(
+                row, since: before.current(row.type, row.fhirID)?.version ?? 0)
+        }
+        return all
+    }
+
+    /// `nil` for a replay, and if staff filed it under another patient than its PID names.
+    private func forwardable(_ provenance: VersionRow) async throws -> OutboundMessage? {
+        let then = Self(node: node, reader: nil, asOfMs: provenance.lastUpdatedMs)
+        guard let bytes = try await original(of: provenance),
+            let note = try await then.read(provenance.type, provenance.fhirID),
+            let source = note.at("entity.what.display")?.text,
+            !source.hasSuffix(LogHandler.replayMark)
+        else { return nil }
+        let own =
+            try await then.follow(note.all("target").first, to: "Patient", in: note)?.all(
+                "identifier.value") ?? []
+        let matches = ((try? HL7Message(parsing: bytes))?["PID"]?.repetitions(3) ?? []).map {
+            own.contains(.string($0.first))
+        }
+        let wasQueued =
+            note.at("entity.what.reference")?.text?.hasPrefix("Binary/" + Records.importPrefix)
+            == true
+        guard matches.contains(true), !wasQueued || !matches.contains(false) else { return nil }
+        return try OutboundMessage(
+            original: bytes, part: source.firstMatch(of: /patient (\d+)$/).flatMap { Int($0.1) },
+            tables: tables)
     }
 }

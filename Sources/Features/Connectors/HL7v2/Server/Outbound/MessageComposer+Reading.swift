@@ -44,6 +44,13 @@ extension MessageComposer {
                     try await isOwn(target, in: resource)
                 else { continue }
                 value["resource"] = try await inlined(target, depth: depth + 1)
+                // A visit's own label would hide an ordinary result at the receiver.
+                if type == "Encounter",
+                    try !Set(classes(in: resource)).isSuperset(of: classes(in: target))
+                {
+                    value["resource"] = .object(
+                        target.members.filter { ["id", "identifier"].contains($0.key) })
+                }
             }
             return value
         }

@@ -156,7 +156,9 @@ struct MessageComposer {
         guard var resource = try await read(row.type, row.fhirID, "\(number)") else { return nil }
         guard number > 1, row.type != "Patient" else { return resource }
         let kinds = resource.numbers.map { $0.at("type.coding.code") }
-        let first = try await read(row.type, row.fhirID, "1")?.numbers ?? []
+        // The first version is hidden once its former patient is erased.
+        let first =
+            try await Self(node: node, reader: nil).read(row.type, row.fhirID, "1")?.numbers ?? []
         let lost = first.filter { !kinds.contains($0.at("type.coding.code")) }
         resource["identifier"] = .list((resource["identifier"]?.items ?? []) + lost)
         return resource

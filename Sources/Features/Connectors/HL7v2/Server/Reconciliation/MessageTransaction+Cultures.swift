@@ -1,7 +1,7 @@
 import CairnKit
 import HL7v2Parser
 
-/// Ties results to their organism, by OBR-26 or OBX-4. Either may come first, or be corrected alone.
+/// Ties results to their organism, by OBR-26 or OBX-4. Either may come first, or change alone.
 extension MessageTransaction {
     private struct CultureResult {
         let record: ReconciledRecord
@@ -56,7 +56,12 @@ extension MessageTransaction {
         where child.sender == message.source.sender && !all.map(\.record).has(child) {
             all.append(try CultureResult(child))
         }
-        let tied = all.filter { tie($0, to: parent(of: $0, among: parents)) }
+        let stated = places.flatMap { records[$0] ?? [] }
+        let tied = all.filter { child in
+            let parent = parent(of: child, among: parents)
+            return (stated.has(child.record) || follows(child, parent, among: parents))
+                && tie(child, to: parent)
+        }
         try await finder.withdrawDerived(from: tied.map(\.record), at: message.source.time)
     }
 
@@ -97,6 +102,25 @@ extension MessageTransaction {
             step.warn("Neither OBX-4 nor OBR-26 tells which organism a susceptibility is about")
         }
         return fitting.count == 1 ? fitting[0] : nil
+    }
+
+    /// Whether a result that the message omits takes its organism's new name. If the former name is
+    /// now another isolate's, they were renumbered, and the result is withdrawn.
+    private func follows(
+        _ child: CultureResult, _ parent: CultureResult?, among all: [CultureResult]
+    ) -> Bool {
+        guard let parent, child.value.at("derivedFrom.reference") != nil,
+            let former = child.value.at("derivedFrom.display")?.text, former != parent.value.finding
+        else { return true }
+        guard !child.record.isEnded else { return false }
+        guard all.contains(where: { $0.report === parent.report && $0.value.finding == former })
+        else {
+            step.warn("An organism was renamed, and its earlier susceptibilities still stand")
+            return true
+        }
+        child.record.withdraw(.retracted, at: message.source.time)
+        step.warn("The isolates were renumbered, and results that are not repeated were withdrawn")
+        return false
     }
 
     /// - Returns: whether it has a parent.
