@@ -58,7 +58,7 @@ import Testing
 
     /// A grantee's node answers a read and is killed at once: the receipt is there, and its list
     /// holds for whoever has the custodian's genesis.
-    @Test func aReadOfACopyOutlivesAKill() async throws {
+    @Test(.soak) func aReadOfACopyOutlivesAKill() async throws {
         let network = try await Network.pair()
         let made = try await network.hospital.client().send(
             "POST", "/fhir/Patient", Data(#"{"resourceType":"Patient"}"#.utf8))

@@ -4,7 +4,7 @@ import Testing
 /// Snapshots as people make, check and use them.
 @Suite("cairn snapshot", .serialized)
 struct CommandSnapshotTests {
-    @Test func aThirdMemberBeginsWithOne() async throws {
+    @Test(.soak) func aThirdMemberBeginsWithOne() async throws {
         let network = try await Network.pair()
         let hospital = try await network.hospital.client()
         let writers = [Writer("hospital", seed: 3), Writer("clinic", seed: 4)]

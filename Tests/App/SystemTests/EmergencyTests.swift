@@ -28,7 +28,7 @@ struct EmergencyTests {
         try Data("lost".utf8).write(to: URL(filePath: journal))
     }
 
-    @Test func recordsOpenInSecondsAlsoWhileNobodyOrders() async throws {
+    @Test(.soak) func recordsOpenInSecondsAlsoWhileNobodyOrders() async throws {
         let network = try await Network.pair()
         let port = try Network.freePort()
         let data = network.folder.path + "/laboratory"

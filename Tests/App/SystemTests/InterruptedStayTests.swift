@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct InterruptedStayTests {
     /// As a real sender does, it repeats the message that got no answer.
-    @Test func aShuffledStayEndsTheSameAcrossKills() async throws {
+    @Test(.soak) func aShuffledStayEndsTheSameAcrossKills() async throws {
         let (folder, port) = (try TempFolder("stay"), Int(try LoopbackPorts.reserve()))
         func start() async throws -> RunningServer {
             try await RunningServer.start(

@@ -28,7 +28,7 @@ struct MigrationTests {
         network = EtcdNetwork(folder: folder, etcd: etcd, members: members)
     }
 
-    @Test func itOutlivesItsFounder() async throws {
+    @Test(.soak) func itOutlivesItsFounder() async throws {
         try await hospital.start()
         try await clinic.start(["--leader", hospital.peerURL])
         try await network.agree()

@@ -51,7 +51,7 @@ struct NetworkCheatTests {
 
     /// The hospital goes on from a copy of its own data: `after` blocks in one history, `instead`
     /// in the other.
-    @Test(arguments: [(3, 1)] + (Soak.isOn ? [(1, 4), (2, 2)] : []))
+    @Test(.soak, arguments: [(3, 1), (1, 4), (2, 2)])
     func twoHistoriesAreCaughtWithEvidenceThatOthersCanCheck(
         _ after: Int, _ instead: Int
     ) async throws {

@@ -98,7 +98,7 @@ struct NetworkEscrowTests {
         #expect(opened["provisional"] as? Bool == true, "no ledger has it yet: \(opened)")
     }
 
-    @Test func aLostNodeComesBackWithTwoOfThree() async throws {
+    @Test(.soak) func aLostNodeComesBackWithTwoOfThree() async throws {
         let network = try await Network.pair()
         let laboratory = try await network.partner("Laboratory")
         try await network.nameCareProviders("Laboratory")

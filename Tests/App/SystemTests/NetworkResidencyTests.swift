@@ -27,7 +27,7 @@ struct NetworkResidencyTests {
         try Data(text.utf8).write(to: URL(filePath: network.clinicData + "/providers.json"))
     }
 
-    @Test func keysAndTheTokenIndexGoWhereFragmentsMay() async throws {
+    @Test(.soak) func keysAndTheTokenIndexGoWhereFragmentsMay() async throws {
         let network = try await Network.pair(shared: ["--jurisdiction", "DE"])
         let hosting = ["--host-fragments", "64MiB", "--jurisdiction"]
         let laboratory = try await network.partner("Laboratory", arguments: hosting + ["DE"])

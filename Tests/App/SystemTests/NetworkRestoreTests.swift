@@ -213,7 +213,7 @@ struct NetworkRestoreTests {
         #expect(try await clinic.count("AllergyIntolerance") == 0)
     }
 
-    @Test func aMemberThatJoinedAfterTheBackupReturnsItsBlocks() async throws {
+    @Test(.soak) func aMemberThatJoinedAfterTheBackupReturnsItsBlocks() async throws {
         let network = try await Network()
         try await backup(network)
         let clinic = try await network.partner("Clinic").server

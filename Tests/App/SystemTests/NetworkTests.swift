@@ -77,7 +77,7 @@ struct NetworkTests {
 
     /// The ordering node is killed while clients write at the follower, and in every second round
     /// the follower too. Acknowledged writes survive, and retries of the others store no duplicate.
-    @Test func killingTheOrderingNodeLosesAndDuplicatesNoWrite() async throws {
+    @Test(.soak) func killingTheOrderingNodeLosesAndDuplicatesNoWrite() async throws {
         var random = SeededGenerator(announcing: "leader killed")
         let note = Comment(rawValue: "CAIRN_SEED=\(random.seed)")
         let network = try await Network.pair()

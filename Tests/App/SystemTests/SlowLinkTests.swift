@@ -35,7 +35,7 @@ struct SlowLinkTests {
         #expect(cuts >= 2)
     }
 
-    @Test func aFollowerResumesWithoutBeingToldThatItsLinkIsSlow() async throws {
+    @Test(.soak) func aFollowerResumesWithoutBeingToldThatItsLinkIsSlow() async throws {
         let network = try await Network.pair(relayed: true, shared: ["--profile", "small"])
         try await writeAcrossCuts(try network.second(), try #require(network.relay))
         try await network.agree()

@@ -9,7 +9,7 @@ import Testing
 struct ConsortiumForkTests {
     private static let detection = "etcd contradicts the ledger"
 
-    @Test func aRestoredWipedOrRewrittenEtcdIsDetectedUnderLoad() async throws {
+    @Test(.soak) func aRestoredWipedOrRewrittenEtcdIsDetectedUnderLoad() async throws {
         let network = try await EtcdNetwork(etcdCount: 1)
         let (etcd, backup) = (network.etcd, network.folder.path + "/backup")
         try await etcd.backUp(to: backup)

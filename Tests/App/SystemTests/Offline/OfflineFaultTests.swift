@@ -19,7 +19,7 @@ struct OfflineFaultTests {
         let reconnecting: Fault
     }
 
-    @Test func offlineWritesBecomeFinalOnceAndInOrder() async throws {
+    @Test(.soak) func offlineWritesBecomeFinalOnceAndInOrder() async throws {
         if !SmallDisk.isPossible { print("tmpfs cannot be mounted, so no disk is filled") }
         for await item in Soak.cases(usual: 1, long: 1_000, seconds: 200) {
             var outages: [Outage] = []
