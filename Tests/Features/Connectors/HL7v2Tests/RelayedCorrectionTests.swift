@@ -5,7 +5,7 @@ import Testing
 @testable import NodeTestSupport
 
 @Suite struct RelayedCorrectionTests {
-    private func correct(_ query: String, _ doctor: TestPerson, _ members: (String) -> String)
+    private func correct(_ query: String, _ doctor: TestPerson, _ members: String)
         async throws
     {
         let record = try #require(await doctor.find(query).first)
@@ -14,7 +14,7 @@ import Testing
             json:
                 #"{"record":"\#(record.resourceType ?? "")/\#(record.at("id") ?? "")","#
                 + #""version":\#(record.at("meta.versionId") ?? ""),"reason":"Checked","#
-                + members(String(decoding: record.rawBytes, as: UTF8.self)) + "}",
+                + members + "}",
             headers: ["Content-Type": "application/json"])
         try #require(reply.status == 201, "\(reply.text)")
     }
@@ -45,14 +45,14 @@ import Testing
             let wrong = try #require(
                 await relay.first.find("Patient?identifier=4711").first?.at("id"))
             try await relay.first.member.put("Patient", "right")
-            try await correct("DiagnosticReport?code=CULT", relay.first) { _ in
-                #""action":"move","patient":"right""#
-            }
+            try await correct(
+                "DiagnosticReport?code=CULT", relay.first, #""action":"move","patient":"right""#)
             try await expect("code=AMP&patient.identifier=4711")
             try await relay.first.member.erase(patient: wrong)
-            try await correct("Observation?value-concept:text=Listeria", relay.first) {
-                #""action":"amend","resource":"# + $0.replacing("Listeria", with: "Proteus")
-            }
+            try await correct(
+                "Observation?value-concept:text=Listeria", relay.first,
+                #""action":"amend","patch":[{"op":"replace","#
+                    + #""path":"/valueCodeableConcept/text","value":"Proteus"}]"#)
             try await expect("code=AMP", "Proteus")
         }
     }

@@ -39,7 +39,6 @@ import Testing
             (header + "K;1;g;;odd", "not a flag"), ("mrn;loinc;value\n1;2832-3;1", "valid LOINC"),
             ("mrn;test;value\n1;SG;1.025\n1;pH;6,5", "ambiguous"),
             ("mrn,test,value\n1,PLT,\"250,000\"\n1,K,\"6,9\"", "ambiguous"),
-            ("mrn;test;value\n1;PLT;250.000\n1;K;6.9", "ambiguous"),
             ("mrn;name;sex\n1;MÃ¼ller;f", "character set"),
             ("mrn;test;value;stauts\n1;K;1;X", "misspelling"),
             ("mrn;test;value;when\n1;K;1;2024-01-31", "results' date"),

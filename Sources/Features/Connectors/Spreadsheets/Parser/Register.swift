@@ -214,11 +214,8 @@ package struct Register: Sendable {
         let isPlain = shown.isEmpty && options.separator == SheetNumber.comma
         let mark = shown.count == 1 ? shown.first : isPlain ? SheetNumber.point : nil
         // The other mark may group thousands, or come from an instrument with other settings.
-        // So may this one, if it may have been typed: it separates the cells, or one cell shows it.
-        let isSure =
-            options.separator == SheetNumber.comma
-            ? mark != SheetNumber.comma
-            : mark == SheetNumber.comma || numbers.count { $0.number.decimalMark != nil } > 1
+        // So may a comma in a file that separates its cells by commas.
+        let isSure = mark != options.separator
         let open = numbers.first {
             $0.number.isAmbiguous && (!isSure || mark.map($0.cell.text.utf8.contains) != true)
         }
