@@ -103,7 +103,8 @@ import Testing
             [charge + " @6=CG", charge + " @6=CD"],
         ].map { Array($0.prefix(.random(in: 2...4, using: &random))) }
         var all = [
-            "ADT^A01; NK1|1|Okafor^Ben|SPO; \(visit); AL1|1|FA|^Peanut; DG1|1||I21.9^Infarction^I10|||W; PR1|1||X^Stent^L||20260301; IN1|1|P1|A|Alder"
+            "ADT^A01; PD1 @4=\(doctor); NK1|1|Okafor^Ben|SPO|1 Lane^^Ely^^^^H|555^WPN^FX; "
+                + "\(visit); AL1|1|FA|^Peanut; DG1|1||I21.9^Infarction^I10|||W; PR1|1||X^Stent^L||20260301; IN1|1|P1|A|Alder"
         ]
         while let next = threads.indices.filter({ !threads[$0].isEmpty }).randomElement(
             using: &random)

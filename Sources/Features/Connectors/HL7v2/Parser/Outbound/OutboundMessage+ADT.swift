@@ -20,7 +20,9 @@ extension OutboundMessage {
     ) -> [Self] {
         var message = Self(event: old == nil ? "A28" : "A31", of: patient, tables)
         let earlier = old.map(message.demographics)
-        guard earlier != message.demographics(patient) || old?["contact"] != patient["contact"]
+        guard
+            earlier != message.demographics(patient)
+                || ["contact", "generalPractitioner"].contains(where: { old?[$0] != patient[$0] })
         else { return [] }
         let kept = message.numbers(of: current)
         let lost = (old.map(message.numbers) ?? []).filter {
@@ -187,6 +189,8 @@ extension OutboundMessage {
     }
 
     private mutating func addContacts(of patient: FHIRValue) {
+        let doctors = clinicians(patient.all("generalPractitioner"))
+        if !doctors.isEmpty { add("PD1", [4: doctors]) }
         for (index, contact) in patient.all("contact").enumerated() {
             let own = demographics(contact)
             add(
@@ -208,12 +212,24 @@ extension OutboundMessage {
             let street = [
                 lines.first ?? text(address["text"]), joined(Array(lines.dropFirst()), " "),
             ]
+            let kind = ["home": "H", "work": "B", "temp": "C", "billing": "BI", "postal": "M"][
+                text(address["use"] ?? address["type"])]
             return joined(
-                street + ["city", "state", "postalCode", "country"].map { text(address[$0]) })
+                street + ["city", "state", "postalCode", "country"].map { text(address[$0]) } + [
+                    kind ?? "", "", text(address["district"]),
+                ])
         }
-        let contacts = inUse("telecom").map {
-            ($0["system"]?.text == "email" ? "^NET^Internet^" : "") + text($0["value"])
+        let contacts = inUse("telecom").map { point in
+            let (value, system, use) = (
+                text(point["value"]), text(point["system"]), text(point["use"])
+            )
+            guard system != "email" else { return "^NET^Internet^" + value }
+            return joined([
+                value, ["home": "PRN", "work": "WPN"][use] ?? "",
+                ["fax": "FX", "pager": "BP"][system] ?? (use == "mobile" ? "CP" : ""),
+            ])
         }
+        let core = "http://hl7.org/fhir/StructureDefinition/patient-"
         var fields = identity(of: patient)
         fields[11] = joined(addresses, "~")
         fields[13] = joined(contacts, "~")
@@ -221,6 +237,10 @@ extension OutboundMessage {
         fields[16] =
             tables.source(of: patient.at("maritalStatus.coding.code")?.text, in: "marital-status")
             ?? ""
+        fields[6] = text(patient.extended(by: core + "mothersMaidenName")?["valueString"])
+        fields[23] = text(patient.extended(by: core + "birthPlace")?.at("valueAddress.text"))
+        fields[24] = ["true": "Y", "false": "N"][text(patient["multipleBirthBoolean"])] ?? ""
+        fields[25] = text(patient["multipleBirthInteger"])
         fields[29] = time(patient["deceasedDateTime"])
         let isDead = patient["deceasedDateTime"] == nil ? text(patient["deceasedBoolean"]) : "true"
         fields[30] = ["true": "Y", "false": "N"][isDead] ?? ""
