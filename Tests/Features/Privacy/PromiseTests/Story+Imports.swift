@@ -115,12 +115,17 @@ extension Story {
                 <id root="1.2.3" extension="\(Self.number)"/><patient><name><given>Ada</given>
                 <given>\(name)</given><family>Reed</family></name></patient></patientRole>
                 </recordTarget><component><structuredBody><component><section>
-                <title>History</title><text>\(marker)</text></section></component>
+                <title>History</title><text>\(marker)</text><entry><observationMedia ID="m">
+                <value mediaType="application/pdf" representation="B64">
+                \(Base64.encode(Array("\(marker)".utf8)))</value></observationMedia></entry>
+                </section></component>
                 </structuredBody></component></ClinicalDocument>
                 """
             try await load(text.utf8, marker, as: "DocumentReference") { [ada] in
                 "/patients/\(ada)/documents/\($0.id)"
             }
+            let document = try await newest("DocumentReference")
+            paths.append("/patients/\(ada)/documents/\(document.id)/files/0")
         }
     }
 

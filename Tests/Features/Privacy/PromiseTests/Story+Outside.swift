@@ -117,7 +117,7 @@ struct BypassTests {
     @Test func whateverNamesASourceIsKnownToLineage() throws {
         let written = [
             "Care": ["MedicationStatement"],
-            "Models": ["Observation"],
+            "Corrections": ["Observation"], "Models": ["Observation"],
             "Prescriptions": ["DetectedIssue", "MedicationDispense"],
             "Questionnaires": ["Observation"], "Signals": ["Observation"],
         ]
