@@ -72,7 +72,7 @@ import Testing
         let letter = "TXA|1|DS @9=\(doctor) @17=AU"
         let charge =
             "DFT^P03; \(visit); FT1|1|T1||20260301 @7=71046^Chest^C4 @10=2 @\(any("11=84.00", "12=12.50&EUR"))"
-        var threads: [[String]] = [
+        let threads: [[String]] = [
             [
                 "ADT^A08; \(visit); AL1|1|DA|7980^Penicillin^RXNORM|SV|Rash~Wheeze; IN1|1|P2|B|Birch @36=77",
                 "ADT^A08; \(visit); DG1|1||K21.9^Reflux^I10|||F; AL1|\"\"",
@@ -101,11 +101,18 @@ import Testing
                 "MDM^T11; TXA|1|DS @12=D2",
             ],
             [charge + " @6=CG", charge + " @6=CD"],
-        ].map { Array($0.prefix(.random(in: 2...4, using: &random))) }
-        var all = [
+        ]
+        return [
             "ADT^A01; PD1 @4=\(doctor); NK1|1|Okafor^Ben|SPO|1 Lane^^Ely^^^^H|555^WPN^FX; "
                 + "\(visit); AL1|1|FA|^Peanut; DG1|1||I21.9^Infarction^I10|||W; PR1|1||X^Stent^L||20260301; IN1|1|P1|A|Alder"
-        ]
+        ] + interleaved(threads, using: &random)
+    }
+
+    private static func interleaved(_ whole: [[String]], using random: inout SeededGenerator)
+        -> [String]
+    {
+        var threads = whole.map { Array($0.prefix(.random(in: 2...4, using: &random))) }
+        var all = [String]()
         while let next = threads.indices.filter({ !threads[$0].isEmpty }).randomElement(
             using: &random)
         {
