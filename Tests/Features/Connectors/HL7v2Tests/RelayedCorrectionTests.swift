@@ -91,6 +91,11 @@ import Testing
             try await relay.settle()
             let sent = try await relay.log("outcome=refused").map { $0.at("control_id") }
             #expect(sent.count == 4 && sent.count { $0 == "KF" } == 1)
+
+            try await relay.feed.send(
+                Shorthand.text("ADT^A01; PV1|1|I @19=V1; PV2 @3=B20^HIV disease^I10", id: "3"))
+            try await relay.settle()
+            #expect(try await doctor.get(relay.path("direction=out&type=ADT%5EA01")).shows("|HIV|"))
         }
     }
 }

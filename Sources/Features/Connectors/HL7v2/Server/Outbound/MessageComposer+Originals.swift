@@ -52,7 +52,13 @@ extension MessageComposer {
                 guard try await addressed(order)["status"] == nil else { continue }
             }
             guard try await firstWanted(upTo: row) != nil else { continue }
-            guard isResend, try await isOutdated(provenance) else { return [message] }
+            // An original lacks the labels that were given here.
+            let isLabelled = try targets(of: provenance).contains {
+                try node.records.index.found(record: $0.record)?.data.sensitivity.isEmpty == false
+            }
+            let isStale = isResend ? try await isOutdated(provenance) : false
+            guard isLabelled || isStale else { return [message] }
+            if !isResend, Self.companions[row.type] == nil { return [] }
             return try await replacing(provenance, rows)
         }
         return []
@@ -75,7 +81,8 @@ extension MessageComposer {
         var all = [OutboundMessage]()
         for row in rows {
             guard Self.companions[row.type] == nil, row.type != "ChargeItem" else {
-                throw NodeError(.unprocessable, "the original's records have changed since")
+                throw NodeError(
+                    .unprocessable, "the original's records are labelled, or have changed")
             }
             all += try await messages(
                 row, since: before.current(row.type, row.fhirID)?.version ?? 0)
