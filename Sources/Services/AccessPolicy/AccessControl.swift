@@ -133,7 +133,10 @@ package final class AccessControl: Sendable {
                 data.type, request.interactions,
                 isPatients: request.isOfLaunch(
                     data.type, about: data.subject, for: request.interactions),
-                matches: { try records.index.matches($0, data) }) ?? true
+                matches: {
+                    try records.index.matches(
+                        $0, data, isStaff: caller.isStaff || request.own.isEmpty)
+                }) ?? true
         question.isOwn = request.isOwn(data)
         question.sensitivity = data.sensitivity
         question.dataMs = data.dataMs

@@ -20,8 +20,13 @@ extension RecordIndex {
     }
 
     /// Whether the newest version of a record matches the search of a scope.
-    func matches(_ query: String, _ data: AccessedData) throws -> Bool {
+    func matches(_ query: String, _ data: AccessedData, isStaff: Bool) throws -> Bool {
         guard let clauses = scopeClauses(data.type, query) else { return false }
+        if !isStaff,
+            RedactedSearch(parameters: parameters).reveals(.all(clauses), of: data.type)
+        {
+            return false
+        }
         return try ask { try $0.holds(clauses, for: data.record) }
     }
 }

@@ -27,7 +27,7 @@ struct SearchPlan {
 
     init(_ searches: [SearchQuery], _ reader: RecordReader) throws {
         var widening = SearchWidening(reader: reader)
-        queries = try searches.map { try widening.query($0) }
+        queries = try searches.map { try widening.query($0, isAlone: searches.count == 1) }
         people = widening.people
         for query in queries {
             for person in people {
@@ -152,7 +152,7 @@ private struct SearchWidening {
 
     /// Restricts a patient's or guardian's search that names nobody to their own and their
     /// wards' records, to avoid scanning everything.
-    mutating func query(_ search: SearchQuery) throws -> IndexQuery {
+    mutating func query(_ search: SearchQuery, isAlone: Bool = true) throws -> IndexQuery {
         var query = search.indexQuery
         let isOwn =
             reader.isPatientOrGuardian && !query.clauses.contains(where: \.isOfFew)
@@ -168,7 +168,9 @@ private struct SearchWidening {
             let parts = if case .all(let parts) = filter { parts } else { [filter] }
             query.clauses.replaceSubrange(place...place, with: parts)
         }
-        if isOwn { query.clauses.append(.subject(anyOf: try own())) }
+        if try reader.limitsToOwn(query, isAlone: isAlone) || isOwn {
+            query.clauses.append(.subject(anyOf: try own()))
+        }
         return query
     }
 

@@ -64,6 +64,7 @@ struct SupportingResourceTests {
                 let reply = try await ada.get("/fhir/Location" + path)
                 #expect(reply.shows("Room 4", "SUBSETTED") && !reply.shows("occupant"), "\(path)")
             }
+            try await searches(site, ada)
             try await documents(site, ada)
 
             let keys = try await ada.get("/oauth/keys").text
@@ -89,5 +90,20 @@ struct SupportingResourceTests {
                     $0.at("id")
                 } == ids)
         }
+    }
+
+    private func searches(_ site: TestMember, _ ada: TestPerson) async throws {
+        for query in [
+            "Practitioner?phone=occupant", "Practitioner?address:missing=true",
+            "Practitioner?_sort=telecom", "Practitioner?_filter=telecom%20eq%20occupant",
+            "Location?_content=Ben", "MedicationRequest?requester:Practitioner.email=a",
+            "Organization?_has:Location:organization:_text=Ben",
+        ] {
+            #expect(try await site.administrator.get("/fhir/" + query).status == 200, "\(query)")
+            #expect(try await ada.get("/fhir/" + query).status == 403, "\(query)")
+        }
+        let across = "/fhir?_type=Practitioner,Patient&phone=occupant"
+        #expect(try await site.administrator.get(across).shows("Practitioner/p"))
+        #expect(try await ada.get(across).shows(#""total":0"#))
     }
 }

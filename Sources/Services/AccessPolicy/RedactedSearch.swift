@@ -1,0 +1,63 @@
+import AccessAudit
+import Contracts
+import FHIRSearch
+import NodeSupport
+import RecordStore
+import SearchIndex
+
+/// The index has supporting resources whole, so a search could reveal what `redacted` leaves out.
+struct RedactedSearch {
+    let parameters: SearchParameters
+
+    /// How the names of the index entries that hold redacted elements begin.
+    func prefixes(of type: String) -> [String] {
+        guard RecordReader.supportingTypes.contains(type) else { return [] }
+        return parameters.customParameters(of: type).flatMap(\.entryNames)
+            + (type.hasPrefix("Practitioner") ? ["address", "email", "phone", "telecom"] : [])
+            + (type == "Device" ? ["din"] : [])
+    }
+
+    /// Whether a clause tests such entries. With no type, only what its chains reach counts.
+    func reveals(_ clause: IndexClause, of type: String = "") -> Bool {
+        switch clause {
+        case .token(let name, _, _), .otherToken(let name, _), .string(let name, _),
+            .date(let name, _), .reference(let name, _), .missing(let name, _),
+            .text(let name, _), .group(let name, _):
+            isRedacted(name, of: type)
+        case .chain(let link, let inner):
+            isRedacted(link.parameter, of: type) || reveals(inner, of: link.type)
+        case .reverseChain(let link, let inner):
+            isRedacted(link.parameter, of: link.type) || reveals(inner, of: link.type)
+        case .not(let inner): reveals(inner, of: type)
+        case .any(let clauses), .all(let clauses): clauses.contains { reveals($0, of: type) }
+        case .fhirId, .record, .subject, .lastUpdated: false
+        }
+    }
+
+    private func isRedacted(_ name: String, of type: String) -> Bool {
+        RecordReader.supportingTypes.contains(type)
+            && (prefixes(of: type) + ["_content", "_text"]).contains(where: name.hasPrefix)
+    }
+}
+
+extension RecordReader {
+    /// Whether a search by redacted elements must keep to the caller's own records.
+    ///
+    /// - Parameter isAlone: `false` in a search across several types.
+    /// - Throws: where that would answer "none" for "not allowed".
+    func limitsToOwn(_ query: IndexQuery, isAlone: Bool) throws -> Bool {
+        guard !caller.isStaff, !request.own.isEmpty else { return false }
+        let search = RedactedSearch(parameters: records.index.parameters)
+        var reveals = query.clauses.contains { search.reveals($0, of: query.type) }
+        if case .keys = query.sort, !search.prefixes(of: query.type).isEmpty { reveals = true }
+        guard reveals else { return false }
+        guard !isAlone || query.type == "Device",
+            !query.clauses.contains(where: { search.reveals($0) })
+        else {
+            throw NodeError(
+                .forbidden, "only staff may search or sort by details that patients do not see",
+                hint: "find practitioners, places and products by name, identifier or code")
+        }
+        return true
+    }
+}
