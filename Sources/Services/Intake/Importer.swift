@@ -129,6 +129,8 @@ package struct ImportItem: Sendable {
     package var entries: Entries
     /// Inputs of one format with the same key are stored once. `nil`: those with the same bytes.
     package var key: String?
+    /// The key that an earlier release gave it, which holds if it was stored or queued then.
+    package var formerKey: String?
     package var authority = Authority.describes
     /// Inputs that share one of these names are stored one at a time, such as those of one study.
     package var locks: [String] = []

@@ -54,7 +54,7 @@ struct RegisterImporter: PreparingImporter {
             (settings.row, settings.repeats) = (row.number, 0)
             if let entry = try? register.entry(row, today: today) {
                 status = entry.status
-                let key = key(of: entry, settings, file)
+                let key = key(of: entry.normalised, settings, file)
                 settings.repeats = seen[key, default: 0]
                 seen[key] = settings.repeats + 1
             }
@@ -117,7 +117,8 @@ struct RegisterImporter: PreparingImporter {
         ) { try await resources.entries($0) }
         // Final rows do not affect each other, and are stored at once.
         if entry.status != .final { item.isSerial = true }
-        item.key = key(of: entry, settings, input)
+        item.key = key(of: entry.normalised, settings, input)
+        item.formerKey = key(of: entry, settings, input)
         let hasName = [.name, .family].contains { entry.patient[$0] != nil }
         let isKnownEnough = !register.hasObservations || entry.patient[.birthDate] != nil
         item.authority = hasName && isKnownEnough ? .describes : .refers
@@ -166,5 +167,23 @@ struct RegisterImporter: PreparingImporter {
             warnings.append("some results have no date")
         }
         return warnings
+    }
+}
+
+extension RegisterEntry {
+    /// Without the trailing zeros that Excel drops, and the periods of initials.
+    fileprivate var normalised: Self {
+        var row = self
+        for field in [RegisterField.family, .given, .name] {
+            row.patient[field]?.removeAll { $0 == "." }
+        }
+        for index in results.indices where results[index].isNumber {
+            var digits = results[index].value
+            while digits.contains("."), digits.last == "0" || digits.last == "." {
+                digits.removeLast()
+            }
+            row.results[index].value = digits
+        }
+        return row
     }
 }

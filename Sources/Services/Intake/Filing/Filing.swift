@@ -40,15 +40,25 @@ struct Filing {
         )
     }
 
+    private func ownKey() async throws -> String {
+        if let text = item?.formerKey, text != item?.key {
+            let former = Self.key(of: Array(text.utf8), importer.format)
+            if try await QueueItem.find(former, reader) != nil || stored("import-\(former)") != nil
+            {
+                return former
+            }
+        }
+        return (item?.key == nil ? input.large?.key : nil)
+            ?? Self.key(of: item?.key.map { Array($0.utf8) } ?? input.bytes, importer.format)
+    }
+
     mutating func run() async throws -> ImportOutcome {
         let chosen = try input.patient.map(reader.chosenPatient)
         var problem = ""
         do {
             if item == nil { item = try await importer.read(input) }
         } catch let error as Unmappable { problem = error.reason }
-        var key =
-            (item?.key == nil ? input.large?.key : nil)
-            ?? Self.key(of: item?.key.map { Array($0.utf8) } ?? input.bytes, importer.format)
+        var key = try await ownKey()
         let turn = await intake.turns.take(["input \(key)"] + (item?.locks ?? []))
         defer { turn.end() }
         var earlier = try stored("import-\(key)")

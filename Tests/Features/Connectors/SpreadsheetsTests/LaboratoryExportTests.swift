@@ -60,6 +60,12 @@ import Testing
                     "mrn,date,code,value,status,flag\n0042,2024-05-06,P,\(row)".utf8)
                 #expect(try await clerk.values("code=P", "interpretation.coding.code") == [flag])
             }
+            // Excel drops trailing zeros. Two rows of one file are two results all the same.
+            for values in [["10.0", "10", "1.50"], ["10", "10", "1.5"]] {
+                let rows = values.map { "\n0042,2024-05-06,Z,\($0)" }.joined()
+                _ = try await clerk.load("mrn,date,code,value\(rows)".utf8)
+                #expect(try await clerk.find("Observation?code=Z").count == 3)
+            }
         }
     }
 
