@@ -230,7 +230,11 @@ struct Summary {
             let finding = reading.finding.map { $0.hasSuffix(".") ? String($0.dropLast()) : $0 }
             let ending = reading.ending(nowMs: Int64(clamping: reader.records.clock()))
             let meaning = row.type == "Observation" ? interpret(record.resource) : Interpretation()
-            let flag = meaning.level > .normal ? translated(meaning.word).lowercased() : nil
+            let susceptibility = record.resource.codes("interpretation").first(
+                where: Measurement.susceptibilities.contains)
+            let flag =
+                susceptibility
+                ?? (meaning.level > .normal ? translated(meaning.word).lowercased() : nil)
             let more = Local.joined(
                 [ending.map(translated), finding, flag, when].compactMap { $0 })
             lines.append(

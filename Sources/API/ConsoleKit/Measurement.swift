@@ -26,6 +26,7 @@ package struct Measurement {
 
     package static let (systolic, diastolic, pressure) = ("8480-6", "8462-4", "85354-9")
     package static let panels = [pressure, "55284-4", "35094-2"]
+    package static let susceptibilities: Set<String> = ["S", "I", "R", "NS", "SDD"]
 
     package var day: String { String((time ?? "").prefix(10)) }
     package var when: String { time.map(Local.date) ?? localized("undated") }
@@ -98,7 +99,7 @@ package struct Measurement {
             }
             for member in resource.references("hasMember").compactMap(\.literal)
             where parents[member] == nil { parents[member] = reference }
-            if resource["interpretation"]?.hasCode(["S", "I", "R", "NS", "SDD"]) == true {
+            if resource["interpretation"]?.hasCode(susceptibilities) == true {
                 tests.append(reference)
             }
         }

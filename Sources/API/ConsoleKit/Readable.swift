@@ -1,3 +1,4 @@
+import AccessPolicy
 package import FHIR
 import Localization
 
@@ -45,8 +46,7 @@ package struct Reading {
 
     /// The result that this one is about, such as a susceptibility's organism.
     package var parentResult: String? {
-        resource["derivedFrom"]?.elements.first { $0["type"]?.isString("Observation") == true }?[
-            "display"]?.filled
+        resource.parentResult?["display"]?.filled
     }
 
     /// The title for a page: translated if it is a resource type or one of Cairn's own names.

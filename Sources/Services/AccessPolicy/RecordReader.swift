@@ -50,7 +50,7 @@ package struct RecordReader: Sendable {
         return reader
     }
 
-    /// A copy for pages shown to people, which inserts medicine names into prescriptions.
+    /// A copy for pages shown to people, which inserts the names of medicines and organisms.
     package func forPeople() -> RecordReader {
         var reader = self
         reader.medicines = KnownMedicines()
@@ -185,6 +185,7 @@ package struct RecordReader: Sendable {
     {
         if room?.isShared == true { _ = try await records.fitting([row], room) }
         let stored = try await records.open(row, isDecided: true, room: room, inForce: inForce)
+        if medicines != nil, row.type == "Observation" { return try await namingParent(in: stored) }
         guard medicines != nil, let name = try await medicine(of: stored) else {
             return try redacted(stored)
         }

@@ -54,6 +54,17 @@ import Testing
                 #""action":"amend","patch":[{"op":"replace","#
                     + #""path":"/valueCodeableConcept/text","value":"Proteus"}]"#)
             try await expect("code=AMP", "Proteus")
+            // A plain update changes the organism alone.
+            let organism = try #require(
+                await relay.first.find("Observation?value-concept:text=Proteus").first?.at("id"))
+            try await relay.first.member.put(
+                "Observation", organism,
+                #","status":"corrected","code":{"text":"Organism"},"#
+                    + #""subject":{"reference":"Patient/right"},"valueString":"Morganella""#)
+            let chart = try await relay.first.page("/patients/right")
+            #expect(
+                chart.contains("AMP (Morganella)") && chart.contains("2, S,")
+                    && !chart.contains("Proteus"))
         }
     }
 

@@ -117,7 +117,7 @@ struct BypassTests {
     @Test func whateverNamesASourceIsKnownToLineage() throws {
         let written = [
             "Care": ["MedicationStatement"],
-            "Corrections": ["Observation"], "Models": ["Observation"],
+            "Models": ["Observation"],
             "Prescriptions": ["DetectedIssue", "MedicationDispense"],
             "Questionnaires": ["Observation"], "Signals": ["Observation"],
         ]

@@ -25,24 +25,11 @@ extension Corrector {
 
     /// The next versions of the amended record's children.
     func renamed(after next: JSONView) async throws -> [(row: VersionRow, resource: JSONObject)] {
-        guard let name = next["valueCodeableConcept"]?.concept ?? next["valueString"]?.string else {
-            return []
-        }
-        return try await children(of: stored.row).compactMap { child in
-            let result = try child.parsed()
-            guard let former = Reading(resource: result).parentResult, former != name else {
-                return nil
-            }
-            let sources = result.items("derivedFrom").map {
-                $0.setting(
-                    $0["reference"]?.string == stored.row.reference ? ["display": name] : [:])
-            }
-            let notes = result.items("note").map {
-                $0.setting(
-                    $0["text"]?.string == "Parent result: \(former)"
-                        ? ["text": "Parent result: \(name)"] : [:])
-            }
-            let changed = try result.setting(["derivedFrom": sources, "note": notes]).parsed()
+        try await children(of: stored.row).compactMap { child in
+            guard
+                let changed = try child.parsed().renamingParent(next, at: stored.row.reference)?
+                    .parsed()
+            else { return nil }
             return (child.row, Correction.amended(changed, type: child.row.type, isAddition: false))
         }
     }
