@@ -50,10 +50,11 @@ import Testing
             try await stage.send("ADT^A08", 3, alpha.replacing("Trauma^Alpha", with: "Okafor^Cy"))
             let moved = visit.replacing("W4^12^B", with: "ICU^1").replacing("B6", with: "A0")
             try await stage.send("ADT^A02", 4, ada + moved)
+            let changed = order(1, "Head", "MR").replacing("^L||||||||", with: "^L||||||||^MRSA")
             try await stage.send(
-                "ORM^O01", 5, ada + moved + order(1, "Head", "MR").replacing("|NW|", with: "|XO|"))
-            let items = try await stage.results(
-                "findscu -X -W", "(0040,0100)[0].Modality=MR 0038,0300 0010,21c0")
+                "ORM^O01", 5, ada + moved + changed.replacing("|NW|", with: "|XO|"))
+            let keys = "(0040,0100)[0].Modality=MR 0038,0300 0010,21c0 MedicalAlerts=*MRSA*"
+            let items = try await stage.results("findscu -X -W", keys)
             #expect(items.map { [$0[.location], $0[.pregnancy]] } == [["ICU 1", nil]])
             for (tool, key) in [
                 ("findscu -X -S", "PatientName=Okafor^Cy"),

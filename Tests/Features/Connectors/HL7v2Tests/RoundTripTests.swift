@@ -78,6 +78,9 @@ import Testing
                 "ADT^A08; \(visit); DG1|1||K21.9^Reflux^I10|||F; AL1|\"\"",
                 "ADT^A03; \(visit) @45=202603011100",
             ],
+            ["71|kg @11=F", "17|kg @11=C", "17|kg @11=W"].map {
+                "ADT^A31; OBX|1|NM|29463-7^Weight^LN||\($0) @14=202603010805"
+            },
             [
                 "ORM^O01; \(visit); ORC|NW|P1 @12=\(doctor); OBR|1|P1||E^Panel^L", panel("P"),
                 panel("F"), panel("C"),
@@ -85,6 +88,7 @@ import Testing
             [growth("Coliform", "P"), growth("E. coli", "F"), growth("Klebsiella", "C")], tests,
             [
                 "ORM^O01; \(visit); ORC|NW" + scan + "; OBX|1|NM|W^Weight^L||71|kg @11=F",
+                "ORM^O01; \(visit); ORC|XO" + scan + "; OBX|1|NM|W^Weight^L||77|kg @11=C",
                 "ORM^O01; ORC|HD" + scan, "ORM^O01; ORC|CA" + scan,
             ],
             [
@@ -104,7 +108,8 @@ import Testing
         ]
         return [
             "ADT^A01; PD1 @4=\(doctor); NK1|1|Okafor^Ben|SPO|1 Lane^^Ely^^^^H|555^WPN^FX; "
-                + "\(visit); AL1|1|FA|^Peanut; DG1|1||I21.9^Infarction^I10|||W; PR1|1||X^Stent^L||20260301; IN1|1|P1|A|Alder"
+                + "\(visit); PV2 @25=2; OBX|1|NM|H^Height^L||170|cm @11=F; "
+                + "AL1|1|FA|^Peanut; DG1|1||I21.9^Infarction^I10|||W; PR1|1||X^Stent^L||20260301|I; IN1|1|P1|A|Alder"
         ] + interleaved(threads, using: &random)
     }
 

@@ -10,6 +10,8 @@ package struct Draft: Sendable {
         case replace
         /// It only fills the gaps of a stored one.
         case create
+        /// A stored one stays as it is.
+        case mention
         /// It is never created. Of the drafts that name the same order, one must be found.
         case update(order: Int?)
         /// It is only looked up, for others to refer to.
@@ -18,6 +20,10 @@ package struct Draft: Sendable {
 
     /// The identifier system of the keys that mapping tables compose.
     package static let keySystem = "urn:cairn:hl7v2:key"
+
+    /// `meta.source` of an Observation outside all orders, in ADT and in other messages.
+    package static let admissionSource = "urn:cairn:hl7v2:adt",
+        unreportedSource = "urn:cairn:hl7v2:obx"
 
     package let type: String
     package var mode = Mode.merge

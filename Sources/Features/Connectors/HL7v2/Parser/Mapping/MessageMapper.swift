@@ -51,6 +51,16 @@ struct MessageMapper {
         if message["PV1"] != nil {
             var visit = try evaluator.draft("Encounter", scope)
             visit.mode = message.type == "ADT" ? .merge : .create
+            if visit.mode == .create, visit.elements["meta"] != nil {
+                // The label of a result or a document is not that of its whole visit.
+                var own = scope
+                own.segments = scope.segments.filter {
+                    ["ARV", "PD1", "PV1", "PV2"].contains($0.key)
+                }
+                if try evaluator.draft("Encounter", own).elements["meta"] == nil {
+                    visit.mode = .mention
+                }
+            }
             if visit.identifierValues.contains(where: { !$0.isEmpty }) {
                 scope.links["Encounter"] = [.draft(try add(visit))]
             } else if message.type == "ADT", message["PV1"]?[2].first != "N" {
@@ -75,7 +85,11 @@ struct MessageMapper {
         } else if message.type != "ADT", groups.orders.isEmpty, observations.isEmpty {
             throw HL7Error("the message has no ORC, OBR, OBX or RXA segment")
         }
-        try add(observations, scope, keyPrefix: "")
+        for index in try add(observations, scope, keyPrefix: "")
+        where drafts[index].type == "Observation" {
+            let source = message.type == "ADT" ? Draft.admissionSource : Draft.unreportedSource
+            drafts[index].defaults["meta"] = FHIRValue(texts: ["source": source])
+        }
         for (number, group) in groups.orders.enumerated() {
             var scope = scope.with(group.segments)
             scope.links["Specimen"] = []

@@ -55,6 +55,14 @@ extension OutboundMessage {
         addLists(of: patient, visit)
     }
 
+    /// The same for an Observation.
+    package init(
+        observation: FHIRValue, patient: FHIRValue, visit: FHIRValue?, tables: MappingTables
+    ) throws(HL7Error) {
+        self.init(listing: observation, patient: patient, visit: visit, tables: tables)
+        try addResults([observation])
+    }
+
     /// A29.
     package init(deleting patient: FHIRValue, tables: MappingTables) {
         self.init(event: "A29", of: patient, tables)
@@ -112,7 +120,7 @@ extension OutboundMessage {
         case (let before, .finished) where before != .finished: event = "A03"
         case _
         where now.allSatisfy({ $0.key == 19 || $0.value == earlier?[$0.key] })
-            && old?["reasonCode"] == visit["reasonCode"]:
+            && ["priority", "reasonCode"].allSatisfy({ old?[$0] == visit[$0] }):
             return nil
         case (.present, .present) where (now[2] == "I") != (earlier?[2] == "I"):
             event = now[2] == "I" ? "A06" : "A07"
@@ -122,7 +130,11 @@ extension OutboundMessage {
         self.init(event: event, of: visit, tables)
         add("PID", demographics(patient))
         add("PV1", now.merging([6: event == "A02" ? earlier?[3] ?? "" : ""]) { $1 }, over: earlier)
-        if visit["reasonCode"] != nil { add("PV2", [3: coded(visit.all("reasonCode"))]) }
+        if visit["reasonCode"] ?? visit["priority"] != nil {
+            add(
+                "PV2",
+                [3: coded(visit.all("reasonCode")), 25: code(visit.all("priority"), table: "0217")])
+        }
         // The other structures have no place for them.
         if [nil, "A03", "A05", "A06"].contains(Self.structures[event]) {
             addLists(of: patient, visit)

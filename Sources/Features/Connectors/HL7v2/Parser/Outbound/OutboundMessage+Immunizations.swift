@@ -19,7 +19,9 @@ extension OutboundMessage {
             && known?.at("vaccineCode.coding.code") == immunization.at("vaccineCode.coding.code")
         if let known { isSame ? before.addDose(known, action: "U") : addDose(known, action: "D") }
         addDose(immunization, action: isSame ? "U" : "A")
-        if before.lines == lines { return nil }
+        if before.lines == lines, known?["Observation"] == immunization["Observation"] {
+            return nil
+        }
         try addResults(immunization.all("Observation"))
     }
 

@@ -67,6 +67,7 @@ extension OutboundMessage {
         return [
             3: coded(procedure["code"]),
             5: time(procedure["performedDateTime"] ?? procedure.at("performedPeriod.start")),
+            6: code(procedure.all("category"), table: "0230"),
             15: coded(procedure.all("reasonCode").first),
             19: ownNumber(of: procedure) ?? text(procedure["id"]) + "^CAIRN", 20: isDone ? "" : "D",
         ]

@@ -118,6 +118,12 @@ extension OutboundMessage {
         -> String
     {
         if let own = result.subID { return own }
+        // Outside an OBR, the key ends with OBX-4 and a time.
+        let key = result.identifiers(in: Draft.keySystem).first?.split(
+            separator: "/", omittingEmptySubsequences: false)
+        if let key, key.count > 2, result["partOf"] ?? result.at("meta.source") != nil {
+            return String(key[key.count - 2])
+        }
         let source = result.at("derivedFrom.resource")
         if let own = source?.subID { return own }
         guard source != nil || result.isOrganism(tables) else { return "" }
@@ -129,6 +135,7 @@ extension OutboundMessage {
 
     /// One OBX for each value, and one for each component.
     mutating func addResults(_ results: [FHIRValue], isWithdrawn: Bool = false) throws(HL7Error) {
+        let hasRequest = lines.contains { $0.hasPrefix("OBR") }
         for result in results {
             let status = isWithdrawn ? "entered-in-error" : result["status"]?.text
             if status != "entered-in-error" {
@@ -165,7 +172,8 @@ extension OutboundMessage {
                     15: joined(["", display(laboratory)]),
                     16: clinicians(performers.filter { $0 != laboratory }),
                     17: coded(result["method"]),
-                    20: coded(result["bodySite"]), 23: display(laboratory),
+                    20: coded(result["bodySite"]),
+                    21: hasRequest ? "" : text(result["id"]) + "^CAIRN", 23: display(laboratory),
                 ])
             }
             addNotes(notes(of: result) + remarks(on: result, hasValue: hasValue))

@@ -56,7 +56,7 @@ struct ChangeFeed {
     ) throws -> [Change] {
         let watched =
             settings.topics.flatMap(\.types) + (settings.sendsOriginals ? ["Provenance"] : [])
-            + (settings.topics.contains(.results) ? ["Observation"] : [])
+            + ["Observation"]
             + (settings.topics.contains(.adt) ? MessageComposer.listTypes : [])
         let wanted = Self.types.map { watched.contains($0) ? $0 : nil }
         var (changes, seen) = ([Change](), Set<Digest>())
@@ -73,9 +73,10 @@ struct ChangeFeed {
             let all = rows.compactMap { $0 }
             guard !all.isEmpty, seen.insert(transaction.id).inserted, try counts(transaction.id)
             else { continue }
+            let unreported = try unreported(among: all)
             for case (let place, let row?) in rows.enumerated() {
                 guard let rank = wanted.firstIndex(of: row.type),
-                    row.type != "Observation" || row.version > 1,
+                    row.type != "Observation" || row.version > 1 || unreported.contains(row.fhirID),
                     row.type != "Provenance" || Self.isImport(row)
                 else { continue }
                 changes.append(
@@ -87,8 +88,20 @@ struct ChangeFeed {
         return changes.sorted { $0.position.lexicographicallyPrecedes($1.position) }
     }
 
+    /// The ids of the Observations that an import wrote outside its reports.
+    private func unreported(among rows: [VersionRow]) throws -> Set<String> {
+        guard !settings.isImplicit, rows.contains(where: Self.isImport) else { return [] }
+        let reported = try rows.filter { $0.type == "DiagnosticReport" }.flatMap {
+            try index.references("result", of: $0.record).map(\.id)
+        }
+        return Set(rows.filter { $0.type == "Observation" }.map(\.fhirID)).subtracting(reported)
+    }
+
     /// The reports whose result changed without them.
     func reports(of change: Change) throws -> [VersionRow] {
+        guard change.row.type == "Observation", change.row.version > 1,
+            settings.topics.contains(.results)
+        else { return [] }
         func parents(_ type: String, _ parameter: String, of rows: [VersionRow]) throws
             -> [VersionRow]
         {

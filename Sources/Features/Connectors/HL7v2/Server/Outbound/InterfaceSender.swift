@@ -139,12 +139,11 @@ package struct InterfaceSender: Service {
     /// - Returns: `false` if there was nothing to send.
     private mutating func send(_ change: ChangeFeed.Change) async throws -> Bool {
         if lists.transaction != change.shortID { lists = (change.shortID, ListSnapshot()) }
-        let isResult = change.row.type == "Observation"
         var isSent = false
-        for row in isResult ? try feed.reports(of: change) : [change.row] {
+        for row in try feed.reports(of: change) + [change.row] {
             var item =
                 try interface.parked(interface.id(of: row.record))
-                ?? ParkedMessage(row, known: isResult ? row.version : row.version - 1)
+                ?? ParkedMessage(row, known: row == change.row ? row.version - 1 : row.version)
             item.version = row.version
             let isOwed = row.version <= overtaken[row.record] ?? 0
             if !isOwed, try await feed.isExcluded(change, of: row) {
@@ -212,6 +211,7 @@ package struct InterfaceSender: Service {
     private func isNeedless(_ due: [OutboundMessage], _ item: ParkedMessage) throws -> Bool {
         guard !due.isEmpty, let type = try node.records.index.found(record: item.record)?.row.type
         else { return true }
+        if type == "Observation", try user.reader(at: node).rolesHide(type) { return true }
         // A sender may use one control id for many messages.
         guard MessageComposer.listTypes.contains(type) else {
             return type != "Provenance" && due.map(\.controlID) == [lastDelivered]

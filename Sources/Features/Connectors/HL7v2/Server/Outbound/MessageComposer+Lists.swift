@@ -88,7 +88,9 @@ extension MessageComposer {
                 // Its later versions have their own events.
                 var then = self
                 if !isResend { then.asOfMs = row.lastUpdatedMs }
-                guard let visit = try await then.read(place.type, place.fhirID) else { continue }
+                guard let visit = try await numbered(then.read(place.type, place.fhirID)) else {
+                    continue
+                }
                 owner = try await withLists(inlined(visit))
             }
             guard let items = owner[row.type]?.items else { return [] }

@@ -158,7 +158,10 @@ extension MessageComposer {
             return resource["contained"]?.items.first {
                 $0["id"]?.text == id && $0["resourceType"]?.text == type
             }
-        case .relative(type, let id, let version): return try await read(type, id, version)
+        case .relative(type, let id, let version):
+            let target = try await read(type, id, version)
+            return ["Encounter", "ServiceRequest", "Specimen"].contains(type)
+                ? try await numbered(target) : target
         default: return nil
         }
     }

@@ -38,6 +38,7 @@ struct MessageComposer {
     /// - Throws: `HL7Error` or `NodeError.unprocessable` if that cannot be written.
     func messages(_ row: VersionRow, since known: UInt32) async throws -> [OutboundMessage] {
         if row.type == "Provenance" { return try await originals(of: row) }
+        if row.type == "Observation" { return try await observations(row, since: known) }
         if Self.listTypes.contains(row.type) { return try await lists(row, since: known) }
         guard let first = try await firstWanted(upTo: row) else { return [] }
         let old = known < first ? nil : try await version(known, of: row)
@@ -68,6 +69,7 @@ struct MessageComposer {
             if former?["id"] == patient["id"] { former = nil }
         }
         if row.type == "Encounter" { return try await visit(new, was: old, patient, from: former) }
+        if former != nil, let old, try await movedWithVisit(new, was: old) { former = nil }
         var all = [OutboundMessage?]()
         if let former, let withdrawn { all = [try await message(withdrawn, was: old, former)] }
         // A report's results are read as they are now, which only its newest version describes.
@@ -80,6 +82,19 @@ struct MessageComposer {
         return all.compactMap { $0 }
     }
 
+    /// Whether A45 has moved a record at the receiver, where a cancellation would now hit it.
+    func movedWithVisit(_ new: FHIRValue, was old: FHIRValue) async throws -> Bool {
+        let link = old["encounter"] ?? old.all("context.encounter").first ?? old["context"]
+        let timeMs = new.at("meta.lastUpdated")?.text.flatMap(Instant.parse)
+        guard settings.topics.contains(.adt),
+            let visit = try await Self(node: node, reader: nil, asOfMs: timeMs).follow(
+                link, to: "Encounter", in: old),
+            let row = try current("Encounter", visit["id"]?.text ?? ""), row.version > 1,
+            try mayRead(row), try await firstWanted(upTo: row) != nil
+        else { return false }
+        return try await isOwn(visit, in: new)
+    }
+
     /// `false` for a booking or document of nobody, a sealed document, and unmapped HL7 v2.
     private static func isSendable(_ resource: FHIRValue) -> Bool {
         guard ["Appointment", "DocumentReference"].contains(resource["resourceType"]?.text) else {
@@ -90,7 +105,7 @@ struct MessageComposer {
             && resource.at("content.attachment.contentType")?.text != Envelope.mediaType
     }
 
-    private func message(_ new: FHIRValue, was old: FHIRValue?, _ patient: FHIRValue) async throws
+    func message(_ new: FHIRValue, was old: FHIRValue?, _ patient: FHIRValue) async throws
         -> OutboundMessage?
     {
         let type = new["resourceType"]?.text ?? ""
@@ -108,6 +123,7 @@ struct MessageComposer {
             message = try OutboundMessage(document: new, was: old, patient: patient, tables: tables)
         case "Immunization":
             new = try await listing(["Observation"], in: new)
+            old?["Observation"] = new["Observation"]
             message = try OutboundMessage(
                 immunization: new, was: old, patient: patient, tables: tables)
         default:
@@ -151,14 +167,20 @@ struct MessageComposer {
             + (node.records.index.found(type: type, fhirID: id)?.data.sensitivity.codes ?? [])
     }
 
+    func version(_ number: UInt32, of row: VersionRow) async throws -> FHIRValue? {
+        try await numbered(read(row.type, row.fhirID, "\(number)"))
+    }
+
     /// A version with the order and visit numbers that the receiver knows: a move removes them.
-    private func version(_ number: UInt32, of row: VersionRow) async throws -> FHIRValue? {
-        guard var resource = try await read(row.type, row.fhirID, "\(number)") else { return nil }
-        guard number > 1, row.type != "Patient" else { return resource }
+    func numbered(_ version: FHIRValue?) async throws -> FHIRValue? {
+        guard var resource = version, resource.at("meta.versionId")?.text != "1",
+            let id = resource["id"]?.text,
+            let type = resource["resourceType"]?.text, type != "Patient"
+        else { return version }
         let kinds = resource.numbers.map { $0.at("type.coding.code") }
         // The first version is hidden once its former patient is erased.
         let first =
-            try await Self(node: node, reader: nil).read(row.type, row.fhirID, "1")?.numbers ?? []
+            try await Self(node: node, reader: nil).read(type, id, "1")?.numbers ?? []
         let lost = first.filter { !kinds.contains($0.at("type.coding.code")) }
         resource["identifier"] = .list((resource["identifier"]?.items ?? []) + lost)
         return resource

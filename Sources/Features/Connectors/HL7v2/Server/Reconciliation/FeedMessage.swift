@@ -68,7 +68,7 @@ struct FeedMessage: Sendable {
 
 extension Draft {
     var names: [String] { identifierValues.map { FeedMessage.name(type, $0) } }
-    var mayCreate: Bool { [.merge, .replace, .create].contains(mode) }
+    var mayCreate: Bool { [.merge, .replace, .create, .mention].contains(mode) }
 
     fileprivate var referred: Draft {
         var draft = self

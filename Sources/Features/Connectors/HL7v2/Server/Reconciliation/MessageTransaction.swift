@@ -117,7 +117,8 @@ struct MessageTransaction {
     private func write(_ draft: Draft, to record: ReconciledRecord) {
         var (elements, defaults) = draft.statement(links: links)
         let source = message.source
-        if draft.mode == .create {
+        if draft.mode == .mention, record.row != nil { return }
+        if draft.mode == .create || draft.mode == .mention {
             // Only ADT ends a visit.
             if record.row != nil { elements["period"]?["end"] = nil }
             record.assume(elements, at: source.time)

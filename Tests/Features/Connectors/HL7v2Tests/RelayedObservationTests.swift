@@ -1,0 +1,100 @@
+import FHIR
+import HL7v2
+import Testing
+
+@testable import NodeTestSupport
+
+@Suite struct RelayedObservationTests {
+    @Test func thoseOutsideAReportFollowTheirCorrections() async throws {
+        try await Relay.with { relay in
+            let carriers = [
+                "A": "ADT^A08; PV1|1|I @19=V1", "R": "ORU^R01",
+                "V": "VXU^V04; ORC|RE||I1; RXA|0|1|20260301||140^Flu^CVX|0.5|mL",
+                "X": "OMP^O09; ORC|NW|X1; RXO|X^Saline^L|5||mL",
+            ]
+            func expect(_ values: [String]) async throws {
+                try await relay.settle()
+                for code in carriers.keys {
+                    let found = try await relay.second.find(
+                        "Observation?status:not=entered-in-error,cancelled&code=" + code)
+                    #expect(found.map { $0.at("valueString") } == values, "\(code)")
+                }
+            }
+            for value in ["no", "yes"] {
+                for (code, carrier) in carriers {
+                    let status = value == "no" ? "F" : "C"
+                    try await relay.feed.send(
+                        Shorthand.text(
+                            "\(carrier); OBX|1|ST|\(code)|2|\(value) @11=\(status) @14=20260301",
+                            id: code + value))
+                }
+                try await expect([value])
+            }
+            #expect(
+                try await relay.first.get(relay.path("direction=out&type=VXU%5EV04")).shows(
+                    "|2|yes|"))
+            for id in try await relay.first.find("Observation").compactMap({ $0.at("id") }) {
+                _ = try await relay.first.send("DELETE", "/fhir/Observation/" + id)
+            }
+            try await expect([])
+            #expect(
+                try await relay.log("outcome=refused").count + relay.log("outcome=parked").count
+                    == 0)
+        }
+    }
+
+    @Test func aLabelStaysOffItsVisitAndResultsMoveWithIt() async throws {
+        try await Relay.with { relay in
+            let (visit, ben) = ("PV1|1|O @19=V1", "PID|1||7^^^HIS^MR||Quist^Ben||19500101|M")
+            let messages = [
+                "ADT^A01; \(visit); OBX|1|NM|W||71 @11=F",
+                "ORU^R01; \(visit); ORC|RE @28=HIV; OBR|1||F1|T @25=F; OBX|1|NM|T||1 @11=F",
+                "MDM^T02; \(visit); TXA|1|DS @12=D1 @18=R; OBX|1|TX|N||Private",
+                "ORM^O01; \(visit); ORC|NW|P1; OBR|1|P1||CT", "ADT^A28; " + ben,
+                "ADT^A45; \(ben); MRG|4711^^^HIS^MR @5=V1; \(visit)",
+            ]
+            for (place, short) in messages.enumerated() {
+                try await relay.feed.send(Shorthand.text(short, id: "\(place)"))
+                try await relay.settle()
+            }
+            for doctor in [relay.first, relay.second] {
+                #expect(
+                    try await doctor.find("ServiceRequest?patient.identifier=7").map {
+                        $0.at("status")
+                    } == ["active"])
+                let visits = try await doctor.find("Encounter")
+                #expect(
+                    visits.map { [$0.at("status"), $0.at("meta.security.code")] } == [
+                        ["in-progress", nil]
+                    ])
+                #expect(try await doctor.find("Observation?status=final").count == 2)
+                let results = try await doctor.find(
+                    "Observation?patient.identifier=7&status=final&_sort=code")
+                #expect(results.map { $0.at("meta.security.code") } == ["HIV", nil])
+            }
+            let refused = try await relay.log("outcome=refused").map { $0.at("type") }
+            #expect(refused == [])
+        }
+    }
+
+    @Test func labelsNeitherSpreadNorGetLost() async throws {
+        try await Relay.with({ $0.sendsOriginals = true }) { relay in
+            let messages = [
+                "ADT^A01; PV1|1|I|Annex @16=VIP @19=V1",
+                "ORU^R01; PV1|1|I @19=V1; OBR|1||F1|K @25=F; OBX|1|NM|K||4 @11=F",
+                "ORU^R01; OBX|1|NM|T||1 @11=F @13=HIV",
+            ]
+            for (place, short) in messages.enumerated() {
+                try await relay.feed.send(Shorthand.text(short, id: "\(place)"))
+            }
+            try await relay.settle()
+            let result = try await relay.first.get(relay.path("direction=out&type=ORU%5ER01"))
+            #expect(result.shows("|V1") && !result.shows("Annex"))
+            #expect(
+                try await relay.second.find("Observation").map { $0.at("meta.security.code") } == [
+                    nil
+                ])
+            #expect(try await relay.log("outcome=parked").count == 1)
+        }
+    }
+}
