@@ -114,8 +114,13 @@ final class DemoProcess {
     /// Whether SIGKILL ended the child, which then had no chance to log a reason.
     var wasKilled: Bool { status.map { $0 & 0x7f == SIGKILL } ?? false }
 
-    /// The last lines of the log.
-    var tail: [String] { output.split(separator: "\n").suffix(Self.tailLines).map(String.init) }
+    /// The last lines of the log, or the top of a crashed thread's stack.
+    var tail: [String] {
+        let lines = output.split(separator: "\n").map(String.init)
+        let crash = lines.lastIndex { $0.hasPrefix("Thread ") && $0.hasSuffix("crashed:") }
+        return Array(
+            crash.map { lines[$0...].prefix(Self.tailLines) } ?? lines.suffix(Self.tailLines))
+    }
 
     /// Waits for the first complete output line that matches.
     ///

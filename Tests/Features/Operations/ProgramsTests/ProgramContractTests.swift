@@ -95,6 +95,12 @@ final class ProgramContractTests {
         #expect(balances == [[98], [2]])
     }
 
+    @Test func aRehearsalSurvivesAValueNewerThanItsProgram() throws {
+        try deploy("a", Guest.op("call $set", 100, 5, 0, 0))
+        state.set(.programValue("a", key: Guest.key), bytes: [1])
+        #expect(try call("a") == .programLimit)
+    }
+
     @Test func aFullStateCanOnlyShrink() throws {
         try deploy("a")
         var program = try #require(try state.program("a"))

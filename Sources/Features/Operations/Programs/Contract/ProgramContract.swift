@@ -145,7 +145,8 @@ package enum ProgramContract: GovernedContract {
             let entry = StateKey.programValue(name, key: key)
             let former = try state.bytes(entry) ?? []
             guard value != former else { continue }
-            program.stateBytes = program.stateBytes + size(value) - size(former)
+            // A rehearsal may read these on either side of a block. It is then repeated.
+            program.stateBytes = program.stateBytes &+ size(value) &- size(former)
             state.set(entry, bytes: value)
         }
         guard program.stateBytes <= ProgramLimit.stateBytes else { throw Refusal(.programLimit) }

@@ -84,6 +84,7 @@ final class ProgramRunner: BackgroundWorker, ChannelWorker {
     }
 
     /// Repeats `body` until all that it has read is the state after one and the same block.
+    /// Until then it may see parts of two states, on which it MUST NOT trap.
     static func readConsistently<Value>(
         _ store: any LedgerStore, _ body: (StateOverlay) throws -> Value
     ) throws -> Value {
