@@ -30,10 +30,12 @@ extension DemoSetup {
     }
 
     /// Waits until a member's node has every block that another has now.
-    func catchUp(_ member: DemoMember, with other: DemoMember) async throws {
+    func catchUp(
+        _ member: DemoMember, with other: DemoMember, on channel: String = DemoClient.channel
+    ) async throws {
         func height(_ member: DemoMember) async throws -> UInt64 {
             try await layout.client(member).with {
-                try await $0.contracts(channel: DemoClient.channel).height
+                try await $0.contracts(channel: channel).height
             }
         }
         let target = try await height(other)

@@ -13,9 +13,6 @@ extension DemoCommerce {
             try await submit(
                 .deploy(name: "rebate", version: 1, code: .sha256(code)), on: channel, by: seller,
                 with: buyer.wallet)
-            try await waitUntil("the pharmacy lacks the program", log: layout.log(.pharmacy)) {
-                try await buyer.get("/api/v1/programs/rebate/state?channel=\(channel)") != nil
-            }
             let parties = [seller, buyer].compactMap(\.wallet.member?.description)
                 .joined(separator: " ")
             for (method, input) in [
@@ -24,7 +21,11 @@ extension DemoCommerce {
             ] {
                 let call = ProgramCommand.call(
                     name: "rebate", method: method, input: Array(input.utf8))
-                for party in [seller, buyer] { try await submit(call, on: channel, by: party) }
+                // A node refuses a call that depends on one that it has not yet applied.
+                try await catchUp(.manufacturer, with: .pharmacy, on: channel)
+                try await submit(call, on: channel, by: seller)
+                try await catchUp(.pharmacy, with: .manufacturer, on: channel)
+                try await submit(call, on: channel, by: buyer)
             }
         }
     }

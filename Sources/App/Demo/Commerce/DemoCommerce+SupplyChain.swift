@@ -119,7 +119,7 @@ extension DemoCommerce {
             try await act(.supplyOfficer, "temperature", ["codes": goods, "readings": readings])
         }
         guard lot.isReceived else { return }
-        try await catchUp(lot.recipient.member, with: .manufacturer)
+        try await catchUp(lot.recipient.member, with: .manufacturer, on: lot.channel)
         try await act(lot.recipient, "receive", ["codes": goods])
         if lot.wasted > 0 {
             try await act(lot.recipient, "destroy", ["codes": Array(packs.suffix(lot.wasted))])
