@@ -3,10 +3,12 @@
 
 Says nothing about numbers where there is no report: a run that was cut short has none.
 
-usage: Scripts/summarise-tests.py [--failed] REPORT.xml
-  --failed  only print a filter for `swift test` that takes the tests that failed, where they are few
+usage: Scripts/summarise-tests.py REPORT.xml | --failed REPORT.xml EVENTS.jsonl
+  --failed  only print a filter for `swift test` that takes the tests that failed, where they are few.
+            A suite that failed in its set-up is taken whole, and named with the cause on standard error
 """
 
+import json
 import re
 import sys
 import xml.etree.ElementTree as ElementTree
@@ -18,13 +20,29 @@ FEW = 5
 SLOWEST: int = 20
 
 
-def filter_of_failed(path):
+def failed_outside_tests(events: str) -> set[str]:
+    """The suites with an issue of their own, which the report omits; "" stands for no suite."""
+    suites: set[str] = set()
+    with open(events, encoding="utf-8") as lines:
+        for line in lines:
+            event = json.loads(line)["payload"]
+            suite = event.get("testID", "")
+            if event.get("kind") == "issueRecorded" and "(" not in suite:
+                suites.add(suite)
+                cause = " ".join(message["text"] for message in event["messages"])
+                print(f"failed: {suite} {cause[:600]}", file=sys.stderr)
+    return suites
+
+
+def filter_of_failed(path: str, events: str) -> int:
     cases = [case for case in ElementTree.parse(path).getroot().iter("testcase")
              if case.find("failure") is not None]
     names = {f"{case.get('classname')}/{case.get('name').split('(')[0]}" for case in cases}
-    if len(names) > FEW:
+    suites = failed_outside_tests(events)
+    if len(names | suites) > FEW or "" in suites:
         return 1
-    print("|".join(re.escape(name) + r"\(" for name in sorted(names)))
+    prefixes = [name + "(" for name in names] + [suite + "/" for suite in suites]
+    print("|".join(re.escape(prefix) for prefix in sorted(prefixes)))
     return 0
 
 
@@ -49,5 +67,5 @@ def main(path):
 
 if __name__ == "__main__":
     if sys.argv[1] == "--failed":
-        sys.exit(filter_of_failed(sys.argv[2]))
+        sys.exit(filter_of_failed(*sys.argv[2:]))
     sys.exit(main(sys.argv[1]))

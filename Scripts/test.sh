@@ -107,9 +107,8 @@ run_tests() {
 run_timed_tests() {
     local again events=.build/test-events.jsonl
     run_tests "$width" 8 --event-stream-version 0 --event-stream-output-path "$events" "$@" && return
-    # The report omits a failure outside a test, as in a suite's set-up, so no repeat would cover it.
-    awk '/"issueRecorded"/ && !/"testID":"[^"]*\(/ { exit 1 }' "$events" || return 1
-    again=$(Scripts/summarise-tests.py --failed .build/test-report.xml) && [ -n "$again" ] || return 1
+    again=$(Scripts/summarise-tests.py --failed .build/test-report.xml "$events" 2>>"$results") &&
+        [ -n "$again" ] || return 1
     step "once more, alone: $again"
     run_tests "$width" 1 --filter "$again"
 }
