@@ -58,6 +58,8 @@ final class LinkCache: Sendable {
         var supported: [Identifier: Identifier]?
         /// The references that led to those.
         var supporting: Set<[String]> = []
+        /// Whether a practitioner among them has a name or an identifier that is left out.
+        var hidesNames = false
     }
 
     /// A few MB. An export passes through all patients.

@@ -37,7 +37,17 @@ extension RecordReader {
                     let resource = try await supporting(found, for: subject)
                 else { continue }
                 supported[found.row.record] = subject
-                linkCache.state.withLock { _ = $0.supporting.insert(target) }
+                let hidesNames =
+                    target[0].hasPrefix("Practitioner")
+                    && ["identifier", "name"].contains {
+                        resource.items($0).contains {
+                            JSONValue.privateUses.contains($0["use"]?.string)
+                        }
+                    }
+                linkCache.state.withLock {
+                    $0.supporting.insert(target)
+                    if hidesNames { $0.hidesNames = true }
+                }
                 pending.formUnion(resource.targets)
             }
         }
@@ -130,6 +140,7 @@ extension RecordReader {
 }
 
 extension JSONValue {
+    fileprivate static let privateUses: Set<String?> = ["home", "mobile", "old", "temp"]
     private static let remarks: Set = [
         "availabilityExceptions", "birthDate", "comment", "description", "extension",
         "extraDetails", "notAvailable", "note",
@@ -144,7 +155,7 @@ extension JSONValue {
         case .object(let object):
             let isOfPerson = self["resourceType"]?.string?.hasPrefix("Practitioner") ?? isOfPerson
             if self["div"] != nil
-                || isOfPerson && ["home", "mobile", "old", "temp"].contains(self["use"]?.string)
+                || isOfPerson && Self.privateUses.contains(self["use"]?.string)
             {
                 return nil
             }

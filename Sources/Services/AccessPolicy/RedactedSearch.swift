@@ -8,12 +8,17 @@ import SearchIndex
 /// The index has supporting resources whole, so a search could reveal what `redacted` leaves out.
 struct RedactedSearch {
     let parameters: SearchParameters
+    /// Whether a practitioner that the caller reads may have a former name or identifier.
+    var hidesNames = true
 
     /// How the names of the index entries that hold redacted elements begin.
     func prefixes(of type: String) -> [String] {
         guard RecordReader.supportingTypes.contains(type) else { return [] }
+        let personal =
+            ["address", "email", "phone", "telecom"]
+            + (hidesNames ? ["family", "given", "identifier", "name", "phonetic"] : [])
         return parameters.customParameters(of: type).flatMap(\.entryNames)
-            + (type.hasPrefix("Practitioner") ? ["address", "email", "phone", "telecom"] : [])
+            + (type.hasPrefix("Practitioner") ? personal : [])
             + (type == "Device" ? ["din"] : [])
     }
 
@@ -47,7 +52,9 @@ extension RecordReader {
     /// - Throws: where that would answer "none" for "not allowed".
     func limitsToOwn(_ query: IndexQuery, isAlone: Bool) throws -> Bool {
         guard !caller.isStaff, !request.own.isEmpty else { return false }
-        let search = RedactedSearch(parameters: records.index.parameters)
+        let search = RedactedSearch(
+            parameters: records.index.parameters,
+            hidesNames: linkCache.state.withLock { $0.hidesNames })
         var reveals = query.clauses.contains { search.reveals($0, of: query.type) }
         if case .keys = query.sort, !search.prefixes(of: query.type).isEmpty { reveals = true }
         guard reveals else { return false }
@@ -56,7 +63,7 @@ extension RecordReader {
         else {
             throw NodeError(
                 .forbidden, "only staff may search or sort by details that patients do not see",
-                hint: "find practitioners, places and products by name, identifier or code")
+                hint: "search without that parameter, or follow a reference from a record")
         }
         return true
     }

@@ -105,5 +105,13 @@ struct SupportingResourceTests {
         let across = "/fhir?_type=Practitioner,Patient&phone=occupant"
         #expect(try await site.administrator.get(across).shows("Practitioner/p"))
         #expect(try await ada.get(across).shows(#""total":0"#))
+        for (use, status) in [("official", 200), ("old", 403)] {
+            try await site.put("Practitioner", "p", #","name":[{"use":"\#(use)","family":"Ode"}]"#)
+            for query in [
+                "Practitioner?family=Ode", "MedicationRequest?requester:Practitioner.name=X",
+            ] {
+                #expect(try await ada.get("/fhir/" + query).status == status, "\(query)")
+            }
+        }
     }
 }
