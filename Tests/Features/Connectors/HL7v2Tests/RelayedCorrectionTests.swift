@@ -68,6 +68,27 @@ import Testing
         }
     }
 
+    @Test func aCorrectionByStaffReplacesTheOriginal() async throws {
+        try await Relay.with({ $0.sendsOriginals = true }) { relay in
+            try await relay.feed.send(Shorthand.text("ADT^A28; AL1|1|DA|PEN"))
+            try await relay.feed.send(
+                Shorthand.text("ORU^R01; OBR|1||F1|K @25=F; OBX|1|ST|K||high @11=F", id: "2"))
+            try await relay.settle()
+            try await correct(
+                "Observation", relay.first,
+                #""action":"amend","patch":[{"op":"replace","path":"/valueString","value":"low"}]"#)
+            let allergy = try #require(await relay.first.find("AllergyIntolerance").first?.at("id"))
+            _ = try await relay.first.send("DELETE", "/fhir/AllergyIntolerance/" + allergy)
+            try await relay.settle()
+            #expect(
+                try await relay.second.find("Observation").map { $0.at("valueString") } == ["low"])
+            #expect(
+                try await relay.second.find("AllergyIntolerance").map {
+                    $0.at("clinicalStatus.coding.code")
+                } == ["inactive"])
+        }
+    }
+
     @Test func noOriginalGoesOutdatedOrUnderAnotherNumber() async throws {
         try await Relay.with({ $0.sendsOriginals = true }) { relay in
             let (doctor, ben) = (relay.first, "^^^HIS^MR||Quist^Ben||19500101|M")

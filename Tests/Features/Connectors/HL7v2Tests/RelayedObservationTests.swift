@@ -1,3 +1,4 @@
+import CairnKit
 import FHIR
 import HL7v2
 import Testing
@@ -74,6 +75,13 @@ import Testing
             }
             let refused = try await relay.log("outcome=refused").map { $0.at("type") }
             #expect(refused == [])
+            // A receiver that ignores A45 needs these.
+            let cancelled = try JSONDocument(
+                parsing: await relay.second.get("/api/v1/hl7v2/messages?outcome=skipped").text)
+            #expect(
+                cancelled.root.items("messages").compactMap { $0.at("type") }.sorted() == [
+                    "ADT^A31", "MDM^T11", "ORM^O01", "ORU^R01",
+                ])
         }
     }
 
@@ -95,6 +103,48 @@ import Testing
                     nil
                 ])
             #expect(try await relay.log("outcome=parked").count == 1)
+        }
+    }
+
+    @Test func eachItemOfAMessageKeepsItsOwnLabels() async throws {
+        try await Relay.with { relay in
+            let messages = [
+                ("", "ADT^A01; PV1|1|I @19=V1; AL1|1|DA|PEN; IN1|1|P1|A|Alder; DG1|1||FLU"),
+                ("HIV", "ADT^A60; IAM|1|DA|ABC @6=A"), ("", "ADT^A08; PV1|1|I|W2 @19=V1"),
+                ("", "ORM^O01; PV1|1|I @19=V1; ORC|NW|P1; OBR|1|P1||CT; OBX|1|ST|Q||y @13=SEX"),
+                ("", "OMP^O09; ORC|NW|X1 @28=PSY; RXO|X|5||mL"),
+                (
+                    "",
+                    "ORU^R01; OBR|1||F1|P @25=F; OBX|1|NM|K||7 @11=F; OBX|2|NM|T||1 @11=F @13=ETH"
+                ),
+                ("", "ADT^A31; ARV|1|A|DEM"), ("", "ADT^A01; PV1|1|I @16=VIP @19=V2; DG1|1||GOUT"),
+                ("", "ADT^A03; PV1|1|I @19=V1 @45=20260301"),
+            ]
+            for (place, (label, short)) in messages.enumerated() {
+                try await relay.feed.send(
+                    Shorthand.text(short, id: "\(place)").replacing(
+                        "||ADT^", with: "|\(label)|ADT^"))
+                try await relay.settle()
+            }
+            let expected = [
+                "AllergyIntolerance?code=ABC": "hiv", "AllergyIntolerance?code=PEN": "",
+                "Condition?code=FLU": "", "Condition?code=GOUT": "", "Coverage": "",
+                "DiagnosticReport": "sud",
+                "Encounter?identifier=V1": "", "Encounter?identifier=V2": "r",
+                "MedicationRequest": "psy",
+                "Observation?code=K": "", "Observation?code=Q": "sex", "Observation?code=T": "sud",
+                "Patient": "r", "ServiceRequest": "sex",
+            ]
+            for doctor in [relay.first, relay.second] {
+                for (query, label) in expected {
+                    let record = try #require(await doctor.find(query).first, "\(query)")
+                    let found = try doctor.member.node.records.index.found(
+                        type: record.resourceType ?? "", fhirID: record.at("id") ?? "")
+                    #expect(found?.data.sensitivity.codes.joined() == label, "\(query)")
+                }
+            }
+            let discharge = try await relay.first.get(relay.path("direction=out&type=ADT%5EA03"))
+            #expect(discharge.shows("|HIV~R|ADT", "ZCL|AL1|PEN|N", "ZCL|||N"))
         }
     }
 }

@@ -1,3 +1,4 @@
+import CairnKit
 import FHIR
 import Foundation
 import HL7v2
@@ -50,7 +51,7 @@ import Testing
                 + "mmol/L|3.5-5.1|H @15=7^Elm Lab @11=\(status); "
                 + "NTE|1||\(any(#"a\F\b"#, #"one\.br\two"#)); "
                 + "OBX|2|\(any("SN|T^T||^1^:^64", "ST|T^T||low", "CWE|T^T||A^a^L~B^b^L"))"
-                + " @11=\(status); "
+                + " @11=\(status) @13=\(any("N", "HIV")); "
                 + "OBX|3|ED|PDF^Report^L||^AP^PDF^Base64^JVBERi0x\(any("AAAA", "BBBB"))"
                 + " @11=\(status); SPM|1|^S1||SER^Serum"
         }
@@ -92,7 +93,7 @@ import Testing
                 "ORM^O01; ORC|HD" + scan, "ORM^O01; ORC|CA" + scan,
             ],
             [
-                "OMP^O09; ORC|NW|X1; TQ1|1||BID; RXO|X^Saline^L|5||mL; RXR|PO",
+                "OMP^O09; ORC|NW|X1 @28=PSY; TQ1|1||BID; RXO|X^Saline^L|5||mL; RXR|PO",
                 "OMP^O09; ORC|HD|X1", "OMP^O09; ORC|DC|X1",
             ],
             [("S12", "09"), ("S13", "10"), (any("S15", "S26"), "10")].map {
@@ -136,7 +137,7 @@ import Testing
         "Procedure?", "ServiceRequest?", "Specimen?",
     ]
 
-    /// Every element of a patient's records, without ids and composed keys. A list's
+    /// Every element and label of a patient's records, without ids and composed keys. A list's
     /// item that ended before the list went out never reaches the second node.
     private func content(_ number: String, _ doctor: TestPerson) async throws -> [String] {
         func text(_ value: JSONView) -> String? {
@@ -156,13 +157,18 @@ import Testing
                 }
             return parts.isEmpty ? nil : "(\(parts.sorted().joined(separator: ",")))"
         }
+        func labelled(_ record: JSONView) throws -> String {
+            let found = try doctor.member.node.records.index.found(
+                type: record.resourceType ?? "", fhirID: record.at("id") ?? "")
+            return "\(text(record) ?? "") \(try #require(found).data.sensitivity.codes)"
+        }
         var all = try await doctor.find("Patient?identifier=\(number)")
         let patient = "patient=\(all.first?.at("id") ?? "")&_count=100"
         for query in Self.types { all += try await doctor.find(query + patient) }
         let allergies = try await doctor.find(
             "AllergyIntolerance?clinical-status=active&" + patient)
-        return
-            (all.map { "\($0.resourceType ?? "") \(text($0) ?? "")" }
-            + allergies.map { "Patient \(text($0) ?? "")" }).sorted()
+        return try
+            (all.map { "\($0.resourceType ?? "") \(try labelled($0))" }
+            + allergies.map { "Patient \(try labelled($0))" }).sorted()
     }
 }

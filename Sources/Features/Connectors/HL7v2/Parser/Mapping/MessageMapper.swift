@@ -21,6 +21,7 @@ struct MessageMapper {
         (self.message, self.evaluator, groups) = (message, evaluator, SegmentGroups(message))
         scope = MappingScope().with(
             groups.general.segments.filter { Self.resources[$0.name] == nil && $0.name != "NTE" })
+        self.evaluator.labels = ItemLabels(message)
         for name in ["PID", "PV1", "PV2"] { scope.segments[name] = message[name].map { [$0] } }
         // Before version 2.3 the event stood in EVN-1 alone, and some senders still leave it there.
         if message.header[9][2].isEmpty {

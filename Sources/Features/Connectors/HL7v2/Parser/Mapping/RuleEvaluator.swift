@@ -20,6 +20,7 @@ struct RuleEvaluator {
     private typealias Found = (value: HL7Value, segment: Segment?)
 
     let conversions: Conversions
+    var labels = ItemLabels()
     /// Values that were left out.
     private(set) var warnings: [String] = []
     /// The offsets of the segments that a rule has taken a value from.
@@ -44,6 +45,7 @@ struct RuleEvaluator {
         throws(HL7Error) -> Draft
     {
         let type = MappingTables.types[table] ?? table
+        let scope = labels.scope(of: table, scope)
         var draft = Draft(type: type)
         guard let layout = TypeLayout(resourceType: type) else { return draft }
         var rules = conversions.tables.rules[table] ?? []

@@ -73,7 +73,7 @@ extension OutboundMessage {
         ]
     }
 
-    private func fields(ofCoverage coverage: FHIRValue) -> [Int: String]? {
+    func fields(ofCoverage coverage: FHIRValue) -> [Int: String]? {
         guard coverage["status"]?.text == "active" else { return nil }
         func part(_ kind: String) -> FHIRValue? {
             coverage.all("class").first { $0.at("type.coding.code")?.text == kind }

@@ -32,6 +32,12 @@ package struct OutboundMessage: Sendable {
 
     /// The sensitivity classes of its records, for MSH-8.
     package var classes: Set<String> = []
+    /// The ZCL segments, which like MSH-8 do not count towards the control id.
+    var itemLabels: [String] = []
+    /// Whether it is a cancellation that only receivers that ignore A45 need.
+    package var followsMove = false
+    /// MSH-3 and MSH-4 as `application^facility`, if they are not Cairn's.
+    package var sender: String?
     /// A sender's own message, which goes in place of a written one.
     private var original: (bytes: [UInt8], controlID: String)?
     /// The patient or visit and the segments of each whole list that it carries.
@@ -92,13 +98,18 @@ package struct OutboundMessage: Sendable {
             case .latin1: isASCII ? "ASCII" : "8859/1"
             case .numbered(let number): number < 1_250 ? "8859/\(number)" : "windows-\(number)"
             }
-        let ends = [header.sendingFacility, header.application, header.facility]
+        let names = sender.map { [$0.prefix { $0 != "^" }, $0.drop { $0 != "^" }.dropFirst()] }
+        let ends =
+            (names?.map(String.init) ?? ["CAIRN", header.sendingFacility]) + [
+                header.application, header.facility,
+            ]
+        let profile = followsMove ? HL7Message.afterMove : sender == nil ? "" : "WRITTEN^CAIRN"
         let fields: [String] = [
-            "MSH|^~\\&|CAIRN", ends.map(encoding.escaped).joined(separator: "|"), changed,
-            classes.map(SensitivityMark.code).sorted().joined(separator: "~"),
-            structure, controlID, "P|2.5.1|||||", declared,
+            "MSH|^~\\&", ends.map(encoding.escaped).joined(separator: "|"), changed,
+            Self.field(ofClasses: classes),
+            structure, controlID, "P|2.5.1|||||", declared, "", "", profile,
         ]
-        let text = ([joined(fields, "|")] + lines).map { $0 + "\r" }.joined()
+        let text = ([joined(fields, "|")] + lines + itemLabels).map { $0 + "\r" }.joined()
         let bytes = charset.encoded(text)
         guard charset.decoded(bytes) == Array(text.utf8),
             !isASCII || bytes.allSatisfy({ $0 < 0x80 })
@@ -140,4 +151,11 @@ package struct OutboundMessage: Sendable {
                 "HL7 v2 cannot carry the \(resource["resourceType"]?.text ?? "record")'s \(name)")
         }
     }
+}
+
+extension HL7Message {
+    /// MSH-21 of a cancellation that says again what an A45 has said.
+    fileprivate static let afterMove = "AFTER-A45^CAIRN"
+
+    package var followsMove: Bool { header[21].bytes.elementsEqual(Self.afterMove.utf8) }
 }

@@ -64,7 +64,8 @@ struct HL7Interface: Sendable {
             state.isSaved = false
             state.activity.counts[outcome.rawValue, default: 0] += 1
             switch outcome {
-            case .stored, .documentOnly, .queued, .refused: state.activity.lastReceived = event
+            case .stored, .documentOnly, .queued, .refused, .skipped:
+                state.activity.lastReceived = event
             case .delivered, .parked: state.activity.lastSent = event
             case .failed: break
             }

@@ -25,7 +25,7 @@ struct InterfaceStores: Sendable {
 /// What became of a message or a connection.
 struct InterfaceEvent: Codable, Sendable {
     enum Outcome: String, Codable, CaseIterable {
-        case stored, queued, refused, delivered, parked, failed
+        case stored, queued, refused, delivered, parked, failed, skipped
         case documentOnly = "document_only"
     }
 

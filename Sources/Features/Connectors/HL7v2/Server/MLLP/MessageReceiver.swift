@@ -86,6 +86,17 @@ struct MessageReceiver: Sendable {
         async throws
         -> Acknowledgement
     {
+        if message.followsMove {
+            _ = try user.reader(at: node)
+            let reason = "the A45 before it moves this record"
+            entries = [
+                LogEntry(
+                    timeMs: nowMs, interface: interface.settings.name, direction: .in,
+                    outcome: .skipped, reason: reason)
+            ]
+            interface.count(.skipped, message.header.messageType, problem: nil)
+            return Acknowledgement(.accepted, ["Skipped: \(reason)"])
+        }
         let input = ImportInput(
             bytes, source: user.workstation, options: interface.settings.options)
         var (warnings, reasons) = ([String](), [String]())

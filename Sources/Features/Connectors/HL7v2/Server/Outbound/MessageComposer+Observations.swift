@@ -22,10 +22,13 @@ extension MessageComposer {
         // A receiver knows it by these, so the former one must be withdrawn if they change.
         let marks =
             ["code.coding.code"] + (source == Draft.unreportedSource ? ["effectiveDateTime"] : [])
-        if let new, let former = old, marks.map(former.at) == marks.map(new.at),
-            try await [isOwn(former, in: new), movedWithVisit(new, was: former)].contains(true)
-        {
-            old = nil
+        var isMoved = false
+        if let new, let former = old, marks.map(former.at) == marks.map(new.at) {
+            if try await isOwn(former, in: new) {
+                old = nil
+            } else {
+                isMoved = try await movedWithVisit(new, was: former)
+            }
         }
         old?["status"] = .string("entered-in-error")
         // Later versions of what it belongs to have their own events.
@@ -44,6 +47,7 @@ extension MessageComposer {
             for owner in try await then.owners(of: item, row) {
                 all += try await then.repeating(owner, with: item)
             }
+            for index in all.indices where item == old { all[index].followsMove = isMoved }
         }
         return all
     }

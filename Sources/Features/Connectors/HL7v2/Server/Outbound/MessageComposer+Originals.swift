@@ -64,6 +64,21 @@ extension MessageComposer {
         return []
     }
 
+    /// Among originals, a written message names the record's first sender. A receiver would
+    /// otherwise keep that sender's result beside its correction.
+    func attributed(_ messages: [OutboundMessage], toSenderOf row: VersionRow) async throws
+        -> [OutboundMessage]
+    {
+        guard settings.sendsOriginals, !messages.isEmpty else { return messages }
+        let first = try await node.records.open(node.records.row(row, version: "1"))
+        guard let sender = try ReconciledRecord(first).sender, !sender.isEmpty else {
+            return messages
+        }
+        var all = messages
+        for index in all.indices { all[index].sender = sender }
+        return all
+    }
+
     /// Whether an import's records have changed since, so that its message could undo that.
     func isOutdated(_ provenance: VersionRow) async throws -> Bool {
         let isADT = try await original(of: provenance).flatMap(HL7Message.header)?[9].first == "ADT"

@@ -38,6 +38,10 @@ struct MessageComposer {
     /// - Throws: `HL7Error` or `NodeError.unprocessable` if that cannot be written.
     func messages(_ row: VersionRow, since known: UInt32) async throws -> [OutboundMessage] {
         if row.type == "Provenance" { return try await originals(of: row) }
+        return try await attributed(written(row, since: known), toSenderOf: row)
+    }
+
+    private func written(_ row: VersionRow, since known: UInt32) async throws -> [OutboundMessage] {
         if row.type == "Observation" { return try await observations(row, since: known) }
         if Self.listTypes.contains(row.type) { return try await lists(row, since: known) }
         guard let first = try await firstWanted(upTo: row) else { return [] }
@@ -69,9 +73,17 @@ struct MessageComposer {
             if former?["id"] == patient["id"] { former = nil }
         }
         if row.type == "Encounter" { return try await visit(new, was: old, patient, from: former) }
-        if former != nil, let old, try await movedWithVisit(new, was: old) { former = nil }
         var all = [OutboundMessage?]()
-        if let former, let withdrawn { all = [try await message(withdrawn, was: old, former)] }
+        if let holder = former, let old, let withdrawn {
+            let isMoved = try await movedWithVisit(new, was: old)
+            // A charge follows its visit's account, where a second one would bill it twice.
+            if isMoved, row.type == "ChargeItem" {
+                former = nil
+            } else {
+                all = [try await message(withdrawn, was: old, holder)]
+                all[0]?.followsMove = isMoved
+            }
+        }
         // A report's results are read as they are now, which only its newest version describes.
         if try row.type != "DiagnosticReport"
             || current(row.type, row.fhirID)?.version == row.version
@@ -82,7 +94,7 @@ struct MessageComposer {
         return all.compactMap { $0 }
     }
 
-    /// Whether A45 has moved a record at the receiver, where a cancellation would now hit it.
+    /// Whether an A45 has told the receiver of the move of a record.
     func movedWithVisit(_ new: FHIRValue, was old: FHIRValue) async throws -> Bool {
         let link = old["encounter"] ?? old.all("context.encounter").first ?? old["context"]
         let timeMs = new.at("meta.lastUpdated")?.text.flatMap(Instant.parse)
@@ -128,7 +140,11 @@ struct MessageComposer {
                 immunization: new, was: old, patient: patient, tables: tables)
         default:
             if let known = old { old = try await wasPlaced(known) ? addressed(known) : nil }
-            patient = try await listing(["AllergyIntolerance"], in: patient)
+            // Stated with Cairn's name and time, they would outlast an original that ends them.
+            if !settings.sendsOriginals || !settings.topics.contains(.adt) || settings.filter != nil
+            {
+                patient = try await listing(["AllergyIntolerance"], in: patient)
+            }
             message = try await OutboundMessage(
                 order: addressed(new), was: old, patient: patient, tables: tables)
         }
@@ -152,19 +168,19 @@ struct MessageComposer {
     /// A message with the labels of the records that it tells of.
     func labelled(_ message: OutboundMessage, _ resources: [FHIRValue?]) throws -> OutboundMessage {
         var message = message
-        for case let resource? in resources { message.classes.formUnion(try classes(in: resource)) }
+        try message.label(resources.compactMap { $0 }, by: classes(of:))
         return message
     }
 
     /// The labels of a resource and of those that it holds.
     func classes(in value: FHIRValue) throws -> [String] {
-        let inner = try (value.items + value.members.filter { $0.key != "contained" }.values)
-            .flatMap(classes)
-        guard let type = value["resourceType"]?.text, let id = value["id"]?.text else {
-            return inner
-        }
-        return try inner
-            + (node.records.index.found(type: type, fhirID: id)?.data.sensitivity.codes ?? [])
+        try (value.items + value.members.filter { $0.key != "contained" }.values)
+            .flatMap(classes(in:)) + classes(of: value)
+    }
+
+    private func classes(of value: FHIRValue) throws -> [String] {
+        guard let type = value["resourceType"]?.text, let id = value["id"]?.text else { return [] }
+        return try node.records.index.found(type: type, fhirID: id)?.data.sensitivity.codes ?? []
     }
 
     func version(_ number: UInt32, of row: VersionRow) async throws -> FHIRValue? {
