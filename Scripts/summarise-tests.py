@@ -5,7 +5,7 @@ Says nothing about numbers where there is no report: a run that was cut short ha
 
 usage: Scripts/summarise-tests.py REPORT.xml | --failed REPORT.xml EVENTS.jsonl
   --failed  only print a filter for `swift test` that takes the tests that failed, where they are few.
-            A suite that failed in its set-up is taken whole, and named with the cause on standard error
+            A suite that failed in its set-up is taken whole, and named on standard error
 """
 
 import json

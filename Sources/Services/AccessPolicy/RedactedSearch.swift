@@ -4,6 +4,7 @@ import FHIRSearch
 import NodeSupport
 import RecordStore
 import SearchIndex
+import Synchronization
 
 /// The index has supporting resources whole, so a search could reveal what `redacted` leaves out.
 struct RedactedSearch {
