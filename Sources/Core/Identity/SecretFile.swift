@@ -44,7 +44,13 @@ package enum SecretFile {
                 .tooLarge, path: path, "is larger than \(sizeBytesMax) bytes",
                 hint: "this is not a key file; check the path")
         }
-        return try readAll(descriptor, path: path)
+        let bytes = try readAll(descriptor, path: path)
+        // A file that was replaced meanwhile may have been wiped under this descriptor.
+        var current = stat()
+        let isReplaced =
+            fstat(descriptor, &status) == 0 && status.st_nlink == 0 && stat(path, &current) == 0
+            && current.st_ino != status.st_ino
+        return isReplaced ? try read(path, closed: closed) : bytes
     }
 
     /// Whether a file has secret keys, which would be lost with it; `false` if it cannot be read.

@@ -1,6 +1,7 @@
 import Crypto
 import Foundation
 import LedgerCore
+import Synchronization
 import TestSupport
 import Testing
 
@@ -84,6 +85,20 @@ private func said(_ secret: String) -> SecretSource { .asking { _ in secret } }
         #expect(SecretFile.hasKeys(path))
         let other = try stage.folder.write([1], "other")
         #expect(!SecretFile.hasKeys(other))
+    }
+
+    @Test func aReaderNeverSeesTheZerosOfAReplacedFile() throws {
+        let stage = try Stage()
+        let file = stage.file
+        let isDone = Mutex(false)
+        let known = try file.open(.none)
+        Thread.detachNewThread {
+            for _ in 0..<200 { _ = try? file.change(known) { _ in true } }
+            isDone.withLock { $0 = true }
+        }
+        var seen = Set<[UInt8]>()
+        repeat { seen.insert(try SecretFile.read(file.path)) } while !isDone.withLock({ $0 })
+        #expect(try seen == [stage.bytes])
     }
 
     /// A draft that a crash left, and the file itself, held the keys in the clear. A copy made of
