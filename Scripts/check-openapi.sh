@@ -3,7 +3,7 @@
 # its own, good ones and bad ones: no answer may be a server's fault, and each must be as described.
 #
 # usage: Scripts/check-openapi.sh --prepare | --python
-#        Scripts/check-openapi.sh URL TOKEN SEED EXAMPLES
+#        Scripts/check-openapi.sh URL TOKEN SEED EXAMPLES [OPTION OF SCHEMATHESIS...]
 #   --prepare  only install it below .build, which needs pip and a network once
 #   --python   also print the path of its Python, which has jsonschema_rs
 # Exits with 3 where it cannot be installed.
@@ -14,7 +14,7 @@ environment=$("$root/Scripts/python-environment.sh" "schemathesis-$version" \
     "schemathesis==$version")
 [ "${1:-}" != --prepare ] || exit 0
 [ "${1:-}" != --python ] || exec echo "$environment/bin/python"
-if [ $# -ne 4 ]; then
+if [ $# -lt 4 ]; then
     echo "error: name a node, a token, a seed and a number of examples" >&2
     echo "hint: Scripts/check-openapi.sh http://localhost:8080 TOKEN 1 20" >&2
     exit 2
@@ -34,4 +34,4 @@ exec "$environment/bin/schemathesis" run openapi.json --url "$1" \
     --checks not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance \
     --exclude-path-regex '/events$' --phases "$phases" --continue-on-failure \
     --request-timeout 20 --max-redirects 0 --suppress-health-check all --warnings off --no-color \
-    --no-shrink
+    --no-shrink "${@:5}"

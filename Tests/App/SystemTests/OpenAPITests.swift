@@ -16,12 +16,19 @@ struct OpenAPITests {
         for _ in 0..<3 {
             #expect(try await bench.client.send("POST", "/fhir/Patient", body).status == 201)
         }
-        let result = try await Schemathesis.check([
-            bench.server.url, try await bench.server.token(), String(seed),
-            Soak.isOn ? "20" : "1",
-        ])
-        #expect(result.exit == 0, "\(result)")
-        #expect(try await bench.client.get("/livez").status == 200)
+        // The long run outlasts a token, so each part gets its own.
+        let methods = ["GET", "POST", "PUT"]
+        let parts =
+            methods.map { ["--include-method", $0] } + [
+                methods.flatMap { ["--exclude-method", $0] }
+            ]
+        for filter in Soak.isOn ? parts : [[]] {
+            let token = try await bench.server.token()
+            let result = try await Schemathesis.check(
+                [bench.server.url, token, String(seed), Soak.isOn ? "20" : "1"] + filter)
+            #expect(result.exit == 0, "\(result)")
+        }
+        #expect(try await bench.server.client().get("/livez").status == 200)
         #expect(bench.server.isRunning)
     }
 }
