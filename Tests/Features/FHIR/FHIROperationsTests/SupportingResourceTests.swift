@@ -105,6 +105,13 @@ struct SupportingResourceTests {
         let across = "/fhir?_type=Practitioner,Patient&phone=occupant"
         #expect(try await site.administrator.get(across).shows("Practitioner/p"))
         #expect(try await ada.get(across).shows(#""total":0"#))
+        for (query, isShown) in [("identifier:missing=true", true), ("phone=occupant", false)] {
+            let grant = TokenScope.Grant(
+                context: "user", type: "Practitioner", interactions: .reading, query: query)
+            let scope = TokenScope(client: "app", grants: [grant], patient: nil)
+            let app = Viewer(site.node, [.patient], person: ada.id, scope: scope)
+            #expect(try await (app.refusal("Practitioner/p") == nil) == isShown, "\(query)")
+        }
         for (use, status) in [("official", 200), ("old", 403)] {
             try await site.put("Practitioner", "p", #","name":[{"use":"\#(use)","family":"Ode"}]"#)
             for query in [
