@@ -86,14 +86,30 @@ package struct Measurement {
     }
 
     /// For each susceptibility, the organism that it derives from or is a member of, if that is
-    /// among the resources. A panel may stand between them.
+    /// among the resources. A panel may stand between them. Before 0.7.0, only OBX-4 in their keys
+    /// tied those of an HL7 v2 message.
     private static func parentFindings(_ references: [String], _ resources: [JSONView]) -> [String:
         String]
     {
         var (parents, findings, tests) = ([String: String](), [String: String](), [String]())
+        var isolates = [String: [String]]()
         for (reference, resource) in zip(references, resources) {
             findings[reference] =
                 resource["valueCodeableConcept"]?.concept ?? resource["valueString"]?.filled
+            let key = resource.items("identifier").last {
+                $0["system"]?.string == "urn:cairn:hl7v2:key"
+            }
+            let parts =
+                key?["value"]?.string?.split(separator: "/", omittingEmptySubsequences: false) ?? []
+            if resource["derivedFrom"] == nil,
+                let isolate = parts.last?.split(separator: ".").first,
+                isolate.count <= 3
+            {
+                isolates[reference] = [
+                    String(isolate), parts.dropLast(2).joined(separator: "/"),
+                    resource["effectiveDateTime"]?.string ?? "",
+                ]
+            }
             if let source = resource.references("derivedFrom").first?.literal {
                 parents[reference] = source
             }
@@ -103,10 +119,14 @@ package struct Measurement {
                 tests.append(reference)
             }
         }
+        let others = Dictionary(grouping: Set(isolates.keys).subtracting(tests)) { isolates[$0] }
         return tests.reduce(into: [:]) { all, test in
             all[test] = parents[test].flatMap {
                 findings[$0] ?? parents[$0].flatMap { findings[$0] }
             }
+            guard all[test] == nil, let isolate = isolates[test] else { return }
+            let names = (others[isolate] ?? []).compactMap { findings[$0] }.sorted()
+            all[test] = (["isolate " + isolate[0]] + names).joined(separator: ", ")
         }
     }
 
