@@ -65,7 +65,24 @@ import Testing
             #expect(
                 chart.contains("AMP (Morganella)") && chart.contains("2, S,")
                     && !chart.contains("Proteus"))
+            try await expectEarlierCulturesOnTheChart(relay.first)
         }
+    }
+
+    /// As 0.6.0 stored them.
+    private func expectEarlierCulturesOnTheChart(_ doctor: TestPerson) async throws {
+        for (code, isolate, value) in [
+            ("ORG", 1, "Vibrio"), ("ORG", 2, "Shigella"), ("GEN", 2, "16"),
+        ] {
+            let flag = code == "ORG" ? "A" : "R"
+            try await doctor.member.put(
+                "Observation", value,
+                #","status":"final","code":{"text":"\#(code)"},"valueString":"\#(value)","#
+                    + #""subject":{"reference":"Patient/right"},"effectiveDateTime":"2026-01-01","#
+                    + #""interpretation":[{"coding":[{"code":"\#(flag)"}]}],"identifier":[{"#
+                    + #""system":"urn:cairn:hl7v2:key","value":"M0//CULT//\#(code)/\#(isolate)"}]"#)
+        }
+        #expect(try await doctor.page("/patients/right").contains("GEN (isolate 2, Shigella)"))
     }
 
     @Test func aCorrectionByStaffReplacesTheOriginal() async throws {
@@ -86,6 +103,14 @@ import Testing
                 try await relay.second.find("AllergyIntolerance").map {
                     $0.at("clinicalStatus.coding.code")
                 } == ["inactive"])
+            try await relay.feed.send(
+                Shorthand.text("ORU^R01; OBR|1||F1|K @25=C; OBX|1|ST|K||normal @11=C", id: "3")
+                    .replacing("20260301120000", with: "20260301130000"))
+            try await relay.settle()
+            for doctor in [relay.first, relay.second] {
+                #expect(
+                    try await doctor.find("Observation").map { $0.at("valueString") } == ["normal"])
+            }
         }
     }
 
@@ -128,6 +153,80 @@ import Testing
                 Shorthand.text("ADT^A01; PV1|1|I @19=V1; PV2 @3=B20^HIV disease^I10", id: "3"))
             try await relay.settle()
             #expect(try await doctor.get(relay.path("direction=out&type=ADT%5EA01")).shows("|HIV|"))
+        }
+    }
+
+    @Test func aMovedChargeWaitsForAPersonAndIsNeverDoubled() async throws {
+        try await Relay.with { relay in
+            let (visit, ben) = ("PV1|1|O @19=V1", "PID|1||7^^^HIS^MR||Quist^Ben||19500101|M")
+            let charge = "DFT^P03; \(visit); FT1|1|T1||20260301 @7=X @11=84 @6="
+            let messages = [
+                "ADT^A01; " + visit, charge + "CG", "ADT^A28; " + ben,
+                "ADT^A45; \(ben); MRG|4711^^^HIS^MR @5=V1; \(visit)",
+            ].enumerated().map { Shorthand.text($1, id: "\($0)") }
+            for message in messages {
+                try await relay.feed.send(message)
+                try await relay.settle()
+            }
+            let parked = try await relay.log("outcome=parked").compactMap { $0.at("reason") }
+            #expect(parked.joined().contains("dismiss"), "\(parked)")
+            try await relay.first.save("/interfaces/out", ["do": "resend", "message": "all"])
+            try await relay.settle()
+            let sent = "direction=out&type=DFT%5EP03"
+            #expect(try await Set(relay.log(sent).map { $0.at("control_id") }).count == 3)
+            #expect(
+                try await relay.first.get(relay.path(sent)).shows(
+                    "Quist", "|CG|", "|V1", "AFTER-A45"))
+
+            var lines = Shorthand.text(charge + "CD", id: "9").split(separator: "\r")
+            lines[0] +=
+                String(repeating: "|", count: 20 - lines[0].count { $0 == "|" }) + "AFTER-A45^CAIRN"
+            let credit = lines.joined(separator: "\r")
+            for (file, status) in [(credit, 422), (messages[3] + "\r" + credit, 200)] {
+                let reply = try await relay.first.send(
+                    "POST", "/api/v1/imports", body: Array(file.utf8))
+                #expect(reply.status == status, "\(reply.text)")
+            }
+            for doctor in [relay.first, relay.second] {
+                #expect(try await doctor.find("ChargeItem").count == 1)
+                #expect(try await doctor.find("ChargeItem?patient.identifier=7").count == 1)
+            }
+        }
+    }
+
+    @Test func anOriginalWithoutNumbersIsCorrectedInPlace() async throws {
+        try await Relay.with({ $0.sendsOriginals = true }) { relay in
+            let messages = [
+                "ADT^A01; PV1|1|I; OBX|1|ST|A||high @11=F; DG1|1||FLU @20=D1; PR1|1||X||20260301",
+                "ORU^R01; OBR|1|P1||K @7=20260301 @25=F; OBX|1|ST|K||high @11=F",
+                "VXU^V04; ORC|RE; RXA|0|1|20260301||140^Flu^CVX|0.5|mL @15=high",
+                "ORU^R01; OBX|1|ST|U||high @11=F",
+            ]
+            for (place, short) in messages.enumerated() {
+                try await relay.feed.send(Shorthand.text(short, id: "\(place)"))
+            }
+            try await relay.settle()
+            let changes = [
+                ("Observation?code=U", "valueString", "low"),
+                ("Observation?code=A", "valueString", "low"),
+                ("Observation?code=K", "valueString", "low"),
+                ("Immunization", "lotNumber", "low"),
+                ("Procedure", "performedDateTime", "2026-02-28"),
+            ]
+            for (query, name, value) in changes {
+                try await correct(
+                    query, relay.first,
+                    #""action":"amend","patch":"#
+                        + #"[{"op":"replace","path":"/\#(name)","value":"\#(value)"}]"#)
+            }
+            try await relay.settle()
+            for (query, name, value) in changes {
+                let found = try await relay.second.find(query).map { $0.at(name) }
+                #expect(found == [value], "\(query)")
+            }
+            for type in ["Condition", "DiagnosticReport?code=K", "Encounter"] {
+                #expect(try await relay.second.find(type).count == 1, "\(type)")
+            }
         }
     }
 }

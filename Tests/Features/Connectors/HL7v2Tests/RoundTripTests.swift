@@ -113,7 +113,7 @@ import Testing
     private static func admission(_ visit: String, by doctor: String) -> String {
         "ADT^A01; PD1 @4=\(doctor); NK1|1|Okafor^Ben|SPO|1 Lane^^Ely^^^^H|555^WPN^FX; "
             + "\(visit); PV2 @25=2; OBX|1|NM|H^Height^L||170|cm @11=F; "
-            + "AL1|1|FA|^Peanut; DG1|1||I21.9^Infarction^I10|||W; PR1|1||X^Stent^L||20260301|I; IN1|1|P1|A|Alder"
+            + "AL1|1|FA|^Peanut; DG1|1||I21.9^Infarction^I10|||A; PR1|1||X^Stent^L||20260301|I; IN1|1|P1|A|Alder"
     }
 
     private static func interleaved(_ whole: [[String]], using random: inout SeededGenerator)

@@ -97,7 +97,7 @@ package struct HL7Value: Sendable {
     }
 
     /// Whether it is `""`, which asks the receiver to delete what it has.
-    var isNull: Bool {
+    package var isNull: Bool {
         bytes.first == 0x22 && bytes.starts(with: [0x22, 0x22])
             && HL7Value(bytes: bytes.dropFirst(2), encoding: encoding).isEmpty
     }

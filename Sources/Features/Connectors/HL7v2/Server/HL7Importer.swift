@@ -16,12 +16,14 @@ struct HL7Importer: Importer {
 
     func parts(of file: ImportInput) throws -> [ImportInput] {
         let messages = HL7File.messages(in: file.bytes)
-        var (parts, patients) = ([ImportInput](), Set<String>())
+        var (parts, patients, hasMove) = ([ImportInput](), Set<String>(), false)
         for (index, bytes) in messages.enumerated() {
             var part = file
             part.bytes = bytes
             if messages.count > 1 { part.place = "message \(index + 1)" }
             let message = try? HL7Message(parsing: bytes, charset: file.options["charset"] ?? "")
+            if message?.event == "A45" { hasMove = true }
+            if hasMove, message?.followsMove == true { continue }
             if let number = message?["PID"]?[3].first { patients.insert(number) }
             let own = message.flatMap { Self.byPatient($0, part) }
             guard file.patient == nil || own == nil && patients.count <= 1 else {
@@ -57,6 +59,11 @@ struct HL7Importer: Importer {
     /// - Throws: `Unmappable`, or `NodeError` for a message that is refused.
     func item(of message: HL7Message, options: [String: String] = [:]) throws -> ImportItem {
         try Self.requireProcessingID(message, in: options["processing"])
+        guard !message.followsMove else {
+            throw NodeError(
+                .unprocessable, "this message only repeats the move of a visit (MSH-21)",
+                hint: "import the A45 that was sent before it")
+        }
         guard let zone = options["timezone"].map(SenderZone.init(named:)) ?? SenderZone() else {
             throw NodeError(
                 .unprocessable, "the setting `timezone` names no time zone",

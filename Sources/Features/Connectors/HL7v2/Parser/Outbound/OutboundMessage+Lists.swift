@@ -21,9 +21,6 @@ extension OutboundMessage {
     /// The fields of each AL1.
     func allergies(of patient: FHIRValue) -> [[Int: String]] {
         numbered(patient.all("AllergyIntolerance")) { allergy in
-            guard
-                !["inactive", "resolved"].contains(allergy.at("clinicalStatus.coding.code")?.text)
-            else { return nil }
             let grades =
                 allergy.all("reaction.severity").map {
                     tables.source(of: $0.text, in: "allergy-severity")
@@ -44,18 +41,18 @@ extension OutboundMessage {
         String]]
     {
         var seen = Set<[Int: String]>()
-        return (items ?? []).filter {
-            !["refuted", "entered-in-error"].contains($0.at("verificationStatus.coding.code")?.text)
-        }
-        .compactMap(fields).filter { seen.insert($0).inserted }.enumerated()
-        .map { place, fields in fields.merging([1: "\(place + 1)"]) { $1 } }
+        return (items ?? []).filter(\.isListed).compactMap(fields).filter {
+            seen.insert($0).inserted
+        }.enumerated()
+            .map { place, fields in fields.merging([1: "\(place + 1)"]) { $1 } }
     }
 
     private func fields(ofDiagnosis diagnosis: FHIRValue) -> [Int: String]? {
         let certainty = diagnosis.at("verificationStatus.coding.code")?.text
+        let unconfirmed = diagnosis.all("category.coding.code").contains(.string("AD")) ? "A" : "W"
         return [
             3: coded(diagnosis["code"]), 5: time(diagnosis["onsetDateTime"]),
-            6: certainty.map { $0 == "confirmed" ? "F" : "W" } ?? "",
+            6: certainty.map { $0 == "confirmed" ? "F" : unconfirmed } ?? "",
             16: clinician(diagnosis["asserter"]), 19: time(diagnosis["recordedDate"]),
         ]
     }
@@ -98,5 +95,16 @@ extension OutboundMessage {
                 coverage.all("identifier").filter { $0["system"]?.text != Draft.keySystem }.map(
                     extended), "~"),
         ]
+    }
+}
+
+extension FHIRValue {
+    /// Whether an item of a list still holds.
+    package var isListed: Bool {
+        let type = self["resourceType"]?.text
+        guard type != "Coverage" else { return self["status"]?.text == "active" }
+        let isPast = ["inactive", "resolved"].contains(at("clinicalStatus.coding.code")?.text)
+        return !(isPast && type == "AllergyIntolerance")
+            && !["refuted", "entered-in-error"].contains(at("verificationStatus.coding.code")?.text)
     }
 }

@@ -34,10 +34,12 @@ package struct OutboundMessage: Sendable {
     package var classes: Set<String> = []
     /// The ZCL segments, which like MSH-8 do not count towards the control id.
     var itemLabels: [String] = []
-    /// Whether it is a cancellation that only receivers that ignore A45 need.
+    /// Whether only receivers that ignore A45 need it.
     package var followsMove = false
-    /// MSH-3 and MSH-4 as `application^facility`, if they are not Cairn's.
-    package var sender: String?
+    /// Set if it goes among originals.
+    var attribution: Attribution?
+    /// The keys and senders of its records.
+    var itemSenders: Set<Attribution.Item> = []
     /// A sender's own message, which goes in place of a written one.
     private var original: (bytes: [UInt8], controlID: String)?
     /// The patient or visit and the segments of each whole list that it carries.
@@ -98,18 +100,21 @@ package struct OutboundMessage: Sendable {
             case .latin1: isASCII ? "ASCII" : "8859/1"
             case .numbered(let number): number < 1_250 ? "8859/\(number)" : "windows-\(number)"
             }
-        let names = sender.map { [$0.prefix { $0 != "^" }, $0.drop { $0 != "^" }.dropFirst()] }
+        let names = attribution?.sender.map {
+            [$0.prefix { $0 != "^" }, $0.drop { $0 != "^" }.dropFirst()]
+        }
         let ends =
             (names?.map(String.init) ?? ["CAIRN", header.sendingFacility]) + [
                 header.application, header.facility,
             ]
-        let profile = followsMove ? HL7Message.afterMove : sender == nil ? "" : "WRITTEN^CAIRN"
+        let profile = followsMove ? HL7Message.afterMove : attribution == nil ? "" : "WRITTEN^CAIRN"
         let fields: [String] = [
             "MSH|^~\\&", ends.map(encoding.escaped).joined(separator: "|"), changed,
             Self.field(ofClasses: classes),
             structure, controlID, "P|2.5.1|||||", declared, "", "", profile,
         ]
-        let text = ([joined(fields, "|")] + lines + itemLabels).map { $0 + "\r" }.joined()
+        let closing = itemLabels + attributionSegments(facility: header.sendingFacility)
+        let text = ([joined(fields, "|")] + lines + closing).map { $0 + "\r" }.joined()
         let bytes = charset.encoded(text)
         guard charset.decoded(bytes) == Array(text.utf8),
             !isASCII || bytes.allSatisfy({ $0 < 0x80 })
@@ -154,7 +159,7 @@ package struct OutboundMessage: Sendable {
 }
 
 extension HL7Message {
-    /// MSH-21 of a cancellation that says again what an A45 has said.
+    /// MSH-21 of a message that says again what an A45 has said.
     fileprivate static let afterMove = "AFTER-A45^CAIRN"
 
     package var followsMove: Bool { header[21].bytes.elementsEqual(Self.afterMove.utf8) }

@@ -65,8 +65,9 @@ extension MessageComposer {
             let fits = try await isOwn(own, in: item) && classes(in: own) == classes(in: item)
             visit = fits ? try await inlined(own) : nil
         }
-        let message = try await OutboundMessage(
+        var message = try await OutboundMessage(
             observation: inlined(item), patient: patient, visit: visit, tables: tables)
+        if let visit { message.noteSenders(in: visit) }
         return [try labelled(message, [item, patient])]
     }
 

@@ -71,12 +71,62 @@ extension MessageComposer {
     {
         guard settings.sendsOriginals, !messages.isEmpty else { return messages }
         let first = try await node.records.open(node.records.row(row, version: "1"))
-        guard let sender = try ReconciledRecord(first).sender, !sender.isEmpty else {
-            return messages
+        let sender = try ReconciledRecord(first).sender.flatMap { $0.isEmpty ? nil : $0 }
+        let target = ReferenceMatch(type: row.type, id: row.fhirID)
+        var (all, original) = (messages, HL7Message?.none)
+        for provenance in try rows("Provenance", .reference(parameter: "target", anyOf: [target]))
+        where provenance.lastUpdatedMs == row.lastUpdatedMs && original == nil {
+            original = try await parsedOriginal(of: provenance)
         }
-        var all = messages
-        for index in all.indices { all[index].sender = sender }
+        for index in all.indices { all[index].attribute(to: sender, replacing: original) }
         return all
+    }
+
+    /// The lists as Cairn has them, if an original's would leave the receiver with others: it was
+    /// late, or its sender does not know of an allergy that staff entered.
+    func correctedLists(after provenance: VersionRow) async throws -> [OutboundMessage] {
+        let plain = Self(node: node, reader: nil, asOfMs: isResend ? nil : provenance.lastUpdatedMs)
+        guard let original = try await parsedOriginal(of: provenance),
+            let types = try? MessageChanges(original, tables: tables).lists, !types.isEmpty,
+            let note = try await plain.read(provenance.type, provenance.fhirID),
+            let patient = try await plain.survivor(note.all("target").first, in: note)
+        else { return [] }
+        let (targets, before) = (
+            try targets(of: provenance),
+            Self(node: node, reader: nil, asOfMs: provenance.lastUpdatedMs - 1)
+        )
+        var (then, visit, differs) = (self, FHIRValue?.none, false)
+        then.asOfMs = plain.asOfMs
+        if let row = targets.first(where: { $0.type == "Encounter" }), types.contains("Condition") {
+            visit = try await numbered(then.read(row.type, row.fhirID))
+        }
+        for type in types {
+            guard let owner = type == "Condition" ? visit : patient else { continue }
+            let isEmptied = original[Attribution.listSegments[type] ?? ""]?[1].isNull == true
+            for item in try await plain.listing([type], in: owner).all(type) {
+                let id = item["id"]?.text ?? ""
+                guard item.isListed != targets.contains(where: { $0.fhirID == id }) else {
+                    continue
+                }
+                let wasListed = try await before.read(type, id)?.isListed == true
+                if item.isListed || !wasListed && !isEmptied { differs = true }
+            }
+        }
+        guard differs else { return [] }
+        let current = try await withLists(self.patient(note.all("target").first, in: note))
+        if let known = visit { visit = try await withLists(inlined(known)) }
+        var message = try labelled(
+            OutboundMessage(listing: note, patient: current, visit: visit, tables: tables),
+            [current, visit])
+        message.attribute(to: original.sender, replacing: nil)
+        return message.lists.isEmpty ? [] : [message]
+    }
+
+    /// Read without an access decision, for its header and structure.
+    private func parsedOriginal(of provenance: VersionRow) async throws -> HL7Message? {
+        try await Self(node: node, reader: nil).original(of: provenance).flatMap {
+            try? HL7Message(parsing: $0)
+        }
     }
 
     /// Whether an import's records have changed since, so that its message could undo that.

@@ -37,7 +37,11 @@ struct MessageComposer {
     ///
     /// - Throws: `HL7Error` or `NodeError.unprocessable` if that cannot be written.
     func messages(_ row: VersionRow, since known: UInt32) async throws -> [OutboundMessage] {
-        if row.type == "Provenance" { return try await originals(of: row) }
+        if row.type == "Provenance" {
+            let all = try await originals(of: row)
+            guard all.first?.type.hasPrefix("ADT") == true else { return all }
+            return try await all + correctedLists(after: row)
+        }
         return try await attributed(written(row, since: known), toSenderOf: row)
     }
 
@@ -76,12 +80,10 @@ struct MessageComposer {
         var all = [OutboundMessage?]()
         if let holder = former, let old, let withdrawn {
             let isMoved = try await movedWithVisit(new, was: old)
-            // A charge follows its visit's account, where a second one would bill it twice.
-            if isMoved, row.type == "ChargeItem" {
-                former = nil
-            } else {
-                all = [try await message(withdrawn, was: old, holder)]
-                all[0]?.followsMove = isMoved
+            all = [try await message(withdrawn, was: old, holder)]
+            all[0]?.followsMove = isMoved
+            if isMoved, row.type == "ChargeItem", let credit = all[0] {
+                return try await reposting(new, was: old, after: credit, patient)
             }
         }
         // A report's results are read as they are now, which only its newest version describes.
@@ -92,6 +94,29 @@ struct MessageComposer {
             all.append(try await message(new, was: isKnown ? old : nil, patient))
         }
         return all.compactMap { $0 }
+    }
+
+    /// A charge that moved with its visit. Only a person knows whether the billing system applied
+    /// the A45, and a wrong guess bills twice or the wrong patient.
+    private func reposting(
+        _ new: FHIRValue, was old: FHIRValue, after credit: OutboundMessage, _ patient: FHIRValue
+    ) async throws -> [OutboundMessage] {
+        let change = try await message(new, was: old, patient)
+        guard isResend || asOfMs != nil else {
+            let advice =
+                change == nil
+                ? "dismiss this" : "correct the charge there, since it has changed too"
+            throw NodeError(
+                .unprocessable,
+                "the charge moved with its visit (A45). If the receiver moved it, \(advice); "
+                    + "if not, resend it to credit and charge again")
+        }
+        var moved = old
+        moved["subject"] = new["subject"]
+        moved["meta"]?["lastUpdated"] = new.at("meta.lastUpdated")
+        var charge = try await message(moved, was: nil, patient)
+        charge?.followsMove = true
+        return [credit, charge, change].compactMap { $0 }
     }
 
     /// Whether an A45 has told the receiver of the move of a record.
@@ -140,11 +165,7 @@ struct MessageComposer {
                 immunization: new, was: old, patient: patient, tables: tables)
         default:
             if let known = old { old = try await wasPlaced(known) ? addressed(known) : nil }
-            // Stated with Cairn's name and time, they would outlast an original that ends them.
-            if !settings.sendsOriginals || !settings.topics.contains(.adt) || settings.filter != nil
-            {
-                patient = try await listing(["AllergyIntolerance"], in: patient)
-            }
+            patient = try await listing(["AllergyIntolerance"], in: patient)
             message = try await OutboundMessage(
                 order: addressed(new), was: old, patient: patient, tables: tables)
         }
@@ -169,6 +190,9 @@ struct MessageComposer {
     func labelled(_ message: OutboundMessage, _ resources: [FHIRValue?]) throws -> OutboundMessage {
         var message = message
         try message.label(resources.compactMap { $0 }, by: classes(of:))
+        for case let owner? in resources where settings.sendsOriginals {
+            message.noteSenders(in: owner)
+        }
         return message
     }
 

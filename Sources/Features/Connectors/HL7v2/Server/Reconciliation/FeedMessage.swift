@@ -13,6 +13,7 @@ struct FeedMessage: Sendable {
     /// The ADT event; `nil` for other messages, which do not change a Patient.
     let event: String?
     let source: Source
+    let attribution: ReceivedAttribution?
     let controlID: String
     let zone: SenderZone
     let tables: MappingTables
@@ -31,10 +32,12 @@ struct FeedMessage: Sendable {
         (patient, warnings, self.zone) = (mapped.patient.withoutPlaceholders, mapped.warnings, zone)
         (restriction, self.tables) = (mapped.restriction, tables)
         event = mapped.isRegistration ? message.event : nil
+        attribution = ReceivedAttribution(message)
+        let all = attribution?.rekeyed(mapped.drafts) ?? mapped.drafts
         // The visit is still the other patient's. A draft that is only looked up keeps its place.
         drafts =
             event == "A45"
-            ? mapped.drafts.map { $0.type == "Encounter" ? $0.referred : $0 } : mapped.drafts
+            ? all.map { $0.type == "Encounter" ? $0.referred : $0 } : all
         source = Source(message, zone, interface: options["sender"])
         controlID = message.header[10].text
         isSnapshot = options["snapshot"] == "true"
@@ -43,6 +46,19 @@ struct FeedMessage: Sendable {
             && message.segments.contains {
                 $0.name == "ORC" ? $0[1].first == "OC" : $0.name == "OBR" && $0[25].first == "X"
             }
+    }
+
+    /// Another Cairn's lists are current when they are sent, and have items of any sender.
+    func source(of draft: Draft) -> Source {
+        attribution?.sender(of: draft).map { Source(sender: $0, time: nil) } ?? source
+    }
+
+    /// Whose lists it replaces.
+    var listSources: [Source] {
+        guard let attribution else { return [source] }
+        return Set([source.sender, attribution.writer]).sorted().map {
+            Source(sender: $0, time: nil)
+        }
     }
 
     /// How locks and waiting messages name a number of a patient or a record.
@@ -80,12 +96,17 @@ extension Draft {
 extension Source {
     /// The header names the sender, so that it stays the same on another interface and in a file.
     init(_ message: HL7Message, _ zone: SenderZone, interface: String? = nil) {
-        var time = message.rangeMs(of: message.header[7], zone: zone.offsetMinutes).map {
-            SourceTime($0)
-        }
+        // Another Cairn's own clock would outrank the originals of a delayed feed. Its messages
+        // arrive in order. A merge keeps its time, by which later ones are judged.
+        let written = message["MRG"] == nil ? ReceivedAttribution(message) : nil
+        var time = message.rangeMs(of: written?.sent ?? message.header[7], zone: zone.offsetMinutes)
+            .map {
+                SourceTime(written == nil ? $0 : $0.lowerBound...Int64.max)
+            }
         // An interface engine may stamp MSH-7 anew. EVN-2 stays, and counts if it is precise.
         if message.type == "ADT", let event = message["EVN"],
-            let recorded = message.rangeMs(of: event[2], zone: zone.offsetMinutes),
+            let recorded = message.rangeMs(
+                of: written?.recorded ?? event[2], zone: zone.offsetMinutes),
             recorded.count <= Duration.minutes(1).wholeMilliseconds
         {
             time = time ?? SourceTime(recorded)

@@ -36,7 +36,7 @@ struct MessageTransaction {
         transaction.settleEndings(since: before)
         try await transaction.reviewCancellations()
         try await transaction.replaceLists(of: patient, survivor: context.patient)
-        try await transaction.reviewTies()
+        if message.attribution == nil { try await transaction.reviewTies() }
         return try await step.entries() + VisitMove.targets(of: message, context)
     }
 
@@ -75,7 +75,8 @@ struct MessageTransaction {
         guard !step.subjects.isEmpty else { return [] }
         let wanted = RecordFinder.Wanted(
             type: draft.type, content: draft.statement(links: [:]).elements,
-            sender: message.source.sender, mode: draft.mode, isNewOrder: draft.isNewOrder)
+            sender: message.source(of: draft).sender, mode: draft.mode, isNewOrder: draft.isNewOrder
+        )
         let fitting = try await finder.all(wanted)
         if fitting.isEmpty, draft.type == "Encounter",
             let former = message.changes.visits.first?.former.stated()
@@ -116,7 +117,7 @@ struct MessageTransaction {
 
     private func write(_ draft: Draft, to record: ReconciledRecord) {
         var (elements, defaults) = draft.statement(links: links)
-        let source = message.source
+        let source = message.source(of: draft)
         if draft.mode == .mention, record.row != nil { return }
         if draft.mode == .create || draft.mode == .mention {
             // Only ADT ends a visit.
@@ -150,7 +151,7 @@ struct MessageTransaction {
         }
         // Where the times do not tell, an order was placed before it was ended.
         if draft.type.hasSuffix("Request"), elements.status == "active",
-            record.isEnded,
+            record.isEnded, message.attribution == nil,
             record.statedAt?.isOlder(than: source.time) == false,
             !source.time.isOlder(than: record.statedAt)
         {
@@ -177,7 +178,12 @@ struct MessageTransaction {
             let isList = message.changes.lists.contains(type)
             let visit = all.first { $0.type == "Encounter" && type == "Condition" }
             if isList, let owner = visit ?? patient {
-                try await finder.replaceList(of: type, in: owner, with: items, by: message.source)
+                for source in message.listSources {
+                    try await finder.replaceList(of: type, in: owner, with: items, by: source)
+                }
+            }
+            if message.attribution != nil, !items.isEmpty {
+                try await finder.markCurrent(items, of: type)
             }
             if isList ? step.subjects.count > 1 : !items.isEmpty {
                 try await finder.settleLists(of: type, survivor: survivor, adding: items)

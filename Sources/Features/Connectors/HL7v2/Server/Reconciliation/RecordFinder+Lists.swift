@@ -26,6 +26,14 @@ extension RecordFinder {
         }
     }
 
+    /// Dates items that came without a time, so that no list that arrived before ends them.
+    func markCurrent(_ items: [ReconciledRecord], of type: String) async throws {
+        let lists = Dictionary(grouping: try await step.find(type), by: \.sender)
+        for item in items {
+            if let time = lists[item.sender]?.listedAt { item[latest: "stated"] = time }
+        }
+    }
+
     /// Ends each item that a newer list lacks. After a merge, the survivor's lists are also those
     /// of the duplicate.
     func settleLists(of type: String, survivor: String, adding new: [ReconciledRecord] = [])
