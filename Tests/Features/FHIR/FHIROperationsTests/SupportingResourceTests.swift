@@ -105,12 +105,15 @@ struct SupportingResourceTests {
         let across = "/fhir?_type=Practitioner,Patient&phone=occupant"
         #expect(try await site.administrator.get(across).shows("Practitioner/p"))
         #expect(try await ada.get(across).shows(#""total":0"#))
-        for (query, isShown) in [("identifier:missing=true", true), ("phone=occupant", false)] {
+        let orders = TokenScope.Grant(
+            context: "user", type: "MedicationRequest", interactions: .reading)
+        for (query, isShown) in [("_id=p", true), ("phone=occupant", false)] {
             let grant = TokenScope.Grant(
                 context: "user", type: "Practitioner", interactions: .reading, query: query)
-            let scope = TokenScope(client: "app", grants: [grant], patient: nil)
+            let scope = TokenScope(client: "app", grants: [orders, grant], patient: nil)
             let app = Viewer(site.node, [.patient], person: ada.id, scope: scope)
-            #expect(try await (app.refusal("Practitioner/p") == nil) == isShown, "\(query)")
+            let refusal = try await app.refusal("Practitioner/p")
+            #expect(refusal?.code == (isShown ? nil : .notFound), "\(query)")
         }
         for (use, status) in [("official", 200), ("old", 403)] {
             try await site.put("Practitioner", "p", #","name":[{"use":"\#(use)","family":"Ode"}]"#)
