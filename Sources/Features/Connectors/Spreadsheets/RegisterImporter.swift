@@ -114,7 +114,7 @@ struct RegisterImporter: PreparingImporter {
         var item = ImportItem(
             patient: resources.patient.bytes,
             title: register.hasObservations ? "observations" : "patient"
-        ) { try await resources.entries($0) }
+        ) { [today] in try await resources.entries($0, today: today) }
         // Final rows do not affect each other, and are stored at once.
         if entry.status != .final { item.isSerial = true }
         item.key = key(of: entry.normalised, settings, input)

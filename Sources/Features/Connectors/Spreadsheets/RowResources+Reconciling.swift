@@ -12,12 +12,14 @@ extension RowResources {
             sender: "register" + (settings.sender.map { " " + $0 } ?? ""), time: SourceTime(issued))
     }
 
-    func entries(_ context: ImportContext) async throws -> [JSONObject] {
+    func entries(_ context: ImportContext, today: String) async throws -> [JSONObject] {
         let step = try Reconciliation(context)
         var older: [JSONObject] = []
         for members in observations(of: context.patient) {
             var new = JSONValue(copying: try JSONDocument(parsing: members.bytes).root)
-            guard let known = try match(new, among: try await candidates(for: new, step)) else {
+            var found = try match(new, among: try await candidates(for: new, step))
+            if found == nil { found = try await undatedCopy(of: new, step, today: today) }
+            guard let known = found else {
                 try step.create("Observation").state(new, by: source, isWhole: true)
                 continue
             }
@@ -29,7 +31,9 @@ extension RowResources {
                 continue
             }
             new["subject"] = nil
-            if new.instantMs == nil { new["effectiveDateTime"] = nil }
+            if new.instantMs == nil, known.content["effectiveDateTime"] != nil {
+                new["effectiveDateTime"] = nil
+            }
             // A flag belongs to its value.
             if new["interpretation"] == nil, new.result != nil,
                 new.result != known.content.result
@@ -50,10 +54,7 @@ extension RowResources {
     private func candidates(for new: JSONValue, _ step: Reconciliation) async throws
         -> [ReconciledRecord]
     {
-        func test(_ resource: JSONValue) -> String? {
-            resource["code"]?.firstCode ?? resource["code"]?["text"]?.string.map(IndexText.fold)
-        }
-        var clauses: [IndexClause] = []
+        var clauses = new.codeClauses
         if let day = entry.date.flatMap(FHIRTime.range) {
             let match = DateMatch(
                 .approximately, lowMs: day.lowMs, highMs: day.highMs, isWallClock: true)
@@ -61,16 +62,13 @@ extension RowResources {
         } else if entry.status <= .final {
             clauses.append(.missing(parameter: "date", true))
         }
-        if let code = new["code"]?.firstCode {
-            clauses.append(.token(parameter: "code", anyOf: [.anySystem(code: code)]))
-        }
         if entry.status == .final, !hasNewColumns {
             clauses.append(
                 .token(parameter: "status", anyOf: [.anySystem(code: "final")], negated: true))
         }
         var found: [ReconciledRecord] = []
         for record in try await step.find("Observation", clauses)
-        where test(record.content) == test(new) {
+        where record.content.test == new.test {
             let old = record.content
             guard old.order == nil || new.order == nil || old.order == new.order,
                 old.instantMs == nil || new.instantMs == nil || old.instantMs == new.instantMs,
@@ -79,6 +77,36 @@ extension RowResources {
             found.append(record)
         }
         return found
+    }
+
+    /// The same result from a load that did not read its date column. Its original has the date.
+    private func undatedCopy(of new: JSONValue, _ step: Reconciliation, today: String) async throws
+        -> ReconciledRecord?
+    {
+        guard entry.date != nil else { return nil }
+        let records = step.reader.records
+        let clauses = new.codeClauses + [.missing(parameter: "date", true)]
+        for record in try await step.find("Observation", clauses)
+        where record.content.test == new.test && record.content.result == new.result
+            && record.content["effectiveDateTime"] == nil
+        {
+            guard let row = record.row, try await isOwn(record, records) else { continue }
+            let notes = try records.index.provenances("target", row).filter(\.row.isImportNote)
+            for id in try notes.flatMap({ try records.index.files(namedBy: $0.row.record) })
+            where try records.index.current(type: "Binary", fhirID: id)?.deleted == false {
+                let original = try await step.reader.content(of: records.file(id: id))
+                guard let register = try? Register(original, settings.reading),
+                    let cells = register.rows.first,
+                    let earlier = try? register.entry(cells, today: today)
+                else { continue }
+                if (earlier.date, earlier.time, earlier.order) == (
+                    entry.date, entry.time, entry.order
+                ) {
+                    return record
+                }
+            }
+        }
+        return nil
     }
 
     /// Whether the row may have cells that an earlier load did not read, and so another key.
@@ -165,6 +193,15 @@ extension JSONValue {
     fileprivate var status: ResultStatus {
         self["status"]?.string.flatMap { $0 == "amended" ? .corrected : ResultStatus(rawValue: $0) }
             ?? .preliminary
+    }
+
+    fileprivate var test: String? {
+        self["code"]?.firstCode ?? self["code"]?["text"]?.string.map(IndexText.fold)
+    }
+
+    fileprivate var codeClauses: [IndexClause] {
+        self["code"]?.firstCode.map { [.token(parameter: "code", anyOf: [.anySystem(code: $0)])] }
+            ?? []
     }
 
     fileprivate var order: String? { self["identifier"]?.items.first?["value"]?.string }

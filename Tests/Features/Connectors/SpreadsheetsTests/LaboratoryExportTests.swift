@@ -60,6 +60,16 @@ import Testing
                     "mrn,date,code,value,status,flag\n0042,2024-05-06,P,\(row)".utf8)
                 #expect(try await clerk.values("code=P", "interpretation.coding.code") == [flag])
             }
+            // Rows gain the dates that a load skipped. An equal value of another day is new.
+            let file = "mrn,drawn,code,value\n0042,2024-05-01,U,7\n0042,2024-05-02,U,7"
+            _ = try await clerk.load(file.utf8, "column:drawn=ignore")
+            _ = try await clerk.load("mrn,drawn,code,value\n0042,2024-05-03,U,7".utf8)
+            #expect(try await clerk.find("Observation?code=U&date:missing=true").count == 2)
+            _ = try await clerk.load(file.utf8)
+            #expect(
+                try await clerk.values("code=U&_sort=date", "effectiveDateTime") == [
+                    "2024-05-01", "2024-05-02", "2024-05-03",
+                ])
             // Excel drops trailing zeros. Two rows of one file are two results all the same.
             for values in [["10.0", "10", "1.50"], ["10", "10", "1.5"]] {
                 let rows = values.map { "\n0042,2024-05-06,Z,\($0)" }.joined()
