@@ -49,7 +49,7 @@ package struct Measurement {
     {
         var all = [Measurement]()
         let resources = try versions.map { try $0.parsed() }
-        let parents = parentFindings(versions.map(\.row.reference), resources)
+        let parents = parentFindings(zip(versions, resources).map { ($0.row.reference, $1) })
         for (stored, resource) in zip(versions, resources) {
             let whole = interpret(resource)
             if let mean = mean(resource, stored, whole) {
@@ -88,12 +88,13 @@ package struct Measurement {
     /// For each susceptibility, the organism that it derives from or is a member of, if that is
     /// among the resources. A panel may stand between them. Before 0.7.0, only OBX-4 in their keys
     /// tied those of an HL7 v2 message.
-    private static func parentFindings(_ references: [String], _ resources: [JSONView]) -> [String:
+    package static func parentFindings(_ resources: some Sequence<(key: String, value: JSONView)>)
+        -> [String:
         String]
     {
         var (parents, findings, tests) = ([String: String](), [String: String](), [String]())
         var isolates = [String: [String]]()
-        for (reference, resource) in zip(references, resources) {
+        for (reference, resource) in resources {
             findings[reference] =
                 resource["valueCodeableConcept"]?.concept ?? resource["valueString"]?.filled
             let key = resource.items("identifier").last {

@@ -65,12 +65,12 @@ import Testing
             #expect(
                 chart.contains("AMP (Morganella)") && chart.contains("2, S,")
                     && !chart.contains("Proteus"))
-            try await expectEarlierCulturesOnTheChart(relay.first)
+            try await expectEarlierCulturesNamed(relay.first)
         }
     }
 
     /// As 0.6.0 stored them.
-    private func expectEarlierCulturesOnTheChart(_ doctor: TestPerson) async throws {
+    private func expectEarlierCulturesNamed(_ doctor: TestPerson) async throws {
         for (code, isolate, value) in [
             ("ORG", 1, "Vibrio"), ("ORG", 2, "Shigella"), ("GEN", 2, "16"),
         ] {
@@ -79,10 +79,13 @@ import Testing
                 "Observation", value,
                 #","status":"final","code":{"text":"\#(code)"},"valueString":"\#(value)","#
                     + #""subject":{"reference":"Patient/right"},"effectiveDateTime":"2026-01-01","#
+                    + #""category":[{"coding":[{"code":"laboratory"}]}],"#
                     + #""interpretation":[{"coding":[{"code":"\#(flag)"}]}],"identifier":[{"#
                     + #""system":"urn:cairn:hl7v2:key","value":"M0//CULT//\#(code)/\#(isolate)"}]"#)
         }
         #expect(try await doctor.page("/patients/right").contains("GEN (isolate 2, Shigella)"))
+        let summary = try await doctor.send("GET", "/fhir/Patient/right/$summary")
+        #expect(summary.text.contains("16; R; isolate 2, Shigella"))
     }
 
     @Test func aCorrectionByStaffReplacesTheOriginal() async throws {

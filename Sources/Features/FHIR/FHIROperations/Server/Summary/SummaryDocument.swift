@@ -14,6 +14,7 @@ struct SummaryDocument {
     private let patient: Record
     let records: [Record]
     private let byReference: [String: Record]
+    private let organisms: [String: String]
     private let base: String
     private let time: String
     /// A sentence for each reason why records are missing.
@@ -39,6 +40,7 @@ struct SummaryDocument {
         self.records = records
         self.base = base
         byReference = Dictionary(records.map { ($0.row.reference, $0) }) { first, _ in first }
+        organisms = Measurement.parentFindings(byReference.mapValues(\.resource))
         time = Instant.format(timeMs)
     }
 
@@ -55,7 +57,8 @@ struct SummaryDocument {
             SummaryNarrative.Item(
                 resource: $0.resource, source: sources[$0.custodian],
                 isDisputed: disputed.contains($0.row.record),
-                isReportedStopped: reportedStopped.contains($0.row.record))
+                isReportedStopped: reportedStopped.contains($0.row.record),
+                organism: organisms[$0.row.reference])
         }
         let cells = items.map { SummaryNarrative.cells(of: $0) { byReference[$0]?.resource } }
         var text = SummaryNarrative.table(

@@ -69,13 +69,14 @@ package struct SummaryExtract: Codable, Sendable {
     package func tables() throws -> [(title: String, rows: [(reference: String, cells: [String])])]
     {
         let resources = try resources()
+        let organisms = Measurement.parentFindings(resources)
         let disputed = Set(entries.filter(\.isDisputed).map(\.reference))
         let stopped = Set(entries.filter(\.isReportedStopped).map(\.reference))
         func cells(_ reference: String) -> [String] {
             guard let resource = resources[reference] else { return [reference, "missing"] }
             let item = SummaryNarrative.Item(
                 resource: resource, source: nil, isDisputed: disputed.contains(reference),
-                isReportedStopped: stopped.contains(reference))
+                isReportedStopped: stopped.contains(reference), organism: organisms[reference])
             return SummaryNarrative.cells(of: item) { resources[$0] }
         }
         return sections.map { ($0.title, $0.references.map { ($0, cells($0)) }) }

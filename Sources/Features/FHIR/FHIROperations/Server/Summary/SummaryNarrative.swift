@@ -13,6 +13,8 @@ enum SummaryNarrative {
         let isDisputed: Bool
         /// Whether it is a current medicine that a clinician has reported as stopped.
         let isReportedStopped: Bool
+        /// A susceptibility's organism, where other records of the document name it.
+        let organism: String?
     }
 
     /// Name, details, status, date and source.
@@ -31,7 +33,7 @@ enum SummaryNarrative {
         if item.isDisputed { status.append(localized("conflicts with another statement")) }
         return [
             name(of: resource, resolve) ?? resource.resourceType ?? "",
-            Local.joined(details(of: resource), separator: "; "), Local.joined(status),
+            Local.joined(details(of: item), separator: "; "), Local.joined(status),
             resource.clinicalDate.map { Local.date($0.text) } ?? "", item.source ?? "",
         ]
     }
@@ -73,14 +75,15 @@ enum SummaryNarrative {
         return names.first ?? (isPlan ? words(resource.items("category").last) : nil)
     }
 
-    private static func details(of resource: JSONView) -> [String] {
+    private static func details(of item: Item) -> [String] {
+        let resource = item.resource
         var parts = [words(resource.choiceValue?.value), words(resource["conclusion"])]
         for component in resource.items("component") {
             let value = words(component.choiceValue?.value)
             parts.append(value.map { "\(words(component["code"]) ?? ""): \($0)" })
         }
         parts += resource.items("interpretation").map { words($0).map(translatedTerm) }
-        parts.append(Reading(resource: resource).parentResult)
+        parts.append(item.organism ?? Reading(resource: resource).parentResult)
         parts.append(
             words(resource["criticality"]).map { localized("criticality \(translatedTerm($0))") })
         parts += resource.items("reaction").flatMap { $0.items("manifestation") }.map(words)
