@@ -7,13 +7,16 @@ import Testing
 @Suite struct ContentRuleTests {
     private static let shared = [
         """
-        {resourceType:'CodeSystem',url:'a:s',content:'complete',property:[{code:'p',type:'Coding'}],
+        {resourceType:'CodeSystem',url:'a:s',content:'complete',property:[{code:'p',type:'Coding'},
+        {code:'n',type:'integer'}],
         concept:[{code:'a',display:'Apple'},{code:'b'}]}
         """,
         "{resourceType:'CodeSystem',url:'a:part',content:'fragment',concept:[{code:'a'}]}",
         "{resourceType:'CodeSystem',url:'a:more',content:'supplement',supplements:'a:s'}",
         "{resourceType:'ValueSet',url:'a:v',compose:{include:[{system:'a:s',concept:[{code:'a'}]}]}}",
         "{resourceType:'Measure',url:'a:m',scoring:{coding:[{code:'proportion'}]},group:[{population:[{code:{text:'all'}}]}]}",
+        "{resourceType:'Measure',url:'a:n',scoring:{coding:[{code:'cohort'}]},group:[{stratifier:[{component:[{code:{text:'age'}}]}]}]}",
+        differential("o", "Device", "baseDefinition:'http://x/other',", elements: ""),
         "{resourceType:'Library',url:'a:l',content:[{contentType:'text/cql',data:'ZGVmaW5lIEE6'}]}",
         "{resourceType:'ImplementationGuide',global:[{type:'Device',profile:'http://x/d'}]}",
         differential("d", "Device", elements: "{id:'Device.lotNumber',min:1,fixedString:'a'}"),
@@ -127,6 +130,14 @@ import Testing
         ) { response(items, $0[...]) }
     }
 
+    @Test func aListedItemNeedsItsLeastNumberOfAnswers() throws {
+        let item: Substring =
+            "{linkId:'a',type:'url',extension:[{url:'\(ProfileLibrary.corePrefix)questionnaire-minOccurs',valueInteger:2}]}"
+        try run("status:'completed'\n> ed' | ed',item:[{linkId:'a'}] | requires 2") {
+            response(item, $0[...])
+        }
+    }
+
     @Test func records() throws {
         try run(
             """
@@ -142,6 +153,9 @@ import Testing
             {resourceType:'Observation',status:'final',code:{coding:[{system:'http://loinc.org',code:'1-8'}]}}
             > 1-8 | 8867-4 | [heartrate]
             > status:'final' | _status:{extension:[{url:'a:b',valueCode:'c'}]} | cannot replace
+            {resourceType:'Patient',_gender:{extension:[{valueCode:'x',
+              url:'http://hl7.org/fhir/5.0/StructureDefinition/extension-Patient.gender'}]}}
+            > 5.0 | uv | cannot replace
             {resourceType:'Device',lotNumber:'a'}
             > lotNumber | serialNumber | [d]
             {resourceType:'Patient',name:[{use:'old',extension:[{url:'http://x/e',
@@ -166,13 +180,18 @@ import Testing
             > [{population | [{measureScore:{value:2},population | between 0 and 1
             > all | some | no population
             > a:m | ~Basic | must name a Measure
+            {resourceType:'MeasureReport',status:'complete',type:'summary',measure:'a:n',period:{end:'2020'},
+              group:[{stratifier:[{stratum:[{component:[{code:{text:'age'},value:{text:'9'}}]}]}]}]}
+            > age | sex | no component
+            > {stratifier | {measureScore:{value:1},stratifier | has no score
             """)
     }
 
     @Test func links() throws {
         try run(
             """
-            {resourceType:'Basic',meta:{source:'#c',profile:['a:p']},author:{type:'Patient'},
+            {resourceType:'Basic',implicitRules:'#c',meta:{source:'#request',profile:['a:p']},
+              author:{type:'Patient'},
               subject:{reference:'X/_history/1'},extension:[{url:'http://example.org/e',valueCode:'c'}],
               code:{id:'c',coding:[{system:'http://loinc.org',code:'29463-7'},
               {system:'http://snomed.info/sct',code:'900000000000207008'}]},text:{status:'generated',
@@ -202,6 +221,11 @@ import Testing
               {fullUrl:'http://x/Patient/p',resource:{resourceType:'Patient',id:'p',meta:{versionId:'2'}}}]}
             > y/1 | y/3 | lacks this version
             > p/_history/1 | p | several versions
+            {resourceType:'Bundle',type:'collection',entry:[{resource:{active:true,resourceType:'Patient'}}],
+              signature:{type:[{code:'a'}],when:'2020-01-01T00:00:00Z',who:{display:'A'},data:'
+              ZTMwLmV5SmxiblJ5ZVNJNlczc2ljbVZ6YjNWeVkyVWlPbnNpY21WemIzVnlZMlZV
+              ZVhCbElqb2lVR0YwYVdWdWRDSXNJbUZqZEdsMlpTSTZkSEoxWlgxOVhYMC5BQQ=='}}
+            > true | false | were signed
             """)
     }
 
@@ -260,6 +284,8 @@ import Testing
             > #a | #z | not in code system
             > a:s#a | a | SYSTEM#CODE
             > = | exists | boolean
+            'ValueSet',compose:{include:[{system:'a:s',filter:[{property:'n',op:'=',value:'lt2'}]}]}
+            > lt2 | two | integer
             'ConceptMap',sourceUri:'a:v',group:[{source:'a:s',element:[{code:'a'}]}]
             > 'a' | 'b' | value set
             'Questionnaire',item:[{linkId:'a',type:'url'},{linkId:'b',type:'url',
@@ -282,6 +308,7 @@ import Testing
               {id:'Device.owner',path:'Device.owner',type:[{code:'Reference',targetProfile:['~Organization']}]},
               {id:'Device.note',path:'Device.note',slicing:{rules:'open',discriminator:[{type:'value',path:'text'}]}}]}
             > slicing: | binding:{strength:'example'},slicing: | coded element
+            > kind: | extension:[{url:'~inherit-obligations',valueCanonical:'http://x/o'}],kind: | same base
             > min:1 | min:0 | at least the base's
             > max:'1' | max:'*' | at most the base's
             > 'a' | 'b' | base fixes

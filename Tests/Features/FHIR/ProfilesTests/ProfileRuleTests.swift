@@ -164,6 +164,19 @@ import Testing
             ])
     }
 
+    @Test func aResliceOfAnExtensionDiscriminates() throws {
+        try expect(
+            sliced("name", "value", "extension(`http://x/n.1`).value") + """
+                {id:'Patient.name:a',max:'0'},{id:'Patient.name:a.extension:n.url',fixedUri:'http://x/n.1'},
+                {id:'Patient.name:a.extension:n/a',min:1},{id:'Patient.name:a.extension:n/a.url',fixedUri:'http://x/n.1'},
+                {id:'Patient.name:a.extension:n/a.value[x]'},{id:'Patient.name:a.extension:n/a.valueCode',fixedCode:'a'}
+                """,
+            [
+                "name:[{extension:[{url:'http://x/n.1',valueCode:'a'}]}]": "is not allowed",
+                "name:[{extension:[{url:'http://x/n.1',valueCode:'b'}]}]": nil,
+            ])
+    }
+
     @Test func referencesAndSlicesByProfile() throws {
         let named = "type:[{code:'Reference',targetProfile:['http://x/named']}]"
         let link = "generalPractitioner:[{reference:'#o'}],\(Self.organization)"

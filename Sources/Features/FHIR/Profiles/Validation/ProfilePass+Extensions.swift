@@ -33,9 +33,9 @@ extension ProfilePass {
         }
     }
 
-    /// Only HL7's extensions of 2019 are built in. Examples and Synthea's have no package.
+    /// Only HL7's extensions of 2019 are built in. Examples, DICOM's and Synthea's have no package.
     private static let lenientDomains = [
-        ".hl7.org", ".example", ".example.org", ".example.com", ".acme.com",
+        ".hl7.org", ".example", ".example.org", ".example.com", ".acme.com", ".nema.org",
         ".synthetichealth.github.io",
     ]
 

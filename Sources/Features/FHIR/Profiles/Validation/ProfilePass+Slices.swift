@@ -146,7 +146,10 @@ extension ProfilePass {
         switch path.first {
         case nil: return matchEnd(nodes, rule, kind)
         case .child(let name):
-            guard let child = rule.children[name] ?? rule.renamedChoice(name) else { return nil }
+            let (named, renamed) = (rule.children[name], rule.renamedChoice(name))
+            // A differential may fix `valueCode` beside an inherited `value[x]`.
+            let isNarrowed = named?.isChoice == true && renamed?.statesValue == true
+            guard let child = isNarrowed ? renamed : named ?? renamed else { return nil }
             let items = nodes.flatMap { $0.children(child.name) }
             if child.max == 0 { return Verdict(items.isEmpty) }
             if child.name != name, kind == .type, rest.isEmpty { return Verdict(!items.isEmpty) }
@@ -157,8 +160,14 @@ extension ProfilePass {
         case .extension(let url):
             let items = nodes.flatMap { $0.children("extension") }
                 .filter { $0.json?["url"]?.string == url }
-            return rule.children["extension"]?.slices.first { $0.extensionURL == url }
-                .flatMap { match(items, $0, rest, kind) }
+            guard
+                let slice = rule.children["extension"]?.slices.first(where: {
+                    $0.extensionURL == url || $0.slices.contains { $0.extensionURL == url }
+                })
+            else { return nil }
+            return slice.slices.filter { $0.min > 0 }.compactMap { match(items, $0, rest, kind) }
+                .min()
+                ?? match(items, slice, rest, kind)
         case .ofType(let type):
             let slice = rule.slices.first { $0.types.first?.code == type }
             return match(nodes.filter { $0.hasType(type) }, slice ?? rule, rest, kind)

@@ -101,7 +101,8 @@ final class AnswerCheck {
             }
             return
         }
-        if isEnabled == true, let fault = rules.fault(ofCount: count) {
+        let isListed = !items.isEmpty && pass.settings.scope == .everything
+        if isEnabled == true, let fault = rules.fault(ofCount: count, isListed: isListed) {
             fail(fault.text, .required, isError: isFinished)
         }
         if items.count > rules.occursMax {

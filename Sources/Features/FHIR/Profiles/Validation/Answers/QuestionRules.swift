@@ -64,9 +64,12 @@ package struct QuestionRules {
     }
 
     /// The fault of an enabled item with so many answers, or answered repetitions of a group.
-    package func fault(ofCount count: Int) -> Fault? {
+    ///
+    /// - Parameter isListed: whether the response has the item, to which `minOccurs` then applies.
+    package func fault(ofCount count: Int, isListed: Bool = false) -> Fault? {
         let least = max(item.coreValue("questionnaire-minOccurs")?.integer ?? 1, 1)
-        return count < least && (count > 0 || item["required"]?.bool == true) ? .tooFew(least) : nil
+        let applies = count > 0 || item["required"]?.bool == true || isListed && least > 1
+        return count < least && applies ? .tooFew(least) : nil
     }
 
     /// The fault of the answers taken together.

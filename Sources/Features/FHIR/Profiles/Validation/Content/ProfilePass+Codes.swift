@@ -135,9 +135,10 @@ extension ProfilePass {
             ? "boolean" : declared("property")?["type"]?.string ?? Self.propertyTypes[name]
         for one in operation.hasSuffix("in") ? value.split(separator: ",") : [value[...]] {
             let parts = one.split(separator: "#", maxSplits: 1).map(String.init)
+            let number = one.trimmingPrefix(/eq|ne|[gl][te]|sa|eb|ap/)
             switch type {
-            case "boolean" where Bool(String(one)) == nil, "integer" where Int(one) == nil,
-                "decimal" where Double(one) == nil:
+            case "boolean" where Bool(String(one)) == nil, "integer" where Int(number) == nil,
+                "decimal" where Double(number) == nil:
                 fail(node, "The value must have the type \(type ?? "")", .value)
             case "Coding" where parts.count < 2: fail(node, "The value must be SYSTEM#CODE", .value)
             case "Coding":

@@ -3,12 +3,8 @@ import Terminology
 
 /// The rules that apply by a resource's or element's type, without any profile.
 extension ProfilePass {
-    /// R4's limit on the characters of a string.
-    private static let stringLengthMax = 1_024 * 1_024
-
     static func hasContentRules(_ node: FHIRPathNode) -> Bool {
-        guard node.isPrimitive, let json = node.json else { return true }
-        return node.name == "id" || node.hasType("uri") || json.range.count > stringLengthMax
+        !node.isPrimitive || node.json == nil || node.name == "id" || node.hasType("uri")
     }
 
     func checkContent(_ nodes: [FHIRPathNode]) {
@@ -34,10 +30,7 @@ extension ProfilePass {
         if node.name == "id", let id = node.json?.string { anchors.insert(id) }
         switch node.typeName {
         case "uri", "url", "canonical": check(uri: node)
-        case "string", "markdown":
-            if node.json?.string?.unicodeScalars.count ?? 0 > Self.stringLengthMax {
-                fail(node, "A string has at most \(Self.stringLengthMax) characters", .value)
-            }
+        case "Signature": check(signature: node)
         case "Coding": check(coding: node)
         case "Narrative": check(narrative: node)
         case "Reference":
@@ -61,7 +54,14 @@ extension ProfilePass {
             guard node.json == nil, let valueSet = BaseElement(node)?.rules?.valueSet else {
                 return
             }
-            fail(node, "An extension cannot replace the code from \(valueSet)", .codeInvalid)
+            // The code of another FHIR release has no other place.
+            let isConverted = node.children("extension").contains {
+                $0["url"]?.starts(with: #/http://hl7\.org/fhir/\d\.\d//#) == true
+                    && $0["valueCode"] != nil
+            }
+            fail(
+                node, "An extension cannot replace the code from \(valueSet)", .codeInvalid,
+                isError: !isConverted)
         default: break
         }
     }
@@ -133,6 +133,23 @@ extension ProfilePass {
     /// One that the resource names. The library caches only those that profiles name.
     func valueSet(_ name: String, in container: JSONView?) -> CodeMembership {
         .of(name, in: container, terms: library.terms) { self.find($0, "\($1)") }
+    }
+
+    /// A JWS that encloses the Bundle shows a later change without any key.
+    private func check(signature node: FHIRPathNode) {
+        guard let data = node.json?["data"]?.binary else { return }
+        unchecked(node, severity: .information, "whether the signature is authentic")
+        let parts = String(decoding: data, as: UTF8.self).split(separator: ".")
+        // These canonical forms leave out parts of the entries.
+        let isPartial = ["#data", "#static", "#narrative"].contains {
+            node["targetFormat"]?.contains($0) == true
+        }
+        guard !isPartial, parts.count == 3, let payload = Base64.decodeURL(String(parts[1])),
+            let signed = try? JSONDocument(parsing: payload).root["entry"],
+            node.parent?.typeName == "Bundle",
+            node.parent?.json?["entry"]?.matches(signed, exactly: true) != true
+        else { return }
+        fail(node, "The entries differ from those that were signed")
     }
 
     private func check(vitalSign node: FHIRPathNode) {

@@ -122,6 +122,10 @@ extension ProfilePass {
             fail(part, "The Measure has no \(part.name) with this code or id")
             return nil
         }
+        for score in node.all("group", "measureScore")
+        where measure["scoring"]?.hasCode(["cohort"]) == true {
+            fail(score, "A cohort measure has no score")
+        }
         let isProportion = measure["scoring"]?.hasCode(["proportion"]) == true
         for score in node.all("group", "measureScore")
         where isProportion && score["unit"] ?? score["code"] == nil {
@@ -133,7 +137,12 @@ extension ProfilePass {
             descend(at: group) {
                 guard let defined = counterpart(of: group, in: measure) else { return }
                 for part in group.children("population") + group.children("stratifier") {
-                    descend(at: part) { _ = counterpart(of: part, in: defined) }
+                    descend(at: part) {
+                        guard let stratifier = counterpart(of: part, in: defined) else { return }
+                        for one in part.all("stratum", "component") {
+                            descend(at: one) { _ = counterpart(of: one, in: stratifier) }
+                        }
+                    }
                 }
             }
         }

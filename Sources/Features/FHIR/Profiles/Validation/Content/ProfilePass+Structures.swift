@@ -21,6 +21,7 @@ extension ProfilePass {
                 node,
                 "The type must \(isProfile ? "be" : "differ from") that of the base, \(base.type)")
         }
+        checkInheritedObligations(of: node)
         guard isProfile, FHIRPathNode.isType(type) else { return }
         var steps: [ElementTree.Step] = []
         for element in node.all("differential", "element") {
@@ -36,6 +37,19 @@ extension ProfilePass {
                 where json.choice("fixed")?.value.matches(fixed, exactly: true) == false {
                     fail(element, "The base fixes the value to \(fixed.compact)")
                 }
+            }
+        }
+    }
+
+    /// HL7's tools moved this extension into a package of their own.
+    private func checkInheritedObligations(of node: FHIRPathNode) {
+        for prefix in [ProfileLibrary.corePrefix, "http://hl7.org/fhir/tools/StructureDefinition/"]
+        {
+            for url in node.json?.values(of: prefix + "inherit-obligations") ?? [] {
+                guard let base = find("StructureDefinition", url.string ?? "")?["baseDefinition"],
+                    base.string != node["baseDefinition"]
+                else { continue }
+                fail(node, "Obligations can only be inherited from a profile with the same base")
             }
         }
     }
