@@ -54,6 +54,22 @@ extension ApplicationTests {
         #expect(try await decide(stage, question).contains("error=invalid_request"))
     }
 
+    @Test func aClientThatNeedsAVisitGetsTheLatest() async throws {
+        let stage = try await Stage.make()
+        var visits = [String]()
+        for year in ["2020", "2022", "2021"] {
+            visits.append(
+                try await Stage.create(
+                    stage.server, "Encounter",
+                    #","status":"finished","class":{"code":"AMB"},"period":{"start":"\#(year)","end":"\#(year)"},"#
+                        + #""subject":{"reference":"Patient/\#(stage.patient)"}"#))
+        }
+        let question = ["scope": "launch launch/encounter patient/*.rs", "launch": stage.patient]
+        #expect(
+            try await stage.exchange(decide(stage, question)).json["encounter"] as? String
+                == visits[1])
+    }
+
     @Test func aClientWithASecretMustSendIt() async throws {
         let stage = try await Stage.make()
         var client = Self.application

@@ -1,3 +1,4 @@
+import FHIR
 import AccessPolicy
 import ConsoleKit
 import FHIRAPI
@@ -50,12 +51,16 @@ extension SignInHandler {
         }
         for status in ["arrived,triaged,in-progress,onleave"] + (isNeeded ? ["finished"] : []) {
             let query = try SearchQuery(
-                type: "Encounter",
-                parameters: [
-                    ("patient", patient), ("status", status), ("_sort", "-date"), ("_count", "10"),
-                ])
-            let visits = try await reader.search(query).versions
-            if let own = visits.first(where: { $0.sidecar.origin == nil }) { return own.row.fhirID }
+                type: "Encounter", parameters: [("patient", patient), ("status", status)])
+            let own = try await reader.list(matching: query).filter { $0.data.share == nil }
+            let visits = try await reader.opening(own) { stored in
+                let period = try stored.parsed().period("period")
+                return (
+                    period?.startMs ?? period?.endMs ?? .min, stored.row.lastUpdatedMs,
+                    stored.row.fhirID
+                )
+            }
+            if let (_, _, id) = visits.max(by: <) { return id }
         }
         return nil
     }
