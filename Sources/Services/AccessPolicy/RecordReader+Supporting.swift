@@ -11,8 +11,8 @@ import Synchronization
 /// directly or through each other. Such a resource is decided as one of that patient's records.
 extension RecordReader {
     static let supportingTypes: Set<String> = [
-        "Device", "HealthcareService", "Location", "Medication", "Organization", "Practitioner",
-        "PractitionerRole", "Substance",
+        "Device", "Endpoint", "HealthcareService", "Location", "Medication", "Organization",
+        "Practitioner", "PractitionerRole", "Substance",
     ]
 
     /// Finds those resources for this reader and its copies, which refuse them until then. It opens
@@ -115,9 +115,10 @@ extension RecordReader {
             || !isImpersonal(stored.parsed(), but: subject)
     }
 
-    /// Whether a resource neither references nor contains a record of any other patient.
+    /// Whether a resource has no secret, and neither references nor contains another's record.
     private func isImpersonal(_ resource: JSONView, but subject: Identifier) throws -> Bool {
         try resource["patient"] == nil && !resource.mayNameUnknownPatient
+            && !resource.mayHoldCredentials
             && resource.items("contained").allSatisfy {
                 Self.supportingTypes.contains($0.resourceType ?? "")
             }
@@ -143,8 +144,16 @@ extension JSONValue {
     fileprivate static let privateUses: Set<String?> = ["home", "mobile", "old", "temp"]
     private static let remarks: Set = [
         "availabilityExceptions", "birthDate", "comment", "description", "extension",
-        "extraDetails", "notAvailable", "note",
+        "extraDetails", "header", "notAvailable", "note",
     ]
+
+    /// Of a list of extensions, the one that may stand for a required value.
+    private var absentReason: JSONValue? {
+        let url = "http://hl7.org/fhir/StructureDefinition/data-absent-reason"
+        return items.first { $0["url"]?.string == url }?["valueCode"].map {
+            [["url": .string(url), "valueCode": $0]]
+        }
+    }
 
     /// Also without narratives, and a person's own addresses and numbers; `nil` if nothing is left.
     fileprivate func withoutRemarks(isOfPerson: Bool = false) -> JSONValue? {
@@ -159,11 +168,17 @@ extension JSONValue {
             {
                 return nil
             }
-            let kept = object.members.filter {
-                !Self.remarks.contains($0.name) && !$0.name.hasPrefix("_")
-            }.compactMap { name, value in
-                (name == "modifierExtension" ? value : value.withoutRemarks(isOfPerson: isOfPerson))
-                    .map { (name: name, value: $0) }
+            let kept = object.members.compactMap { name, value in
+                let rest: JSONValue? =
+                    switch name {
+                    case "modifierExtension": value
+                    case "extension": value.absentReason
+                    case _ where Self.remarks.contains(String(name.trimmingPrefix("_"))): nil
+                    case _ where name.hasPrefix("_"):
+                        value["extension"]?.absentReason.map { ["extension": $0] }
+                    default: value.withoutRemarks(isOfPerson: isOfPerson)
+                    }
+                return rest.map { (name: name, value: $0) }
             }
             return kept.isEmpty ? nil : .object(JSONObject(members: kept))
         default: return self
@@ -172,6 +187,13 @@ extension JSONValue {
 }
 
 extension JSONView {
+    /// Whether it is or contains an Endpoint whose URL has a user or a query.
+    fileprivate var mayHoldCredentials: Bool {
+        ([self] + items("contained")).compactMap { $0["address"]?.string }.contains {
+            $0.contains("?") || $0.contains("//") && $0.contains("@")
+        }
+    }
+
     /// Whether it has a reference that may mean a patient, and that cannot be followed.
     fileprivate var mayNameUnknownPatient: Bool {
         if case .absolute(_, "Patient", _) = self["reference"]?.string.map(ReferenceTarget.init) {

@@ -66,6 +66,7 @@ struct SupportingResourceTests {
             }
             try await searches(site, ada)
             try await documents(site, ada)
+            try await directory(site, ada)
 
             let keys = try await ada.get("/oauth/keys").text
             try await net.restart(site)
@@ -84,12 +85,15 @@ struct SupportingResourceTests {
         for (query, ids) in [
             ("41", ["2021", "2020"]), ("41&type=ccd", ["2021"]),
             ("41&end=2020-02-01", ["2020", "2019"]), ("7", []),
+            ("41&on-demand=false", ["2021", "2020"]),
         ] {
             #expect(
                 try await ada.find("DocumentReference/$docref?patient=" + query).compactMap {
                     $0.at("id")
                 } == ids)
         }
+        let made = try await ada.get("/fhir/DocumentReference/$docref?patient=41&on-demand=true")
+        #expect(made.status == 200 && made.shows(#""total":0"#, "not-supported"))
     }
 
     private func searches(_ site: TestMember, _ ada: TestPerson) async throws {
@@ -122,6 +126,27 @@ struct SupportingResourceTests {
             ] {
                 #expect(try await ada.get("/fhir/" + query).status == status, "\(query)")
             }
+        }
+    }
+
+    private func directory(_ site: TestMember, _ ada: TestPerson) async throws {
+        let absent = "http://hl7.org/fhir/StructureDefinition/data-absent-reason"
+        try await site.put(
+            "Organization", "o",
+            #","endpoint":[{"reference":"Endpoint/e"}],"_name":{"extension":["#
+                + #"{"url":"urn:x","valueCode":"secret"},{"url":"\#(absent)","valueCode":"unknown"}]}"#
+        )
+        let maker = try await ada.get("/fhir/Organization/o")
+        #expect(maker.shows("_name", absent) && !maker.shows("secret"))
+        for (address, status) in [
+            ("mailto:a@x", 200), ("https://a:b@x", 404), ("https://x?key=1", 404),
+        ] {
+            try await site.put(
+                "Endpoint", "e",
+                #","status":"active","connectionType":{"code":"a"},"payloadType":[{"text":"a"}],"#
+                    + #""address":"\#(address)","header":["Authorization: secret"]"#)
+            let reply = try await ada.get("/fhir/Endpoint/e")
+            #expect(reply.status == status && !reply.shows("secret"), "\(address)")
         }
     }
 }

@@ -131,8 +131,9 @@ import Testing
     }
 
     @Test func aListedItemNeedsItsLeastNumberOfAnswers() throws {
+        let url = ProfileLibrary.corePrefix + "questionnaire-minOccurs"
         let item: Substring =
-            "{linkId:'a',type:'url',extension:[{url:'\(ProfileLibrary.corePrefix)questionnaire-minOccurs',valueInteger:2}]}"
+            "{linkId:'a',type:'url',extension:[{url:'\(url)',valueInteger:2}]}"
         try run("status:'completed'\n> ed' | ed',item:[{linkId:'a'}] | requires 2") {
             response(item, $0[...])
         }

@@ -180,18 +180,22 @@ import Vault
         let package = try archive(
             """
             {resourceType:'SearchParameter',url:'a:twin',name:'T',status:'draft',description:'T',
-            code:'twin',base:['Patient'],type:'token',expression:'multipleBirthBoolean'}
+            code:'twin',base:['Patient'],type:'token',expression:'extension.value.code'}
             """,
             "{resourceType:'CapabilityStatement',url:'a:s',kind:'requirements',rest:[{mode:'server'}]}",
             "{resourceType:'CapabilityStatement',url:'a:c',kind:'requirements',rest:[{mode:'client'}]}"
         )
         try await doctor.expect(
-            "POST /fhir/Patient", "{resourceType:'Patient',multipleBirthBoolean:true}", 201)
+            "POST /fhir/Patient",
+            "{resourceType:'Patient',extension:[{url:'a:e',valueCoding:{system:'a:t',code:'y'}}]}",
+            201)
         let reply = try await admin.send(
             "POST", "/api/v1/packages", body: package, type: "application/gzip")
         try #require(reply.status == 200, "\(reply.text)")
         #expect(try await network[0].node.profiles.instantiatedStatements() == ["a:s"])
-        try await doctor.wait("/fhir/Patient?twin=true", for: "multipleBirthBoolean")
+        for token in ["y", "a:t%7Cy"] {
+            try await doctor.wait("/fhir/Patient?twin=" + token, for: "valueCoding")
+        }
         try await admin.expect("POST /api/v1/packages/uninstall", "{package:'x'}", 200)
         #expect(try await doctor.find("SearchParameter").isEmpty)
     }

@@ -7,12 +7,11 @@ extension OperationHandler {
         guard let patient = try input.text("patient") else {
             throw NodeError(.badRequest, "$docref requires the parameter patient")
         }
-        guard try input.flag("on-demand") != true, try input.texts("profile").isEmpty else {
-            let text = "this node makes no document on demand, and selects none by profile"
-            throw NodeError(
-                .badRequest, text, hint: "use Patient/ID/$summary",
-                issues: [Issue(.notSupported, text)])
-        }
+        // US Core answers with an empty Bundle where a server cannot make the document.
+        let isStored = try input.flag("on-demand") != true && input.texts("profile").isEmpty
+        let unsupported = Issue(
+            .notSupported, severity: .warning,
+            "This node makes no document on demand or by profile; use Patient/ID/$summary")
         let (reader, period, types) = (try reader, try CarePeriod(input), try Self.types(input))
         let pairs =
             [("patient", patient), ("status", "current")]
@@ -21,7 +20,8 @@ extension OperationHandler {
             try SearchQuery(
                 type: "DocumentReference", parameters: pairs, base: call.serverBase, known: $0)
         }
-        let documents = try await reader.opening(reader.list(matching: search)) { stored in
+        let found = try await reader.list(matching: search)
+        let documents = try await reader.opening(isStored ? found : []) { stored in
             try DatedDocument(stored)
         }
         var seen = Set<[String]>()
@@ -40,7 +40,7 @@ extension OperationHandler {
                 base: "\(call.fhirBase)/DocumentReference/$docref", query: call.query ?? ""
             ).own,
             missing: reader.missing.members(of: reader.people(in: search)),
-            warnings: reader.prepare([search]), reader)
+            warnings: reader.prepare([search]) + (isStored ? [] : [unsupported]), reader)
     }
 
     /// As search tokens. Versions of US Core send a Coding or a CodeableConcept.

@@ -46,7 +46,17 @@ extension ProfileService {
             // Many guides publish theirs as drafts.
             wanted[id] = parameter.setting([
                 "id": id, "meta": nil, "status": "active", "base": base,
+                "expression": Self.expression(of: parameter),
             ])
         }
+    }
+
+    /// US Core selects the bare codes of Codings, which `system|code` would never match.
+    private static func expression(of parameter: JSONView) -> String? {
+        let text = parameter["expression"]?.string
+        guard let text, parameter["type"]?.string == "token",
+            [".value.code", ".coding.code"].contains(where: text.hasSuffix)
+        else { return text }
+        return "\(text) | \(text.dropLast(".code".count)).ofType(Coding)"
     }
 }

@@ -5,7 +5,8 @@ extension ProfilePass {
     func check(uri node: FHIRPathNode) {
         guard let text = node.json?.string else { return }
         if text.hasPrefix("#") {
-            // A contentReference may name an element of the base, and servers put the id of a request in meta.source.
+            // A contentReference may name an element of the base, and servers put the id of a
+            // request in meta.source.
             guard text != "#", node.name != "contentReference",
                 node.name != "source" || node.parent?.typeName != "Meta"
             else { return }
