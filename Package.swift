@@ -117,8 +117,11 @@ struct Feature {
         _ area: Area, _ name: String, uses: [String] = [], _ parts: Set<Part> = [],
         settings: [SwiftSetting] = sizeOptimised
     ) {
-        (self.area, self.name) = (area, name)
-        (self.uses, self.parts, self.settings) = (uses, parts, settings)
+        self.area = area
+        self.name = name
+        self.uses = uses
+        self.parts = parts
+        self.settings = settings
     }
 
     var folder: String { "Features/\(area.rawValue)" }

@@ -16,17 +16,20 @@ enum Library {
     static func verify(_ key: SigningKey, _ message: [UInt8]) throws -> Bound {
         switch key {
         case .ed25519(let key):
-            let (signature, publicKey) = (try key.signature(for: message), key.publicKey)
+            let signature = try key.signature(for: message)
+            let publicKey = key.publicKey
             return Bound("swift-crypto") {
                 keep(publicKey.isValidSignature(signature, for: message))
             }
         case .p256(let key):
-            let (signature, publicKey) = (try key.signature(for: message), key.publicKey)
+            let signature = try key.signature(for: message)
+            let publicKey = key.publicKey
             return Bound("swift-crypto") {
                 keep(publicKey.isValidSignature(signature, for: message))
             }
         case .mldsa65(let key):
-            let (signature, publicKey) = (try key.signature(for: message), key.publicKey)
+            let signature = try key.signature(for: message)
+            let publicKey = key.publicKey
             return Bound("swift-crypto") {
                 keep(publicKey.isValidSignature(signature, for: message))
             }

@@ -14,7 +14,8 @@ struct Measurement {
     init(_ measured: Case) throws {
         let own = Timed(operations: measured.operations, run: measured.run)
         let least = Timed(operations: 1, run: measured.bound.run)
-        let (calls, boundCalls) = (try own.calls(), try least.calls())
+        let calls = try own.calls()
+        let boundCalls = try least.calls()
         var rounds = [Double]()
         var ratios = [Double]()
         for _ in 0..<Measurement.roundCount {

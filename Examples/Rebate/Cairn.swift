@@ -47,7 +47,8 @@ enum Cairn {
 func bytes(_ text: StaticString) -> Bytes { text.withUTF8Buffer { Bytes($0) } }
 
 func decimal(_ number: UInt64) -> Bytes {
-    var (digits, rest) = (Bytes(), number)
+    var digits = Bytes()
+    var rest = number
     repeat {
         digits.append(UInt8(ascii: "0") + UInt8(rest % 10))
         rest /= 10

@@ -24,7 +24,8 @@ func recordInvoice(isCorrection: Bool) {
     let words = words(Cairn.input, count: 3...3)
     let agreement = Agreement(unsettled: words[0])
     let invoice = invoiceKey(agreement.id, words[1])
-    let (former, units) = (Cairn.get(invoice).map(number), number(words[2]))
+    let former = Cairn.get(invoice).map(number)
+    let units = number(words[2])
     guard (former != nil) == isCorrection else {
         Cairn.refuse(isCorrection ? "not-delivered" : "already-delivered")
     }
@@ -84,7 +85,10 @@ struct Agreement {
 
     init(_ terms: Bytes) {
         let words = words(terms, count: 6...15)
-        (id, seller, buyer, priceCents) = (name(words[0]), words[1], words[2], number(words[4]))
+        id = name(words[0])
+        seller = words[1]
+        buyer = words[2]
+        priceCents = number(words[4])
         guard seller != buyer, seller.count == 32, buyer.count == 32, words[3].count == 3,
             priceCents > 0
         else { Cairn.refuse("bad-terms") }

@@ -46,7 +46,8 @@ final class EscrowStage: Sendable {
         let owner = third.node
         var keeper = owner.escrowKeeper
         var sets = owner.emergencySets
-        (keeper.retryMs, sets.retryMs) = (200, 200)
+        keeper.retryMs = 200
+        sets.retryMs = 200
         let holders = Dictionary(
             uniqueKeysWithValues: zip(
                 EscrowStage.urls, [nodes.first.node, nodes.node, fourth.node]))

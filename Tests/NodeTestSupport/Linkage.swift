@@ -66,11 +66,13 @@ struct LinkageYear {
         func draw(_ count: Int) -> [Identifier] {
             (0..<count).map { _ in Identifier(using: &random) }
         }
-        let (people, patients) = (draw(Self.doctors), draw(Group.pseudonym.patients.upperBound))
+        let people = draw(Self.doctors)
+        let patients = draw(Group.pseudonym.patients.upperBound)
         let keys = Group.consents.patients.map { _ in WalletKey.generate() }
         for place in entries.indices {
             let entry = entries[place]
-            let (patient, committer) = (patients[entry.patient], committer.at(entry.timeMs))
+            let patient = patients[entry.patient]
+            let committer = committer.at(entry.timeMs)
             guard !entry.isConsent else {
                 let key = keys[entry.patient - Group.consents.patients.lowerBound]
                 entries[place].values = WireValues.of(
@@ -120,7 +122,9 @@ struct LinkageYear {
 
     /// How often the last write before a consent is of the same patient.
     var consentsAfterOwnWrite: Double {
-        var (all, own, last) = (0, 0, -1)
+        var all = 0
+        var own = 0
+        var last = -1
         for entry in entries {
             guard entry.isConsent else {
                 last = entry.patient

@@ -50,7 +50,8 @@ final class StateStory {
     func write() async throws {
         let number = Int.random(in: 0..<4, using: &random)
         step += 1
-        let (records, request) = (node.node.records, node.request())
+        let records = node.node.records
+        let request = node.request()
         switch (ids[number], Int.random(in: 0..<3, using: &random)) {
         case (let id?, 0):
             _ = try await records.delete(type: "Patient", id: id, request)

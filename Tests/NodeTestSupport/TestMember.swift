@@ -41,7 +41,8 @@ final class TestMember: Sendable {
     }
 
     init(_ name: String, _ configuration: NodeConfiguration, _ clock: HandClock) async throws {
-        (self.name, self.clock) = (name, clock)
+        self.name = name
+        self.clock = clock
         process = Mutex(try await TestMember.run(configuration, clock))
     }
 

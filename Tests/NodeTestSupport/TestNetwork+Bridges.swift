@@ -32,7 +32,9 @@ extension TestNetwork {
     /// Votes for another network's present keys, and its first member's address.
     func bridge(to other: TestNetwork, named name: String) async throws {
         var terms = WireBridgeTerms()
-        (terms.name, terms.network, terms.urls) = (name, other.id.bytes.field, [other[0].url])
+        terms.name = name
+        terms.network = other.id.bytes.field
+        terms.urls = [other[0].url]
         terms.validators = try other[0].node.engine.state.overlay.validators()
         try await vote(BridgeCommand.bytes(.add(terms)))
     }

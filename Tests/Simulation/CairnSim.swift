@@ -83,7 +83,8 @@ struct Options: Sendable {
             guard numbers.count == 2, let part = numbers[0], let parts = numbers[1],
                 (1...max(1, parts)).contains(part)
             else { throw problem }
-            (self.part, self.parts) = (part, parts)
+            self.part = part
+            self.parts = parts
         case "--mutant":
             guard let mutant = Mutant(rawValue: value) else {
                 let names = Mutant.allCases.map(\.rawValue).joined(separator: ", ")

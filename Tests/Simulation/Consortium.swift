@@ -174,7 +174,8 @@ extension Consortium {
     /// A referral that ends, an emergency and its review, what was read, and a file that two people
     /// let somebody at the other member have.
     private mutating func care(_ home: Int) throws {
-        let (house, other) = (houses[home], houses[1 - home])
+        let house = houses[home]
+        let other = houses[1 - home]
         var basis = WireBasisCommand()
         basis.open.kind = "relationship"
         basis.open.capacity = "staff"
@@ -229,7 +230,8 @@ extension Consortium {
     /// Somebody names whom they trust, which counts only when this story is over. Meanwhile an
     /// administrator adds a key to them, and they take it back.
     private mutating func recover(_ home: Int) throws {
-        let (house, other) = (houses[home], houses[1 - home])
+        let house = houses[home]
+        let other = houses[1 - home]
         var command = WirePeopleCommand()
         command.plan.person = house.nurse.id.bytes.field
         command.plan.trustees = [house.doctor.id, other.doctor.id, other.nurse.id].sorted()
@@ -248,7 +250,8 @@ extension Consortium {
 
     /// The other member becomes the authority for specialties, and vouches for somebody here.
     private mutating func vouch(_ home: Int) throws {
-        let (house, other) = (houses[home], houses[1 - home])
+        let house = houses[home]
+        let other = houses[1 - home]
         var command = WirePeopleCommand()
         command.authorities.attribute = "specialty"
         command.authorities.members = [other.member.bytes.field]
@@ -261,7 +264,8 @@ extension Consortium {
 
     /// Records that go from hand to hand, up to the other member, and their next versions.
     private mutating func write(_ home: Int, _ round: Int) throws {
-        let (house, other) = (houses[home], houses[1 - home])
+        let house = houses[home]
+        let other = houses[1 - home]
         let hands = [house.doctorByP256, house.nurseByMLDSA, other.doctorByP256, other.nurse]
         for number in 0..<4 {
             let record = Identifier(using: &random)
@@ -307,7 +311,8 @@ extension Consortium {
     /// Somebody becomes an auditor, or has an attribute, once others agree: two of the own house,
     /// one of the other. One proposal runs out soon, and one is refused.
     private mutating func propose(_ home: Int, _ round: Int) throws {
-        let (house, other) = (houses[home], houses[1 - home])
+        let house = houses[home]
+        let other = houses[1 - home]
         var command = WirePeopleCommand()
         if round.isMultiple(of: 2) {
             command.grantRole.person = (round == 0 ? house.nurse : house.doctor).id.bytes.field
@@ -348,7 +353,8 @@ extension Consortium {
     /// One contract stands still for a while, by both members' will; what it is asked meanwhile is
     /// refused.
     private mutating func pause(_ home: Int) throws {
-        let (house, other) = (houses[home], houses[1 - home])
+        let house = houses[home]
+        let other = houses[1 - home]
         var pause = WireMembersCommand()
         pause.pause.contract = "people"
         var resume = WireMembersCommand()

@@ -12,8 +12,10 @@ package struct HospitalStay: Sendable {
         "AllergyIntolerance", "Condition", "Coverage", "DiagnosticReport", "DocumentReference",
         "Encounter", "MedicationRequest", "Observation", "ServiceRequest",
     ]
-    private static let (sodium, potassium) = ("2951-2^Sodium^LN", "2823-3^Potassium^LN")
-    private static let (panel, glucose) = ("24326-1^Electrolytes^LN", "2339-0^Glucose^LN")
+    private static let sodium = "2951-2^Sodium^LN"
+    private static let potassium = "2823-3^Potassium^LN"
+    private static let panel = "24326-1^Electrolytes^LN"
+    private static let glucose = "2339-0^Glucose^LN"
 
     /// Stays with different numbers are of different patients.
     package init(number: Int) {

@@ -36,7 +36,8 @@ package final class S3Service: Sendable {
         try S3Service.run(["--prepare"])
         let folder = NSTemporaryDirectory() + "/cairn-s3-\(UUID().uuidString)"
         let process = Process()
-        let (input, output) = (Pipe(), Pipe())
+        let input = Pipe()
+        let output = Pipe()
         process.executableURL = URL(filePath: S3Service.script)
         process.arguments = ["serve", folder]
         process.standardInput = input

@@ -42,7 +42,8 @@ package enum SignedJWT {
     /// A public key by its uncompressed point (RFC 7517).
     package static func jwk(_ point: some Sequence<UInt8>, _ curve: String) -> String {
         let point = Array(point.dropFirst())
-        let (x, y) = (point[..<(point.count / 2)], point[(point.count / 2)...])
+        let x = point[..<(point.count / 2)]
+        let y = point[(point.count / 2)...]
         return #"{"kty":"EC","crv":"\#(curve)","x":"\#(Base64.encodeURL(Array(x)))","#
             + #""y":"\#(Base64.encodeURL(Array(y)))"}"#
     }

@@ -5,10 +5,12 @@ import Testing
 struct CatalogTests {
     /// What `Scripts/translations.py --check` reports; `nil` if it succeeds.
     private func problems(in root: URL) throws -> String? {
-        let (process, output) = (Process(), Pipe())
+        let process = Process()
+        let output = Pipe()
         process.executableURL = Repository.root.appending(path: "Scripts/translations.py")
         process.arguments = ["--check", "--root", root.path]
-        (process.standardOutput, process.standardError) = (output, output)
+        process.standardOutput = output
+        process.standardError = output
         try process.run()
         let bytes = try output.fileHandleForReading.readToEnd() ?? Data()
         process.waitUntilExit()

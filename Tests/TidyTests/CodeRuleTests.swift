@@ -81,7 +81,8 @@ struct CodeRuleTests {
         }
         let allowed = Exceptions.undocumented
         for target in Set(counts.keys).union(allowed.keys).sorted() {
-            let (count, limit) = (counts[target] ?? 0, allowed[target] ?? 0)
+            let count = counts[target] ?? 0
+            let limit = allowed[target] ?? 0
             let places = found.filter { SourceFile(path: $0.path, text: "").target == target }
             #expect(count <= limit, "\(target) has undocumented declarations")
             if count > limit { expectNone(places) }

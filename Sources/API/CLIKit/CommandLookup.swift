@@ -61,7 +61,8 @@ struct CommandLookup {
     /// The optimal string alignment distance: insertions, deletions, substitutions and swaps of
     /// neighbours.
     private static func distance(_ typed: [Character], _ name: [Character]) -> Int {
-        var (older, last) = ([Int](), Array(0...name.count))
+        var older = [Int]()
+        var last = Array(0...name.count)
         for (i, letter) in typed.enumerated() {
             var row = [i + 1]
             for (j, other) in name.enumerated() {
@@ -71,7 +72,8 @@ struct CommandLookup {
                 }
                 row.append(cost)
             }
-            (older, last) = (last, row)
+            older = last
+            last = row
         }
         return last[name.count]
     }

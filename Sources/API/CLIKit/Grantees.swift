@@ -25,7 +25,8 @@ package struct Grantee: Sendable {
             let member = type == "Organization"
                 ? id : reference.flatMap({ Identifier(hex: String($0)) })
         else { return nil }
-        (self.id, self.member) = (id, member)
+        self.id = id
+        self.member = member
         let place = organization?.display ?? "\(member)"
         switch type {
         case "Organization":

@@ -33,7 +33,9 @@ struct ChartResults {
         ["8867-4"], ["9279-1"], ["8310-5", "8331-1"], ["2708-6", "59408-5"],
     ]
     /// Records read of one sign, of all other vital signs, and for the table.
-    private static let (signMax, otherSignsMax, resultsMax) = (6, 24, 150)
+    private static let signMax = 6
+    private static let otherSignsMax = 24
+    private static let resultsMax = 150
     /// More are collapsed, so that the vital signs stay on the first screen.
     private static let criticalShownMax = 4
 
@@ -42,7 +44,9 @@ struct ChartResults {
         of patient: Identifier, _ reader: RecordReader, source: (any ResultSource)?,
         interpret: @escaping (JSONView) -> Interpretation
     ) async throws {
-        (self.patient, self.reader, self.interpret) = (patient, reader, interpret)
+        self.patient = patient
+        self.reader = reader
+        self.interpret = interpret
         async let unacknowledged = source?.unacknowledgedCritical(ofPatient: patient, reader)
         try await readVitals()
         let others = ["vital-signs", "survey", "social-history", "activity"]

@@ -101,7 +101,8 @@ extension ConsoleHandler {
     func interpreting(for stored: StoredVersion) throws
         -> @Sendable (JSONView) -> Interpretation
     {
-        let (interpreter, patient) = (resultSource?.interpreter, try stored.parsed())
+        let interpreter = resultSource?.interpreter
+        let patient = try stored.parsed()
         return { interpreter?.interpret($0, patient: patient) ?? Interpretation() }
     }
 
@@ -110,7 +111,9 @@ extension ConsoleHandler {
         on stored: StoredVersion, _ person: CombinedPatient, own: VersionRow?,
         _ members: MemberNames
     ) throws -> PageSection {
-        let (patient, reader, origin) = (try stored.parsed(), try reader, stored.sidecar.origin)
+        let patient = try stored.parsed()
+        let reader = try reader
+        let origin = stored.sidecar.origin
         let note = try origin.flatMap { try node.records.emergencyNote(of: $0.share) }
         let launches = FailureLog.attempt("listing applications") {
             try handlers.launches(call, patient: stored.row.fhirID)

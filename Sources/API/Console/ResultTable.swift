@@ -16,11 +16,13 @@ struct ResultTable {
     func write(to html: inout HTML) {
         guard !values.isEmpty else { return }
         let tests = Dictionary(grouping: values, by: \.test).values.sorted {
-            let (left, right) = ($0[0], $1[0])
+            let left = $0[0]
+            let right = $1[0]
             return (left.day, left.interpretation.level, right.title, right.test)
                 > (right.day, right.interpretation.level, left.title, left.test)
         }
-        var (shown, rest) = ([[Measurement]](), [[Measurement]]())
+        var shown = [[Measurement]]()
+        var rest = [[Measurement]]()
         for test in tests {
             let level = test.first { !$0.isCancelled }?.interpretation.level ?? .unknown
             let isShown = shown.count < Self.testsShownMax || level > .normal

@@ -122,7 +122,8 @@ struct Summary {
         var comparison = AllergyComparison<Line>()
         var current = [Line]()
         let unread = try await each("AllergyIntolerance", patient, reader) { record in
-            let (resource, reading) = (record.resource, record.reading)
+            let resource = record.resource
+            let reading = record.reading
             let isOver = !ClinicalState.isCurrent(allergy: resource)
             let ended = reading.mistake ?? (isOver ? reading.state : nil)
             let risk = resource["criticality"]?.string
@@ -164,7 +165,8 @@ struct Summary {
     private mutating func readProblems(_ patient: Identifier, _ reader: RecordReader) async throws {
         var lines = [(key: String, line: Line)]()
         let unread = try await each("Condition", patient, reader) { record in
-            let (resource, reading) = (record.resource, record.reading)
+            let resource = record.resource
+            let reading = record.reading
             guard ClinicalState(resource, nowMs: Int64(clamping: reader.records.clock())).isCurrent
             else { return }
             let hasOnset = resource["onsetDateTime"] != nil || resource["onsetPeriod"] != nil

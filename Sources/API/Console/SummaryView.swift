@@ -34,7 +34,9 @@ struct SummaryView {
     private let showsSources: Bool
 
     init(_ summary: Summary, missing: [MissingMember], _ members: MemberNames) {
-        (self.summary, self.members, self.missing) = (summary, members, missing.map(\.member))
+        self.summary = summary
+        self.members = members
+        self.missing = missing.map(\.member)
         showsSources = !missing.isEmpty || !summary.sources.isSubset(of: [members.own])
     }
 

@@ -306,7 +306,8 @@ extension ConsoleHandler {
         let stored = try await reader.opened(patient)
         let birth = try stored.parsed()["birthDate"]?.filled
         let types = Timeline.lanes.flatMap(\.types)
-        var (rows, hasOlder) = ([VersionRow](), false)
+        var rows = [VersionRow]()
+        var hasOlder = false
         if part == nil {
             rows = try types.flatMap {
                 try reader.compartment(patient.record).versions(

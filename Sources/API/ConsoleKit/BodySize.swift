@@ -20,7 +20,8 @@ package struct BodySize {
             let factor = Self.factors[(quantity.code ?? quantity.unit ?? "").lowercased()],
             let ms = observation.clinicalDate?.timeMs
         else { return nil }
-        (value, atMs) = (number * factor, ms)
+        value = number * factor
+        atMs = ms
     }
 
     /// Of a weight, to one decimal place. A height from before the age of 20 holds for a month.

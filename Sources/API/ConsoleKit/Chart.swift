@@ -18,7 +18,8 @@ package struct Chart {
 
     /// Shades the values between two limits. A missing limit extends it to the edge.
     package mutating func band(from low: Double?, to high: Double?) {
-        let (top, bottom) = (high.map(pixels) ?? 0, low.map(pixels) ?? height)
+        let top = high.map(pixels) ?? 0
+        let bottom = low.map(pixels) ?? height
         let size: [HTML.Attribute] = [("width", "100%"), ("height", number(bottom - top))]
         html.element("rect", [("class", "band"), ("y", number(top))] + size, "")
     }

@@ -29,7 +29,10 @@ package struct PatientAction: Sendable {
 
     /// - Parameter rank: for frequent actions. The caller's three lowest become buttons.
     package init(_ label: String, _ path: String, group: Group, rank: Int? = nil) {
-        (self.label, self.path, self.group, self.rank) = (label, path, group, rank)
+        self.label = label
+        self.path = path
+        self.group = group
+        self.rank = rank
     }
 }
 

@@ -287,7 +287,8 @@ extension RouteHandler {
             hasWaitingKey: keys.contains { $0.fromMs > nowMs },
             hasDoubtedKey: keys.contains { node.passkeys.isDoubted($0.id) }, nowMs: nowMs,
             ledgerMs: node.engine.head.tip.timeMs)
-        (page.links, page.path) = (handlers.navigation(for: call.caller), call.path)
+        page.links = handlers.navigation(for: call.caller)
+        page.path = call.path
         page.draftKey = call.session.map { session in
             let label = Array("console-drafts/\(session.person)".utf8)
             return Hex.encode(

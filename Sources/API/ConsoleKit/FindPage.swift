@@ -21,7 +21,10 @@ extension RouteContext {
         // If auditing fails, show no patients but still render the page, for break-glass access.
         var problem: NodeError?
         do { try await call.accessContext.settle() } catch let error as NodeError {
-            (found, withheld, isAll, problem) = ([], nil, true, error)
+            found = []
+            withheld = nil
+            isAll = true
+            problem = error
         }
         let page = await page(
             title: words.isEmpty ? localized("Patients") : localized("Patients: \(words)"),

@@ -7,7 +7,9 @@ package struct Tab {
     let content: PageSection
 
     package init(_ id: String, _ title: String, content: @escaping PageSection) {
-        (self.id, self.title, self.content) = (id, title, content)
+        self.id = id
+        self.title = title
+        self.content = content
     }
 }
 

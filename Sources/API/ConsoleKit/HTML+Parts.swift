@@ -13,8 +13,11 @@ package struct WorkItem: Sendable {
         _ title: String, path: String?, detail: String = "", badge: String? = nil,
         isUrgent: Bool = false
     ) {
-        (self.title, self.path, self.detail) = (title, path, detail)
-        (self.badge, self.isUrgent) = (badge, isUrgent)
+        self.title = title
+        self.path = path
+        self.detail = detail
+        self.badge = badge
+        self.isUrgent = isUrgent
     }
 }
 

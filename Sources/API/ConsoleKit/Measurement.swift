@@ -24,7 +24,9 @@ package struct Measurement {
     private var spread: String?
     private let isPatientReported: Bool
 
-    package static let (systolic, diastolic, pressure) = ("8480-6", "8462-4", "85354-9")
+    package static let systolic = "8480-6"
+    package static let diastolic = "8462-4"
+    package static let pressure = "85354-9"
     package static let panels = [pressure, "55284-4", "35094-2"]
     package static let susceptibilities: Set<String> = ["S", "I", "R", "NS", "SDD"]
 
@@ -74,9 +76,8 @@ package struct Measurement {
             all += ([own].compactMap(\.self) + values).map { value in
                 guard let parent else { return value }
                 var value = value
-                (value.title, value.test) = (
-                    "\(value.title) (\(parent))", "\(value.test)|\(parent)"
-                )
+                value.title = "\(value.title) (\(parent))"
+                value.test = "\(value.test)|\(parent)"
                 return value
             }
         }
@@ -92,7 +93,9 @@ package struct Measurement {
         -> [String:
         String]
     {
-        var (parents, findings, tests) = ([String: String](), [String: String](), [String]())
+        var parents = [String: String]()
+        var findings = [String: String]()
+        var tests = [String]()
         var isolates = [String: [String]]()
         for (reference, resource) in resources {
             findings[reference] =
@@ -169,7 +172,9 @@ package struct Measurement {
         else {
             return nil
         }
-        (reference, subject, self.value) = (stored.row.reference, stored.sidecar.patient, value)
+        reference = stored.row.reference
+        subject = stored.sidecar.patient
+        self.value = value
         title = translatedTerm(reading.name(of: part["code"]) ?? reading.title)
         test =
             part.codes("code", in: "http://loinc.org").first
@@ -205,8 +210,10 @@ package struct Measurement {
             if joined.interpretation.level == .normal {
                 joined = pair.first { $0.interpretation.level == .unknown } ?? joined
             }
-            (joined.test, joined.title) = (pressure, localized("Blood pressure"))
-            (joined.value, joined.bounds) = ("\(value.value)/\(other.value)", nil)
+            joined.test = pressure
+            joined.title = localized("Blood pressure")
+            joined.value = "\(value.value)/\(other.value)"
+            joined.bounds = nil
             joined.interpretation.range = nil
             return joined
         }

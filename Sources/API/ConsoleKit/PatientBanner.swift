@@ -97,7 +97,8 @@ package struct PatientBanner {
             comparison.add(allergy, resource, from: stored.sidecar)
             if ClinicalState.isCurrent(allergy: resource) { current.append(allergy) }
         }
-        let (disputed, denied) = (Set(comparison.conflicts.joined()), Set(comparison.denials))
+        let disputed = Set(comparison.conflicts.joined())
+        let denied = Set(comparison.denials)
         var seen = Set<String>()
         for allergy in current.filter(\.isHighRisk) + current
         where seen.insert(allergy.name.lowercased()).inserted {

@@ -45,7 +45,8 @@ extension FHIRHandler {
     }
 
     private func searchCompartment(member: String, query: String) async throws -> Response {
-        let (type, id) = (try call.resourceType(), try call.resourceID(1))
+        let type = try call.resourceType()
+        let id = try call.resourceID(1)
         let isAll = ["*", "%2A", "%2a"].contains(member)
         guard let compartment = SearchQuery.Compartment(type: type, id: id),
             isAll || FHIRDefinitions.shared.isResourceType(member)

@@ -23,7 +23,8 @@ extension FHIRHandler {
         try await services.awaitAddenda(to: type)
         try call.requireNoIfNoneMatch()
         try ContentNegotiation.requireJSONBody(call)
-        let (request, ifMatch) = (try writeRequest(), call.header(.ifMatch))
+        let request = try writeRequest()
+        let ifMatch = call.header(.ifMatch)
         let outcome = try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) {
             switch selector {
             case .id(let id):

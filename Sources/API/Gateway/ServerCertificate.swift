@@ -62,7 +62,8 @@ package final class ServerCertificate: TLSStatusSource {
 
     package var healthWarnings: [String] {
         let (served, isUnusable) = state.withLock { ($0.served, $0.hasUnusableFiles) }
-        let (nowMs, endMs) = (clock(), served.expiresMs)
+        let nowMs = clock()
+        let endMs = served.expiresMs
         var lines = [String]()
         if nowMs < served.startsMs {
             lines.append("the TLS certificate is not valid yet")

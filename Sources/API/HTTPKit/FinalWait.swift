@@ -46,7 +46,9 @@ enum FinalWait {
         }
         if isAccepted { return waits ? try await finish(response, node.main) : response }
         response.headers[.cairnLedger] = "pending"
-        if waits { (response.status, response.headers[.cairnFinal]) = (.accepted, "false") }
+        if waits { 
+                   response.status = .accepted
+                   response.headers[.cairnFinal] = "false" }
         return response
     }
 

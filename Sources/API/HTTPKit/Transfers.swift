@@ -48,7 +48,8 @@ package final class Transfers: Sendable {
 extension Handlers {
     /// Wraps a file or stream body so that shutdown can interrupt it.
     package func transfer(_ body: ResponseBody, _ call: Call) -> ResponseBody {
-        let (transfers, request) = (lifecycle.transfers, call.body)
+        let transfers = lifecycle.transfers
+        let request = call.body
         return ResponseBody(contentLength: body.contentLength) { writer in
             let writer = writer
             try await transfers.during(request.interrupt) { try await body.write(writer) }

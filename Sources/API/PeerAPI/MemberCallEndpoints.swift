@@ -15,7 +15,8 @@ extension MemberCallsFeature: NodeFeature, PeerEndpointProvider {
     package static func answer(_ call: PeerCall, _ responder: PeerResponder) async throws
         -> Response?
     {
-        let (node, limit) = (responder.node, MemberCalls.messageBytesMax)
+        let node = responder.node
+        let limit = MemberCalls.messageBytesMax
         if call.posts(to: "call") {
             return try await responder.exchange(call, limitBytes: limit) { bytes, peer in
                 guard node.role?.isPrimary ?? true else {

@@ -37,7 +37,8 @@ extension PeerResponder {
         _ call: PeerCall, limitBytes: Int,
         _ reply: ([UInt8], PeerDirectory.Node) async throws -> [UInt8]
     ) async throws -> Response {
-        let (request, channel) = (call.request, call.channel)
+        let request = call.request
+        let channel = call.channel
         let peer = try await peer(call.certificate, on: channel)
         let lease = try await sharingRoom.budget(of: peer.member).lease(limitBytes)
         let answer = try await reply([UInt8](buffer: request.body.collect(upTo: limitBytes)), peer)

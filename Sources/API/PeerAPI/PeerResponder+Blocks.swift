@@ -23,8 +23,10 @@ struct BlockRequest {
 
     init?(_ query: PeerQuery, isCompressed: Bool) {
         guard let from = query.number("from") else { return nil }
-        (height, self.isCompressed) = (UInt64(from), isCompressed)
-        (tailBytes, isProxied) = (query.number("tail"), query["proxy"] == "true")
+        height = UInt64(from)
+        self.isCompressed = isCompressed
+        tailBytes = query.number("tail")
+        isProxied = query["proxy"] == "true"
     }
 }
 

@@ -26,13 +26,16 @@ enum EvidenceChecking {
                 let described = genesis.body.members.first(where: { $0.id == node.member }),
                 let stampKey = try? PublicKey(node.stampKey), let member = Identifier(node.member)
             else { return nil }
-            (self.member, memberName) = (member, described.name)
-            (stampKeys, checkpointKeys) = ([stampKey], [[UInt8](described.checkpointKey)])
+            self.member = member
+            memberName = described.name
+            stampKeys = [stampKey]
+            checkpointKeys = [[UInt8](described.checkpointKey)]
         }
 
         init?(_ id: Identifier, _ proof: ProofReport) {
             guard let found = proof.nodeMembers[id] else { return nil }
-            (member, memberName) = (found.id, found.name)
+            member = found.id
+            memberName = found.name
             stampKeys = proof.stampKeys[id] ?? []
             checkpointKeys = proof.checkpointKeys[found.id] ?? []
         }

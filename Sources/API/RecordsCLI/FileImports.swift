@@ -25,8 +25,13 @@ struct FileImports: Sendable {
     /// What the imports of a load came to.
     struct Summary: Sendable {
         var files = 0
-        var (stored, duplicates, queued, patients) = (0, 0, 0, 0)
-        var (created, updated, failed) = (0, 0, 0)
+        var stored = 0
+        var duplicates = 0
+        var queued = 0
+        var patients = 0
+        var created = 0
+        var updated = 0
+        var failed = 0
         /// The first `LoadSummary.failuresKeptMax` failures.
         var failures: [Remark] = []
         var waiting: [Remark] = []
@@ -122,7 +127,8 @@ struct FileImports: Sendable {
         let pieces = try MessagePieces.of(opened, bytesMax: file.bytesMax)
         guard pieces.count > 1 else { return whole }
         return pieces.map { piece in
-            let (first, last) = (piece.messages.lowerBound, piece.messages.upperBound - 1)
+            let first = piece.messages.lowerBound
+            let last = piece.messages.upperBound - 1
             let words = first == last ? "message \(first)" : "messages \(first) to \(last)"
             return (piece.bytes, " (\(words))")
         }
@@ -231,7 +237,9 @@ struct FileImports: Sendable {
     ) {
         var message = error.message
         switch error {
-        case .unreachable: (summary.stopped, summary.hasServerFailure) = (error, true)
+        case .unreachable: 
+                           summary.stopped = error
+                           summary.hasServerFailure = true
         case .server(let status, _):
             summary.hasServerFailure = true
             if status == 503 || status == 507 { summary.stopped = error }

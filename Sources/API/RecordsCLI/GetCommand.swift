@@ -24,7 +24,8 @@ struct GetCommand: AsyncParsableCommand {
         let request = ClientRequest(
             .get, RequestTarget.encoded("/fhir/\(resource)"),
             headers: [("Accept", "application/fhir+json")])
-        let (isRaw, name) = (raw, resource)
+        let isRaw = raw
+        let name = resource
         try await server.withClient { client, _ in
             guard !isBinary else {
                 return try await FileReceiver(client: client).receive(request.target) {

@@ -45,8 +45,11 @@ struct HandOverGiveCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (resource, receiver, out) = (resource, try ReceiverKey.read(to), out)
-        let (channel, output) = (channel.channel, output)
+        let resource = resource
+        let receiver = try ReceiverKey.read(to)
+        let out = out
+        let channel = channel.channel
+        let output = output
         try await server.withClient { client, wallet in
             try ReceiverKey.refuse(receiver, ownOf: wallet)
             guard

@@ -70,7 +70,8 @@ struct LabelRenewCommand: AsyncParsableCommand {
 
     func run() async throws {
         try await server.withClient { client, _ in
-            var (last, count) = ("", 0)
+            var last = ""
+            var count = 0
             repeat {
                 let root = try await client.answer(to: Relabelling.call(.report(["after": last])))
                 let lines = Relabelling.lines(root)

@@ -35,7 +35,8 @@ struct LoadReport: Sendable {
     }
 
     private var lines: [String] {
-        let (files, records) = (Counted.text(imported.files, "file"), imported.stored)
+        let files = Counted.text(imported.files, "file")
+        let records = imported.stored
         let patients = Counted.text(imported.patients, "new patient")
         guard !isDryRun else {
             return [

@@ -18,16 +18,20 @@ struct MessagePieces {
 
     static func of(_ file: OpenFile, bytesMax: Int) throws -> [Piece] {
         var cut = MessagePieces(bytesMax: bytesMax)
-        var (offset, line, message) = (0, 0, 0)
+        var offset = 0
+        var line = 0
+        var message = 0
         // How much of `header` the line has begun with; `nil` if it is another segment.
-        var (matched, isFirst) = (Int?(0), true)
+        var matched = Int?(0)
+        var isFirst = true
         while case let chunk = try file.read(at: offset, max: FileChunks.sizeBytes), !chunk.isEmpty
         {
             for byte in chunk {
                 offset += 1
                 // CR, LF, and the framing of MLLP.
                 if byte == 0x0d || byte == 0x0a || byte == 0x0b || byte == 0x1c {
-                    (line, matched) = (offset, 0)
+                    line = offset
+                    matched = 0
                     continue
                 }
                 // Padding and a byte order mark may come first.

@@ -26,7 +26,8 @@ struct ChannelsBench {
             let all = ["main"] + Self.channels
             for channel in all { try await deploy(on: channel, by: pair) }
             var bench = ConsortiumBench(seconds: seconds, batch: ConsortiumBench.batchUsual)
-            (bench.channels, bench.item) = (all, Self.call)
+            bench.channels = all
+            bench.item = Self.call
             let count = max(bench.needed(after: try await bench.warmUp(pair)), Self.countMin)
             var loads: [ConsortiumBench.Load] = []
             // Last on `main`, or the third member's work for it would count against the channels.
@@ -80,7 +81,8 @@ struct ChannelsBench {
 
     /// Each member's upload is repeated until its node has opened the channel.
     private func deploy(on channel: String, by pair: [BenchMember]) async throws {
-        let (code, deadline) = (ProgramBench.counter, ContinuousClock.now + Self.openLimit)
+        let code = ProgramBench.counter
+        let deadline = ContinuousClock.now + Self.openLimit
         func submit(_ command: ProgramCommand, by signers: [BenchMember]) async throws {
             var act = CollectedAct(Self.intent(command, signers[0].wallet, channel))
             for signer in signers { try act.stamp(with: signer.wallet) }

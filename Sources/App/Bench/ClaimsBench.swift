@@ -30,7 +30,8 @@ enum ClaimsBench {
     private static func measure(_ members: [BenchMember], seconds: Int, folder: BenchFolder)
         async throws -> BenchResult
     {
-        let (insurer, provider) = (members[0], members[1])
+        let insurer = members[0]
+        let provider = members[1]
         try await insure(at: insurer, patientsOf: provider, members)
         let token = try await provider.withClient { try await $0.token().token }
         let requests = PreparedRequests(
@@ -63,7 +64,8 @@ enum ClaimsBench {
     private static func insure(
         at insurer: BenchMember, patientsOf provider: BenchMember, _ members: [BenchMember]
     ) async throws {
-        let (insurerID, providerID) = try (id(of: insurer), id(of: provider))
+        let insurerID = try id(of: insurer)
+        let providerID = try id(of: provider)
         let guardian = try Wallet(
             network: provider.wallet.network, person: Fresh.identifier(),
             member: provider.wallet.member, label: "guardian", server: nil,
@@ -136,7 +138,8 @@ enum ClaimsBench {
     private static func patients(of guardian: Identifier) -> String {
         let role = JSONObject.concept("http://terminology.hl7.org/CodeSystem/v3-RoleCode", "GUARD")
         let entries = (0..<policies).flatMap { number -> [JSONObject] in
-            let (id, subject) = ("p\(number)", JSONObject.reference("Patient/p\(number)"))
+            let id = "p\(number)"
+            let subject = JSONObject.reference("Patient/p\(number)")
             let patient = JSONObject([
                 "name": [JSONObject(["family": "Patient \(number)"])], "birthDate": "1900-01-01",
             ])
@@ -159,7 +162,8 @@ enum ClaimsBench {
 
     /// Each round over all patients is for another day.
     private static func claim(_ number: Int, to insurer: String) -> String {
-        let (patient, date) = (number % policies, CivilDate(dayNumber: number / policies))
+        let patient = number % policies
+        let date = CivilDate(dayNumber: number / policies)
         let items = [("99213", "125.00"), ("85025", "31.50")].enumerated().map { place, item in
             """
             {"sequence":\(place + 1),"productOrService":{"coding":[{"system":\

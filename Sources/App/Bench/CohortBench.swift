@@ -32,11 +32,11 @@ enum CohortBench {
         try await approveStudy(server)
         let requests = try await server.requests()
         let first = try await measure("Patient", by: "", seconds: 0, requests)
-        var (results, medians) = ([Measured](), [BenchResult.Detail]())
+        var results = [Measured]()
+        var medians = [BenchResult.Detail]()
         for (name, words, criterion, by) in queries {
-            let (share, before) = (
-                Double(seconds) / Double(queries.count), server.processorSeconds()
-            )
+            let share = Double(seconds) / Double(queries.count)
+            let before = server.processorSeconds()
             let result = try await measure(criterion, by: by, seconds: share, requests)
             let processorMs = 1_000 * (server.processorSeconds() - before) / Double(result.done)
             results.append(result)
@@ -74,8 +74,10 @@ enum CohortBench {
             let cap = LedgerSetting.yearlyResearchBudget(StudyContract.budgetMax)
             _ = try await client.submit(cap.bytes, to: "settings", wallet, channel: "main")
             var terms = WireStudyTerms()
-            (terms.title, terms.purpose) = ("Benchmark", "To measure cohort queries")
-            (terms.untilMs, terms.budget) = (StudyContract.timeMsMax, StudyContract.budgetMax)
+            terms.title = "Benchmark"
+            terms.purpose = "To measure cohort queries"
+            terms.untilMs = StudyContract.timeMsMax
+            terms.budget = StudyContract.budgetMax
             terms.members = wallet.member.map { [$0.bytes.field] } ?? []
             if let study = StudyContract.id(proposedIn: try await submit(.propose(terms))) {
                 _ = try await submit(.decide(study, approves: true))

@@ -157,7 +157,8 @@ struct ConsortiumUsage {
 
     init(_ members: [BenchMember], _ etcd: LocalEtcd?) {
         nodes = members.map { member in
-            let (data, id) = (member.directory, member.process.id)
+            let data = member.directory
+            let id = member.process.id
             func size(_ paths: [String]) -> Double {
                 Double(paths.map(Prefill.bytes(below:)).reduce(0, +))
             }

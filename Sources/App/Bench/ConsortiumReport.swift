@@ -64,7 +64,8 @@ struct ConsortiumReport {
 
     /// For a person at a terminal.
     var lines: [String] {
-        let (ratio, p50) = (full.rate / local.rate, half.latencies.percentile(0.5))
+        let ratio = full.rate / local.rate
+        let p50 = half.latencies.percentile(0.5)
         func atLeast(_ target: Double, _ value: Double, digits: Int) -> String {
             "target \(BenchResult.round(target, digits)) or more: "
                 + (value >= target ? "met" : "missed")

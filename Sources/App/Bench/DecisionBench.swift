@@ -48,7 +48,8 @@ enum DecisionBench {
             let clock = ContinuousClock()
             let end = clock.now + third
             while clock.now < end {
-                let (question, subject) = (question(), subjects[Int.random(in: subjects.indices)])
+                let question = question()
+                let subject = subjects[Int.random(in: subjects.indices)]
                 let start = clock.now
                 let rules = try rules.rules(of: subject, for: question.caller)
                 try check(Access.decide(question, at: house, under: rules))
@@ -58,7 +59,8 @@ enum DecisionBench {
         }
         // What nobody has read for a while, a system may have let go.
         let index = folder.path + "/data/index/index.sqlite"
-        let (stored, page) = (try somebodyNew(), Machine.pageReads(file: index))
+        let stored = try somebodyNew()
+        let page = Machine.pageReads(file: index)
         Machine.readThrough(file: index)
         let cold = try somebodyNew()
         node.stop()

@@ -27,7 +27,8 @@ enum DevicesBench {
             connections: connections, for: .seconds(seconds), items: 2 * samples
         ) { number in
             let (round, device) = number.quotientAndRemainder(dividingBy: devices)
-            let (key, atMs) = (keys[device], firstMs + UInt64(round * samples) * stepMs)
+            let key = keys[device]
+            let atMs = firstMs + UInt64(round * samples) * stepMs
             return .init(
                 "/api/v1/devices/\(DeviceKey.deviceID(key.publicKey))/readings",
                 body: try? SignedPack.sign(pack(atMs: atMs), with: key, atMs: WallClock.nowMs()))
@@ -78,7 +79,8 @@ enum DevicesBench {
     /// Readings a second.
     private static func bound(_ key: WalletKey, atMs: UInt64) throws -> Double {
         let pack = pack(atMs: atMs)
-        let (signature, start) = (try key.sign(pack), ContinuousClock.now)
+        let signature = try key.sign(pack)
+        let start = ContinuousClock.now
         var count = 0
         while ContinuousClock.now < start + .seconds(1),
             key.publicKey.isValid(signature, for: pack, lowSRequired: false)

@@ -13,7 +13,9 @@ enum FileBench {
         let (up, down, kilobytes) = try await server.withClient { client, wallet in
             let sender = FileSender(
                 client: client, stamps: StampBuilder(wallet: wallet, channel: "main"))
-            var (up, down, kilobytes) = (Measured(), Measured(), 0)
+            var up = Measured()
+            var down = Measured()
+            var kilobytes = 0
             while up.seconds < Double(seconds) {
                 let start = ContinuousClock.now
                 let answer = try await sender.send(file) { _ in }

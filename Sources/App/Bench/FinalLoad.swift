@@ -105,7 +105,8 @@ struct FinalLoad: Sendable {
     private func send(
         _ body: [UInt8], by sender: Sender, due: ContinuousClock.Instant, _ tally: Tally
     ) async throws {
-        var (accepted, cause) = (0, "no final checkpoint covered them in time")
+        var accepted = 0
+        var cause = "no final checkpoint covered them in time"
         do {
             let answer = try await sender.client.send(
                 ClientRequest(

@@ -45,7 +45,8 @@ enum HL7Bench {
         -> Measured
     {
         let next = Mutex(numbers.makeIterator())
-        let (results, start) = (Results(), ContinuousClock.now)
+        let results = Results()
+        let start = ContinuousClock.now
         try await withThrowingDiscardingTaskGroup { group in
             for _ in 0..<connections {
                 group.addTask { @Sendable in

@@ -78,7 +78,9 @@ enum ReceiptCost {
         let slice = Duration.milliseconds(seconds * 1_000 / (2 * rounds))
         // The first ones find nothing in memory.
         _ = try await ReadBench.get(targets, for: slice, requests)
-        var (all, alone, commits) = (Turns(), Turns(), [Double]())
+        var all = Turns()
+        var alone = Turns()
+        var commits = [Double]()
         let clock = ContinuousClock()
         for round in 0..<rounds {
             // Each comes first as often, for the machine may become busier.
@@ -109,7 +111,8 @@ enum ReceiptCost {
     }
 
     private static func details(_ all: Turns, _ alone: Turns) -> [BenchResult.Detail] {
-        let (kept, unkept) = (all.kept.map(\.perSecond), all.unkept.map(\.perSecond))
+        let kept = all.kept.map(\.perSecond)
+        let unkept = all.unkept.map(\.perSecond)
         let added = zip(alone.kept, alone.unkept).map { kept, unkept in
             kept.latencies.percentile(0.5) - unkept.latencies.percentile(0.5)
         }

@@ -80,7 +80,8 @@ enum SubmitBench {
 
     static func item(_ wallet: Wallet, _ key: SigningKey) throws -> WireSubmitItem {
         let secret = Fresh.identifier().bytes + Fresh.identifier().bytes
-        var (content, random) = ([UInt8](), QuickRandom())
+        var content = [UInt8]()
+        var random = QuickRandom()
         while content.count < contentBytes { content += Identifier(using: &random).bytes }
         let write = RecordsCommand.Write(
             record: Fresh.identifier(), previous: 0,

@@ -11,7 +11,8 @@ enum TimingBench {
     static func run(seconds: Int, folder: BenchFolder) async throws -> BenchResult {
         let server = try ServerProcess(data: folder.path + "/data")
         defer { server.stop() }
-        let (hidden, absent) = (ids(), ids())
+        let hidden = ids()
+        let absent = ids()
         try await server.withClient { client, wallet in
             try await load(hidden, client)
             try await hide(client, wallet)
@@ -160,7 +161,8 @@ struct TimeGuess: Sendable {
         let (limit, isLonger) = TimeGuess.limit(taught)
         let hits = guessed.count { ($0.took >= limit) == ($0.isThere == isLonger) }
         sample = guessed.count
-        let (count, z) = (Double(max(1, sample)), 1.96)
+        let count = Double(max(1, sample))
+        let z = 1.96
         right = Double(hits) / count
         let middle = right + z * z / (2 * count)
         let reach = z * (right * (1 - right) / count + z * z / (4 * count * count)).squareRoot()

@@ -38,7 +38,8 @@ enum VaultKeysBench {
         defer { stage.vault.close() }
         let sync = Machine.fsync(folder: folder.path, bytes: 64 * 1024)
         let sealing = try await VaultBound.keys(records)
-        var (measured, bytes) = (Measured(), Latencies())
+        var measured = Measured()
+        var bytes = Latencies()
         for locator in stage.locators where measured.seconds < Double(seconds) {
             var work: ErasureWork?
             let took = try ContinuousClock().measure {

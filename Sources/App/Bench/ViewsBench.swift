@@ -36,7 +36,8 @@ enum ViewsBench {
             }
         }
         try pass()
-        let (process, rows) = (Int(getpid()), writer.rowCount)
+        let process = Int(getpid())
+        let rows = writer.rowCount
         let before = ProcessUsage.residentKilobytes(process)
         let measured = try passes(for: .seconds(seconds), pass)
         let growth = Double(max(0, ProcessUsage.residentKilobytes(process) - before)) / 1_024

@@ -14,11 +14,14 @@ struct ConfigSection: Sendable {
         do { view = try JSONDocument(input: json).root } catch {
             throw CommandFailure.usage("\(path): \(error)", hint: "correct the file")
         }
-        (name, prefix) = ("", "\(path): ")
+        name = ""
+        prefix = "\(path): "
     }
 
     private init(name: String, view: JSONView, prefix: String) {
-        (self.name, self.view, self.prefix) = (name, view, prefix)
+        self.name = name
+        self.view = view
+        self.prefix = prefix
     }
 
     var keys: [String] { view.members.compactMap(\.key.string) }

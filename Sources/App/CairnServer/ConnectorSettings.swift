@@ -24,7 +24,10 @@ struct ConnectorSettings {
         let timestamps = try certificates.load { [options = command.outside] in
             try options.plan(settings)
         }
-        (self.mail, self.hl7, self.dicom, self.timestamps) = (mail(), hl7(), dicom(), timestamps())
+        self.mail = mail()
+        self.hl7 = hl7()
+        self.dicom = dicom()
+        self.timestamps = timestamps()
         self.mail?.reloaded = mail
         self.timestamps?.reloaded = timestamps
         self.dicom?.settings.reloaded = { dicom()?.settings }

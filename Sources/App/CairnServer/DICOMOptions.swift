@@ -114,7 +114,8 @@ package struct DICOMOptions: ParsableArguments, Sendable {
         try require(entry, "user", needs: ["clientCert", "plainFrom", "forward"])
         try require(entry, "priors", needs: ["clientCert", "plainFrom"])
         var peer = DICOMSettings.Peer()
-        (peer.user, peer.plainFrom) = (try entry.person("user"), try entry.addressList("plainFrom"))
+        peer.user = try entry.person("user")
+        peer.plainFrom = try entry.addressList("plainFrom")
         try usePEM(entry, "clientCert") { try peer.setCertificate($0) }
         try usePEM(entry, "ca") { try peer.setAuthorities($0) }
         if let names = try entry.strings("allow") {
@@ -151,7 +152,8 @@ package struct DICOMOptions: ParsableArguments, Sendable {
             throw entry.failure("priors", "needs store in allow", hint: guide)
         }
         guard let rule = try entry.section("forward", known: ["modalities", "from"]) else { return }
-        let (modalities, senders) = (try rule.strings("modalities"), try rule.strings("from"))
+        let modalities = try rule.strings("modalities")
+        let senders = try rule.strings("from")
         guard senders?.allSatisfy(DICOMSettings.isTitle) ?? true else {
             throw rule.failure("from", "must list AE titles", hint: titleRule)
         }

@@ -90,7 +90,8 @@ struct InterfaceConfiguration {
     }
 
     private mutating func readIdentity() throws {
-        let (cert, key) = (try section.string("cert"), try section.string("key"))
+        let cert = try section.string("cert")
+        let key = try section.string("key")
         let has = section.keys.contains as (String) -> Bool
         guard cert != nil || key != nil || has("clientCert") else { return }
         guard let cert, let key else { throw failure("cert", "and key are both required for TLS") }

@@ -17,7 +17,8 @@ struct MailStatusLogger {
             logger.warning(
                 "cannot send mail; retrying",
                 metadata: ["why": "\(now.reason)", "attempts": "\(now.attempts - logged.attempts)"])
-            (logged.attempts, logged.reason) = (now.attempts, now.reason)
+            logged.attempts = now.attempts
+            logged.reason = now.reason
             repeatAt = .now + MailStatusLogger.pause
         }
         if now.dropped > logged.dropped {

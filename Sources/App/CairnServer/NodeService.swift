@@ -110,7 +110,8 @@ struct NodeService: Service {
             problems.report("an erasure is pending", node.eraser.problem)
             // This derives public keys, which would keep an idle node busy.
             if due.keys <= .now {
-                (unknownKeys, due.keys) = (node.unknownKeys, .now + .seconds(10))
+                unknownKeys = node.unknownKeys
+                due.keys = .now + .seconds(10)
             }
             if due.queues <= .now {
                 due.queues = .now + .seconds(2)

@@ -41,6 +41,7 @@ struct OrderingStatusLogger {
         } else if let problem, problem != self.problem {
             logger.warning(bad, metadata: ["why": "\(problem)"])
         }
-        (self.isConnected, self.problem) = (isConnected, problem)
+        self.isConnected = isConnected
+        self.problem = problem
     }
 }

@@ -121,14 +121,18 @@ package struct ServeCommand: AsyncParsableCommand {
         // One for all that open the keys: passphrase or PIN is asked for once.
         let directory = keys.directory(data)
         let plan = try listener.plan()
-        let (address, publicURL) = (plan.address, plan.publicURL)
+        let address = plan.address
+        let publicURL = plan.publicURL
         let peers = try PeerListening(listen: peerListen, url: peerURL)
         let link = try joinLink()
         let leader = try leaderAddress()
         let urls = try partners.urls()
         let notices = try self.outside.notices()
-        let (files, anchor) = (try ConnectorSettings(self, settings), try anchor.plan())
-        let (mail, hl7, imaging) = (files.mail, files.hl7, files.dicom)
+        let files = try ConnectorSettings(self, settings)
+        let anchor = try anchor.plan()
+        let mail = files.mail
+        let hl7 = files.hl7
+        let imaging = files.dicom
         let base = try await nodeConfiguration(settings, directory)
         let coldLogs = try backup.coldLogs(of: directory)
         let backup = try await backup.plan(for: directory)
@@ -147,7 +151,8 @@ package struct ServeCommand: AsyncParsableCommand {
         }
         let keepers = FragmentClients(hosts: peers.hosts)
         let node = try await openNode(settings, base) {
-            ($0.fragmentPeers, $0.timestamps) = (keepers.peers, files.timestamps)
+            $0.fragmentPeers = keepers.peers
+            $0.timestamps = files.timestamps
             $0.listensToPeers = peers.listen != nil
             $0.hostedBytesMax = try hosting.bytes(isReached: peers.listen != nil)
         }
@@ -224,7 +229,8 @@ package struct ServeCommand: AsyncParsableCommand {
     private func serve(
         _ service: NodeService, _ gateway: [any Service], _ listener: PeerServer?
     ) async throws {
-        let (node, logger) = (service.node, service.logger)
+        let node = service.node
+        let logger = service.logger
         var quiet = logger
         quiet.logLevel = .error
         // Stopped in reverse: the gateway first, so that the node has answered everything by then.

@@ -8,7 +8,9 @@ struct DemoAbroad: DemoSetup {
     let start: Date
 
     init(home: DemoLayout) throws {
-        (self.home, layout, start) = (home, try DemoLayout(abroadOf: home), try home.start())
+        self.home = home
+        layout = try DemoLayout(abroadOf: home)
+        start = try home.start()
     }
 
     /// Both networks vote at every start, since their ports can change.

@@ -81,7 +81,8 @@ package struct DemoCommand: AsyncParsableCommand {
         let layout = try DemoLayout(
             folder: URL(filePath: folder).absoluteURL.standardized.path, firstPort: try firstPort(),
             usesEtcd: etcd, isBasic: basic)
-        let (asJSON, abroad) = (output.json, abroad)
+        let asJSON = output.json
+        let abroad = abroad
         // Installed before the first child starts, so that a signal never leaves one behind.
         let signals = await UnixSignalsSequence(trapping: .sigint, .sigterm)
         DemoProcess.ignoreBrokenPipes()
@@ -102,7 +103,8 @@ package struct DemoCommand: AsyncParsableCommand {
     private static func serve(_ layout: DemoLayout, withAbroad: Bool, asJSON: Bool) async throws {
         let network = try DemoNetwork(layout)
         defer { network.stop() }
-        let (sample, people) = (DemoSample(layout: layout), DemoPeople(layout: layout))
+        let sample = DemoSample(layout: layout)
+        let people = DemoPeople(layout: layout)
         let progress = DemoProgress(layout: layout, withAbroad: withAbroad, prints: !asJSON)
         let isNew = !FileManager.default.fileExists(atPath: layout.genesis(.hospital))
         async let generated: Void = isNew ? sample.generate() : ()

@@ -10,7 +10,8 @@ struct DemoDay: DemoSetup {
     private static let slotMinutes = 20
 
     func setUp() async throws {
-        let (doctor, nurse) = (try DemoUser.named("doctor"), try DemoUser.named("nurse"))
+        let doctor = try DemoUser.named("doctor")
+        let nurse = try DemoUser.named("nurse")
         // The recall list comes last.
         let lists = try await layout.client(doctor).list("entry", at: "/fhir/Group?code=recall")
         guard lists.isEmpty else { return }
@@ -113,9 +114,8 @@ struct DemoDay: DemoSetup {
         let request = ClientRequest(
             .post, path, headers: [("content-type", "application/x-www-form-urlencoded")],
             body: .bytes(Array(body.utf8), digest: nil))
-        let (name, digest) = (
-            path.split(separator: "/").last ?? "", Digest.sha256(Array(body.utf8))
-        )
+        let name = path.split(separator: "/").last ?? ""
+        let digest = Digest.sha256(Array(body.utf8))
         try await layout.step("day-\(name)-\(digest.description.prefix(8))") {
             _ = try await layout.client(user).with { try await $0.send(request) }
         }

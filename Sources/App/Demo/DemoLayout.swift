@@ -11,7 +11,9 @@ struct DemoMember: Hashable, Sendable {
     let folder: String
 
     private init(_ kind: String, _ name: String, folder: String? = nil) {
-        (self.kind, self.name, self.folder) = (kind, name, folder ?? kind)
+        self.kind = kind
+        self.name = name
+        self.folder = folder ?? kind
     }
 
     init(_ member: SampleMember) { self.init(member.rawValue, member.name) }
@@ -53,7 +55,8 @@ struct DemoLayout: Sendable {
     /// The other members take the ports that follow where these are free, and any free port
     /// otherwise.
     init(folder: String, firstPort: Int, usesEtcd: Bool, isBasic: Bool) throws {
-        (self.folder, self.usesEtcd) = (folder, usesEtcd)
+        self.folder = folder
+        self.usesEtcd = usesEtcd
         // Once members have joined, the network has no majority without them.
         let joined = "\(folder)/\(DemoMember.pharmacy.folder)/genesis.cairn"
         self.isBasic = isBasic && !FileManager.default.fileExists(atPath: joined)
@@ -83,7 +86,9 @@ struct DemoLayout: Sendable {
 
     /// The second network of `--abroad`, on any free ports. The first must be running.
     init(abroadOf home: DemoLayout) throws {
-        (folder, usesEtcd, isBasic) = ("\(home.folder)/abroad", false, true)
+        folder = "\(home.folder)/abroad"
+        usesEtcd = false
+        isBasic = true
         members = [.hospitalAbroad, .pharmacyAbroad]
         for member in members { ports[member] = try LoopbackPorts.reserve() }
         peerPorts[.hospitalAbroad] = try LoopbackPorts.reserve()

@@ -16,7 +16,8 @@ func concurrently<Item: Sendable>(
 ///
 /// - Parameter failure: The error message if it does not happen.
 func waitUntil(_ failure: String, log: String, _ isDone: () async throws -> Bool) async throws {
-    let (pollMs, pollsMax) = (100, 600)
+    let pollMs = 100
+    let pollsMax = 600
     for _ in 0..<pollsMax {
         let began = ContinuousClock.now
         if try await isDone() { return }
@@ -55,7 +56,8 @@ extension DemoLayout {
 
     /// On a busy machine, a member can miss the few seconds that another waits for its answer.
     private func retryingWhileUnavailable(_ work: () async throws -> Void) async throws {
-        let (retriesMax, pauseMs) = (8, 500)
+        let retriesMax = 8
+        let pauseMs = 500
         for _ in 0..<retriesMax {
             do {
                 return try await work()

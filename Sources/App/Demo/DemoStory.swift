@@ -46,7 +46,8 @@ struct DemoStory {
 
     /// Enrols the patient at the clinic with a key derived from her wallet, and connects both.
     private func openClinicAccount() async throws {
-        let (patient, account) = (try DemoUser.named("patient"), DemoUser.clinicPatient)
+        let patient = try DemoUser.named("patient")
+        let account = DemoUser.clinicPatient
         let clinic = DemoMember.clinic
         try? FileManager.default.removeItem(atPath: layout.wallet(account))
         try await layout.run(
@@ -92,9 +93,8 @@ struct DemoStory {
 
     /// The clinic shares a patient with the hospital, which links them to its own on arrival.
     private func share(_ role: SampleRole) async throws {
-        let (doctor, id) = (
-            try DemoUser.named("clinic-doctor"), SampleStory.patientID(role, at: .clinic)
-        )
+        let doctor = try DemoUser.named("clinic-doctor")
+        let id = SampleStory.patientID(role, at: .clinic)
         let shares = try await layout.client(doctor).list("shares", at: "/api/v1/shares")
         guard !shares.contains(where: { $0["subject"]?.string?.hasSuffix(id) == true }) else {
             return

@@ -14,12 +14,19 @@ struct DemoUser: Sendable {
     let role: String
 
     init(_ user: SampleUser) {
-        (member, person, label) = (DemoMember(user.member), user.person, user.label)
-        (name, title, role) = (user.name, user.title, user.role)
+        member = DemoMember(user.member)
+        person = user.person
+        label = user.label
+        name = user.name
+        title = user.title
+        role = user.role
     }
 
     init(_ name: String, _ role: String, at member: DemoMember, label: String? = nil) {
-        (self.name, self.role, self.member, self.label) = (name, role, member, label ?? role)
+        self.name = name
+        self.role = role
+        self.member = member
+        self.label = label ?? role
         title = role.replacing("-", with: " ")
         person = String("\(Digest.sha256(Array(self.label.utf8)))".prefix(32))
     }

@@ -13,7 +13,9 @@ package enum ChildProcess {
 
         /// Memory counts the whole address space, libraries included.
         package init(memoryBytes: Int, seconds: Int, outputBytes: Int) {
-            (self.memoryBytes, self.seconds, self.outputBytes) = (memoryBytes, seconds, outputBytes)
+            self.memoryBytes = memoryBytes
+            self.seconds = seconds
+            self.outputBytes = outputBytes
         }
     }
 

@@ -12,7 +12,9 @@ package struct CivilDate: Hashable, Sendable, CustomStringConvertible {
 
     /// Takes the components unchecked. Check `isValid` if they come from input.
     package init(year: Int, month: Int, day: Int) {
-        (self.year, self.month, self.day) = (year, month, day)
+        self.year = year
+        self.month = month
+        self.day = day
     }
 
     /// The day with this number, counted from 1970-01-01.

@@ -8,8 +8,11 @@ package struct CivilDateTime: Hashable, Sendable {
 
     /// Takes the components unchecked.
     package init(_ date: CivilDate, hour: Int, minute: Int, second: Int, millisecond: Int = 0) {
-        (self.date, self.hour, self.minute) = (date, hour, minute)
-        (self.second, self.millisecond) = (second, millisecond)
+        self.date = date
+        self.hour = hour
+        self.minute = minute
+        self.second = second
+        self.millisecond = millisecond
     }
 
     /// The components of a time in milliseconds since 1970.

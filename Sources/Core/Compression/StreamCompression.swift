@@ -18,13 +18,15 @@ private func step(
     _ input: inout ArraySlice<UInt8>, _ call: (inout ZSTD_outBuffer, inout ZSTD_inBuffer) -> Int
 ) throws -> (output: [UInt8], result: Int) {
     let capacity = 64 << 10
-    var (consumed, result) = (0, 0)
+    var consumed = 0
+    var result = 0
     let output = input.withUnsafeBytes { bytes in
         [UInt8](unsafeUninitializedCapacity: capacity) { buffer, count in
             var source = ZSTD_inBuffer(src: bytes.baseAddress, size: bytes.count, pos: 0)
             var target = ZSTD_outBuffer(dst: buffer.baseAddress, size: capacity, pos: 0)
             result = call(&target, &source)
-            (consumed, count) = (source.pos, target.pos)
+            consumed = source.pos
+            count = target.pos
         }
     }
     input = input.dropFirst(consumed)
@@ -42,7 +44,8 @@ package final class StreamCompressor {
 
     /// The stream's next bytes, from which the other end gets all of `bytes` at once.
     package func compress(_ bytes: ArraySlice<UInt8>) throws -> [UInt8] {
-        var (rest, all) = (bytes, [UInt8]())
+        var rest = bytes
+        var all = [UInt8]()
         while true {
             let (output, left) = try step(&rest) {
                 ZSTD_compressStream2(context, &$0, &$1, ZSTD_e_flush)

@@ -47,7 +47,8 @@ package enum Consensus {
         }
         var allowed = "abcdefghijklmnopqrstuvwxyz0123456789.-_"
         if host.first == UInt8(ascii: "["), host.last == UInt8(ascii: "]") {
-            (host, allowed) = (host.dropFirst().dropLast(), "0123456789abcdef:.")
+            host = host.dropFirst().dropLast()
+            allowed = "0123456789abcdef:."
         }
         return !host.isEmpty && host.allSatisfy(allowed.utf8.contains)
     }

@@ -217,7 +217,9 @@ enum People {
     ) throws {
         let before = person
         for key in person.keys { try revokeKey([UInt8](key), &person, &state) }
-        (person.roles, person.attributes, person.vouched) = ([], [], [])
+        person.roles = []
+        person.attributes = []
+        person.vouched = []
         person.clearRecovery()
         person.clearPlanAhead()
         guard person != before else { throw Refusal(.alreadyExists) }

@@ -92,7 +92,8 @@ enum Recovery {
     }
 
     private static func check(_ plan: WirePlanRecovery, _ state: StateOverlay) throws {
-        let (people, members) = (plan.trustees, plan.members)
+        let people = plan.trustees
+        let members = plan.members
         let count = people.count + members.count
         guard count > 0 else {
             guard plan.threshold == 0, plan.delayMs == 0 else { throw Refusal(.malformed) }

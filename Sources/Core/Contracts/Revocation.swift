@@ -47,7 +47,10 @@ package struct Revocation: Hashable, Sendable {
         case .role(let role): entry.roles.removeAll { $0 == role }
         case .attribute(let text): entry.removeAttribute(text)
         case .everything:
-            (entry.keys, entry.roles, entry.attributes, entry.vouched) = ([], [], [], [])
+            entry.keys = []
+            entry.roles = []
+            entry.attributes = []
+            entry.vouched = []
         }
         return entry
     }

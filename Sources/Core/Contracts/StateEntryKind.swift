@@ -14,7 +14,9 @@ package struct StateEntryKind: Sendable, Equatable {
 
     /// A kind whose values have no description.
     package init(_ rawValue: String, prefix: [UInt8], idBytes: Int) {
-        (self.rawValue, self.prefix, self.idBytes) = (rawValue, prefix, idBytes)
+        self.rawValue = rawValue
+        self.prefix = prefix
+        self.idBytes = idBytes
         describe = { _, _ in nil }
     }
 
@@ -23,7 +25,9 @@ package struct StateEntryKind: Sendable, Equatable {
         _ rawValue: String, prefix: [UInt8], idBytes: Int,
         describe: @escaping @Sendable (Value, _ timeMs: UInt64) -> String
     ) {
-        (self.rawValue, self.prefix, self.idBytes) = (rawValue, prefix, idBytes)
+        self.rawValue = rawValue
+        self.prefix = prefix
+        self.idBytes = idBytes
         self.describe = { bytes, timeMs in
             let value = try? Wire.entry(Value.self, from: bytes)
             return value.map { describe($0, timeMs) }

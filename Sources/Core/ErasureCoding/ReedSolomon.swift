@@ -11,7 +11,8 @@ package struct ReedSolomon {
     private var count: Int { dataShards + parityShards }
 
     package init(dataShards: Int, parityShards: Int) {
-        (self.dataShards, self.parityShards) = (dataShards, parityShards)
+        self.dataShards = dataShards
+        self.parityShards = parityShards
     }
 
     /// Bytes in a shard of `size` bytes of data; at least one.
@@ -20,7 +21,8 @@ package struct ReedSolomon {
     /// The parity shards of data, concatenated. The data shards are the data, cut in order and
     /// filled up with zeros.
     package func parity(of data: [UInt8]) -> [UInt8] {
-        let (k, size) = (dataShards, shardSize(of: data.count))
+        let k = dataShards
+        let size = shardSize(of: data.count)
         guard parityShards > 0 else { return [] }
         var rows = Array(encodeMatrix[(k * k)...])
         var tables = [UInt8](repeating: 0, count: 32 * k * parityShards)

@@ -49,7 +49,8 @@ package final class EtcdClient: Sendable {
         try settings.account?.requireTrusted(settings)
         session = settings.account.map(EtcdSession.init)
         endpoints = settings.endpoints
-        (self.settings, tls) = (settings, try settings.tls())
+        self.settings = settings
+        tls = try settings.tls()
         var configuration = HTTPClient.Configuration(
             tlsConfiguration: tls, redirectConfiguration: .disallow,
             timeout: .init(connect: .milliseconds(Int64(patienceMs * 3 / 4))))

@@ -25,9 +25,13 @@ enum Gateway {
         init(_ comparison: EtcdComparison) {
             switch comparison {
             case .value(let key, let value):
-                (self.key, target, self.value) = (Data(key.utf8), "VALUE", Data(value))
+                self.key = Data(key.utf8)
+                target = "VALUE"
+                self.value = Data(value)
             case .revision(let key, let revision):
-                (self.key, target, modRevision) = (Data(key.utf8), "MOD", "\(revision)")
+                self.key = Data(key.utf8)
+                target = "MOD"
+                modRevision = "\(revision)"
             }
         }
     }

@@ -31,7 +31,8 @@ struct LoggedBatch: Sendable {
 
     init(_ batch: Batch, after previous: LogPosition) {
         let bytes = batch.bytes
-        (self.batch, self.previous) = (batch, previous)
+        self.batch = batch
+        self.previous = previous
         position = LogPosition(height: previous.height + 1, batch: Domain.batch.digest(bytes))
         value = previous.batch.bytes + bytes
     }
@@ -45,7 +46,8 @@ struct LoggedBatch: Sendable {
         else { return nil }
         self.previous = LogPosition(height: height - 1, batch: previous)
         position = LogPosition(height: height, batch: Domain.batch.digest(bytes))
-        (self.batch, value) = (batch, entry.value)
+        self.batch = batch
+        value = entry.value
     }
 }
 

@@ -32,7 +32,8 @@ extension EtcdOrdering {
     private func take(_ events: ArraySlice<EtcdEvent>, at revision: Int64) async throws {
         let logged = try appended(by: events)
         if let logged, await !queue.deliver(logged.ordered) { throw CancellationError() }
-        let (folder, nowMs) = (log.queue, clock())
+        let folder = log.queue
+        let nowMs = clock()
         shared.change { shared in
             for event in events where event.entry.key.utf8.starts(with: folder.utf8) {
                 if event.isDeletion {
@@ -53,7 +54,8 @@ extension EtcdOrdering {
 
     /// The batch that a revision appends. Head and batches change together or not at all.
     private func appended(by events: ArraySlice<EtcdEvent>) throws -> LoggedBatch? {
-        let (headKey, folder) = (log.head, log.batches)
+        let headKey = log.head
+        let folder = log.batches
         let head = events.first { $0.entry.key == headKey }
         let puts = events.filter { !$0.isDeletion && $0.entry.key.utf8.starts(with: folder.utf8) }
         guard head != nil || !puts.isEmpty else { return nil }
@@ -82,7 +84,9 @@ extension EtcdOrdering {
         while true {
             // Submissions accumulate meanwhile, and a slow node leaves appending to others.
             try await ledger.waitUntilApplied(try mirror().position.height)
-            let (mirror, status, nowMs) = (try mirror(), status, clock())
+            let mirror = try mirror()
+            let status = status
+            let nowMs = clock()
             let isSkewed =
                 status.isClockSkewed
                 && !ledger.isConfirmed(timeMs: nowMs, withinMs: ConsortiumStatus.clockOffsetMsMax)
@@ -162,7 +166,8 @@ extension EtcdOrdering {
                 guard shared.status.isCutter, let mirror = shared.mirror else { return false }
                 return (mirror.position.height, mirror.revision) != done
             }
-            let (height, revision) = (try ledger.finalHeight(), try mirror().revision)
+            let height = try ledger.finalHeight()
+            let revision = try mirror().revision
             try await Task.sleep(for: EtcdOrdering.compactionPause)
             guard (height, revision) != done, shared.withLock({ $0.status.isCutter }) else {
                 continue

@@ -98,7 +98,8 @@ package final class EtcdOrdering: Sendable {
     /// another, or this node is behind or its clock is skewed.
     private func batchAtOnce(_ bytes: [UInt8]) -> LoggedBatch? {
         guard !status.isClockSkewed else { return nil }
-        let (height, nowMs) = (ledger.height, clock())
+        let height = ledger.height
+        let nowMs = clock()
         return shared.withLock { shared in
             guard shared.isRecent, shared.proposed.isEmpty, let mirror = shared.mirror,
                 mirror.isQueueEmpty, mirror.revision >= shared.expectedRevision,
@@ -193,7 +194,9 @@ package final class EtcdOrdering: Sendable {
         shared.change { [mirror] shared in
             shared.connections += 1
             shared.workedAt = .now
-            (shared.mirror, shared.failure, shared.expectedRevision) = (mirror, nil, 0)
+            shared.mirror = mirror
+            shared.failure = nil
+            shared.expectedRevision = 0
             shared.proposed.removeAll { $0.height <= head.height }
             shared.status.isConnected = true
             shared.status.isRecovering = false

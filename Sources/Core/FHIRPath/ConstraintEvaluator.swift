@@ -43,7 +43,8 @@ package struct ConstraintEvaluator {
     ) throws -> [FHIRPathValue] {
         let outer = (evaluator.boundsPatterns, evaluator.owner)
         defer { (evaluator.boundsPatterns, evaluator.owner) = outer }
-        (evaluator.boundsPatterns, evaluator.owner) = (!isTrusted, asElement ? node.parent : nil)
+        evaluator.boundsPatterns = !isTrusted
+        evaluator.owner = asElement ? node.parent : nil
         return try evaluator.run(expression.syntax, on: node)
     }
 

@@ -35,7 +35,9 @@ struct UnitScale: Sendable {
     }
 
     private init(baseUnits: String, factor: Double, offset: Double) {
-        (self.baseUnits, self.factor, self.offset) = (baseUnits, factor, offset)
+        self.baseUnits = baseUnits
+        self.factor = factor
+        self.offset = offset
     }
 
     private static func compute(_ code: String) -> UnitScale? {

@@ -35,18 +35,27 @@ package struct SearchParameter: Sendable {
         code: String, kind: SearchKind, expression: FHIRPathExpression, entryName: String,
         targets: [String] = [], url: String? = nil
     ) {
-        (self.code, self.kind, self.targets, self.url) = (code, kind, targets, url)
+        self.code = code
+        self.kind = kind
+        self.targets = targets
+        self.url = url
         entryNames = [entryName]
         source = .expression(expression, member: nil)
         components = []
-        (isSingleValued, isInOldIndexes, hasCanonicals) = (false, false, true)
+        isSingleValued = false
+        isInOldIndexes = false
+        hasCanonicals = true
     }
 
     fileprivate init(_ definition: SearchParameterDefinition) {
-        (code, kind, targets) = (definition.code, definition.kind, definition.targets)
+        code = definition.code
+        kind = definition.kind
+        targets = definition.targets
         url = definition.url
-        (isSingleValued, isInOldIndexes) = (definition.isSingleValued, definition.isInOldIndexes)
-        var (names, components) = ([code], definition.components)
+        isSingleValued = definition.isSingleValued
+        isInOldIndexes = definition.isInOldIndexes
+        var names = [code]
+        var components = definition.components
         switch definition.source {
         case .paths(let paths):
             source = ["_id", "_lastUpdated"].contains(code) ? .elsewhere : .paths(paths)
@@ -58,7 +67,10 @@ package struct SearchParameter: Sendable {
                 ?? .elsewhere
             hasCanonicals = true
         case .union(let codes):
-            (source, hasCanonicals, names, components) = (.elsewhere, false, codes, [])
+            source = .elsewhere
+            hasCanonicals = false
+            names = codes
+            components = []
         }
         entryNames = names
         self.components = components
@@ -98,7 +110,8 @@ package struct SearchParameters: Sendable {
 
     /// Visits the parameters of a type, except most of those for which a resource has no value.
     func forEach(of type: String, in resource: JSONView, _ visit: (SearchParameter) -> Void) {
-        let (keys, standard) = (KeyFilter(of: resource), Self.definitions[type] ?? [])
+        let keys = KeyFilter(of: resource)
+        let standard = Self.definitions[type] ?? []
         for (place, filter) in (Self.filters[type] ?? []).enumerated() where filter.mayOverlap(keys)
         {
             visit(standard[place])

@@ -86,10 +86,12 @@ struct ResourceWriter {
     }
 
     private mutating func write(_ member: Member) throws(XMLError) {
-        var (values, extras) = (member.values?.elementsOrSelf, member.extras?.elementsOrSelf)
+        var values = member.values?.elementsOrSelf
+        var extras = member.extras?.elementsOrSelf
         let type = member.element.type
         while true {
-            var (value, extra) = (values?.next(), extras?.next())
+            var value = values?.next()
+            var extra = extras?.next()
             guard value != nil || extra != nil else { return }
             if value?.kind == .null { value = nil }
             if extra?.kind == .null { extra = nil }

@@ -73,19 +73,24 @@ final class SAXParser {
             let isJSON = text[first] == UInt8(ascii: "{")
             throw XMLError(isJSON ? "the text is JSON" : "expected `<`", line: text.line(at: first))
         }
-        var (isInTag, quote, values) = (false, UInt8(0), 0)
+        var isInTag = false
+        var quote = UInt8(0)
+        var values = 0
         for index in first..<text.count {
             let byte = text[index]
             if byte == 0 {
                 throw XMLError("the text contains a zero byte", line: text.line(at: index))
             } else if byte == UInt8(ascii: "<") {
-                (isInTag, quote, values) = (true, 0, 0)
+                isInTag = true
+                quote = 0
+                values = 0
             } else if quote != 0 {
                 if byte == quote { quote = 0 }
             } else if byte == UInt8(ascii: ">") || byte == UInt8(ascii: "!") {
                 isInTag = false
             } else if isInTag, byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "'") {
-                (quote, values) = (byte, values + 1)
+                quote = byte
+                values = values + 1
                 guard values <= XMLLimits.attributesMax else {
                     throw XMLError(
                         "an element has more than \(XMLLimits.attributesMax) attributes",
@@ -158,7 +163,8 @@ final class SAXParser {
     private func start(
         _ name: Text?, _ namespace: Text?, declared: Int, _ fields: UnsafeBufferPointer<Text?>
     ) throws(XMLError) {
-        let (name, namespaces) = (string(name) ?? "", (open.last?.namespaces ?? 0) + declared)
+        let name = string(name) ?? ""
+        let namespaces = (open.last?.namespaces ?? 0) + declared
         guard open.count < XMLLimits.depthMax else {
             throw XMLError("elements are nested deeper than \(XMLLimits.depthMax) levels")
         }

@@ -55,7 +55,8 @@ package struct IPFSProvider: PinningBackend {
 
     package func put(_ name: String, _ bytes: ArraySlice<UInt8>) async throws {
         try await mappingFailures {
-            let (file, label) = (key(name) + bytes, "\(prefix)/\(name)")
+            let file = key(name) + bytes
+            let label = "\(prefix)/\(name)"
             let old = try await pointer(name)
             let new = Pointer(cid: try await kubo.add(file), sizeBytes: bytes.count)
             if old != new {

@@ -125,6 +125,9 @@ package struct GroupLimits: Sendable {
     let busy: any Error
 
     package init(bytes: Int, jobs: Int, waitingBytes: Int, busy: any Error) {
-        (self.bytes, self.jobs, self.waitingBytes, self.busy) = (bytes, jobs, waitingBytes, busy)
+        self.bytes = bytes
+        self.jobs = jobs
+        self.waitingBytes = waitingBytes
+        self.busy = busy
     }
 }

@@ -37,7 +37,8 @@ package enum AccessChain {
 extension WireAccessReceipt {
     /// The event without its reader fields, and the hash of those fields.
     package var withoutReader: (rest: WireAccessReceipt, reader: Digest) {
-        var (reader, rest) = (WireAccessReceipt(), self)
+        var reader = WireAccessReceipt()
+        var rest = self
         swap(&reader.person, &rest.person)
         swap(&reader.roles, &rest.roles)
         swap(&reader.evidence, &rest.evidence)

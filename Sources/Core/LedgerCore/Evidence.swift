@@ -94,7 +94,8 @@ package struct Evidence: Sendable {
     private func shows(
         _ second: SignedHeader, _ stampKeys: [PublicKey]
     ) throws(Problem) -> String {
-        let (one, other) = (first.header, second.header)
+        let one = first.header
+        let other = second.header
         guard other.network == network, other.channel == one.channel else { throw .mixed }
         guard second.node == first.node, stampKeys.contains(where: second.holds) else {
             throw .unsigned

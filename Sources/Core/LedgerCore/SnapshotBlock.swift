@@ -146,7 +146,8 @@ package struct SnapshotBlock: Sendable {
         guard wire.digests.count == count * Digest.size, wire.ids.count == wire.digests.count,
             wire.indices.count == count * 4
         else { throw MalformedBytes("snapshot block", .badField) }
-        let (digests, ids) = ([UInt8](wire.digests), [UInt8](wire.ids))
+        let digests = [UInt8](wire.digests)
+        let ids = [UInt8](wire.ids)
         let indices = [UInt8](wire.indices)
         var accepted = [Accepted]()
         accepted.reserveCapacity(count)

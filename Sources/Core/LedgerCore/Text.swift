@@ -71,7 +71,8 @@ package enum Base64 {
     }
 
     private static func text(_ bytes: [UInt8], alphabet: [UInt8], padded: Bool) -> String {
-        let (whole, used) = ((bytes.count + 2) / 3 * 4, (4 * bytes.count + 2) / 3)
+        let whole = (bytes.count + 2) / 3 * 4
+        let used = (4 * bytes.count + 2) / 3
         return String(unsafeUninitializedCapacity: whole) { text in
             for index in 0..<whole / 4 {
                 func byte(_ offset: Int) -> Int {

@@ -39,7 +39,8 @@ package struct TransactionStarts: Hashable, Sendable {
     private static func transactions(
         _ fields: WireFields, _ sizes: ArraySlice<Int>, _ start: Int
     ) -> [UInt32] {
-        var (fields, sizes) = (fields, sizes)
+        var fields = fields
+        var sizes = sizes
         var found = [UInt32]()
         while let field = fields.next() {
             guard field.number == Number.transactions else { continue }

@@ -30,7 +30,8 @@ final class Catalog: Sendable {
 
     /// Leaves out entries that are fuzzy or lack a form. Of two for one message, the first counts.
     init(po: String, isMarked: Bool = false) {
-        var (forms, scriptKeys) = ([String: [String]](), Set<String>())
+        var forms = [String: [String]]()
+        var scriptKeys = Set<String>()
         for entry in POEntry.all(in: po) {
             guard let id = entry["msgid"] else { continue }
             let key = Self.key(id, context: entry["msgctxt"], plural: entry["msgid_plural"])
@@ -41,7 +42,8 @@ final class Catalog: Sendable {
         }
         var messages = JSONObject()
         for key in scriptKeys.sorted() { messages.add(key, forms[key]) }
-        (self.forms, scriptMessages) = (forms, messages.bytes)
+        self.forms = forms
+        scriptMessages = messages.bytes
         storedPatterns = StoredText.patterns(in: forms)
     }
 

@@ -47,7 +47,8 @@ package func localized(_ message: LocalizedMessage, context: String? = nil) -> S
 package func localized(
     _ singular: LocalizedMessage, plural: LocalizedMessage, count: some BinaryInteger
 ) -> String {
-    let (language, english) = (Language.current, (count == 1 ? singular : plural).english)
+    let language = Language.current
+    let english = (count == 1 ? singular : plural).english
     guard language != .english else { return english }
     let (id, values) = plural.source
     let forms = Catalog.of(language).forms[Catalog.key(singular.source.id, plural: id)]

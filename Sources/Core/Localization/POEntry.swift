@@ -17,7 +17,8 @@ struct POEntry {
     private var isComplete: Bool { fields.last?.keyword.hasPrefix("msgstr") == true }
 
     static func all(in text: String) -> [POEntry] {
-        var (entries, entry) = ([POEntry](), POEntry())
+        var entries = [POEntry]()
+        var entry = POEntry()
         for line in Array(text.utf8).split(whereSeparator: { $0 == 0x0a || $0 == 0x0d }) {
             if entry.isComplete, line.first != quote, !line.starts(with: "msgstr".utf8) {
                 entries.append(entry)
@@ -50,7 +51,8 @@ struct POEntry {
     }
 
     private static func unescaped(_ text: ArraySlice<UInt8>) -> [UInt8] {
-        var (rest, bytes) = (text, [UInt8]())
+        var rest = text
+        var bytes = [UInt8]()
         while let slash = rest.dropLast().firstIndex(of: UInt8(ascii: "\\")) {
             bytes += rest[..<slash]
             let next = rest[slash + 1]

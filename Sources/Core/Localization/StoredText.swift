@@ -98,7 +98,8 @@ struct StoredText: Sendable {
             text.count > first.count + last.count, text.starts(with: first),
             text.suffix(last.count) == last[...]
         else { return nil }
-        var (rest, values) = (text.dropFirst(first.count).dropLast(last.count), [String]())
+        var rest = text.dropFirst(first.count).dropLast(last.count)
+        var values = [String]()
         for literal in literals.dropFirst().dropLast() {
             let start = rest.indices.first {
                 rest[$0] == literal.first && rest[$0...].starts(with: literal)

@@ -10,7 +10,8 @@ struct Template {
 
     /// Reads bytes, since a combining mark after a placeholder forms one Character with its brace.
     init(_ text: String) {
-        var (rest, literal) = (Array(text.utf8)[...], [UInt8]())
+        var rest = Array(text.utf8)[...]
+        var literal = [UInt8]()
         while let byte = rest.first {
             let token = Self.token(rest)
             if token == nil { literal.append(byte) }

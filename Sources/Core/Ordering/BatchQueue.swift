@@ -94,13 +94,20 @@ struct BatchQueue: Sendable {
 
     /// Closes the queue and takes out what waits, without making a batch of it.
     mutating func drain() -> [[UInt8]] {
-        defer { (entries, lines, taken, queuedBytes, isClosed) = ([], [:], 0, 0, true) }
+        defer { 
+                entries = []
+                lines = [:]
+                taken = 0
+                queuedBytes = 0
+                isClosed = true }
         return entries[taken...].map(\.bytes)
     }
 
     mutating func replay(_ batch: OrderedBatch) {
         guard batch.height > replayedHeight else { return }
-        (replayed, replayedHeight, nextHeight) = (batch, batch.height, batch.height + 1)
+        replayed = batch
+        replayedHeight = batch.height
+        nextHeight = batch.height + 1
     }
 
     mutating func next(nowMs: UInt64) -> Next {

@@ -63,7 +63,8 @@ package final class FollowedOrdering: OrderingService {
             outstanding.filter { _, entry in
                 entry.uncertainMs.map { now > $0 + FollowedOrdering.againMs } ?? false
             }.sorted { one, other in
-                let (tried, last) = (one.value.uncertainMs ?? 0, other.value.uncertainMs ?? 0)
+                let tried = one.value.uncertainMs ?? 0
+                let last = other.value.uncertainMs ?? 0
                 return tried == last ? one.value.number < other.value.number : tried < last
             }.map(\.key)
         }
@@ -76,7 +77,8 @@ package final class FollowedOrdering: OrderingService {
 
         /// Takes entries again, and counts all that are kept as possibly lost.
         mutating func reconnect() {
-            (isConnected, isCatchingUp) = (true, false)
+            isConnected = true
+            isCatchingUp = false
             outstanding = outstanding.mapValues { entry in
                 var entry = entry
                 if !entry.isEarly { entry.uncertainMs = 0 }
@@ -262,7 +264,9 @@ package final class FollowedOrdering: OrderingService {
 
     /// Takes over from another service, before any batch was delivered here.
     func begin(at height: UInt64) {
-        state.withLock { ($0.nextHeight, $0.isConnected) = (height, true) }
+        state.withLock { 
+                         $0.nextHeight = height
+                         $0.isConnected = true }
     }
 
     /// Keeps entries that another service had taken, to be sent at the next `caughtUp`.
@@ -284,7 +288,8 @@ package final class FollowedOrdering: OrderingService {
     /// Marks the ordering node as unreachable; nothing is sent until `caughtUp`.
     package func disconnected() {
         state.change { state in
-            (state.isConnected, state.isCatchingUp) = (false, false)
+            state.isConnected = false
+            state.isCatchingUp = false
             for (bytes, entry) in state.outstanding where entry.isEarly {
                 state.outstanding[bytes]?.isEarly = false
             }

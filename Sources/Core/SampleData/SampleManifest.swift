@@ -56,7 +56,8 @@ package struct SampleManifest: Sendable {
     /// The manifest as JSON.
     package var bytes: [UInt8] {
         let members = counts.map { count -> JSONValue in
-            let (member, types) = (count.member, count.types)
+            let member = count.member
+            let types = count.types
             return [
                 "folder": .string(member.rawValue), "name": .string(member.name),
                 "organization": .string(member.organizationID),

@@ -75,7 +75,8 @@ private struct RuleReaders {
 
     func mayHave(_ audience: Identifier) -> Bool {
         let mark = audience.bytes.suffix(2)
-        let (high, low) = (mark[mark.startIndex], mark[mark.startIndex + 1])
+        let high = mark[mark.startIndex]
+        let low = mark[mark.startIndex + 1]
         return stride(from: 1, to: bytes.count, by: 2).contains {
             bytes[$0] == low && bytes[$0 - 1] == high
         }
@@ -152,9 +153,8 @@ extension Index {
         try write { db in
             var named: [Identifier: [Identifier]] = [:]
             for sourced in all {
-                let (source, subject) = (
-                    SQLValue.blob(sourced.source.bytes), SQLValue.blob(sourced.subject.bytes)
-                )
+                let source = SQLValue.blob(sourced.source.bytes)
+                let subject = SQLValue.blob(sourced.subject.bytes)
                 let old = try db.all(
                     """
                     SELECT audience, forbids, bytes FROM rules WHERE source = ? AND subject = ?

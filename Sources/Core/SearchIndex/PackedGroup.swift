@@ -59,7 +59,9 @@ enum PackedGroup {
         }
         var entries = [SearchEntry]()
         while !rest.isEmpty {
-            let (parameter, head, content) = (text(try field()), try field(), try field())
+            let parameter = text(try field())
+            let head = try field()
+            let content = try field()
             let name = head.count > 1 ? text(UnsafeRawBufferPointer(rebasing: head[2...])) : nil
             let value: SearchValue
             switch head.first {

@@ -18,7 +18,9 @@ package struct ChannelProofFile {
                 key == StateKey.anchor(anchor.channel, height: anchor.height).bytes,
                 let root = Digest(anchor.stateRoot)
             else { return nil }
-            (channel, height, stateRoot) = (anchor.channel, anchor.height, root)
+            channel = anchor.channel
+            height = anchor.height
+            stateRoot = root
             sealedMs = min(anchor.sealedMs, anchor.timeMs)
         }
     }
@@ -31,6 +33,7 @@ package struct ChannelProofFile {
     package init?(_ bytes: [UInt8]) {
         guard bytes.starts(with: WireChannelProof.magic), let proof = WireChannelProof(file: bytes)
         else { return nil }
-        (anchorProof, entry) = ([UInt8](proof.anchor), proof.entry)
+        anchorProof = [UInt8](proof.anchor)
+        entry = proof.entry
     }
 }

@@ -18,7 +18,9 @@ package final class AbandonableCalls: Sendable {
     private let calls = Mutex(Calls())
 
     package init(runningMax: Int, abandonedMax: Int, refusal: any Error) {
-        (self.runningMax, self.abandonedMax, self.refusal) = (runningMax, abandonedMax, refusal)
+        self.runningMax = runningMax
+        self.abandonedMax = abandonedMax
+        self.refusal = refusal
     }
 
     /// Runs a call on the blocking pool. Throws `refusal` if too many abandoned calls still run.

@@ -20,7 +20,8 @@ extension PackEntry {
 extension Vault {
     /// `nil` for other packs, and where a copy is kept or too few fragments can be read.
     func innerPack(of location: Location) async -> InnerPack? {
-        let (pack, entry) = (location.pack, location.content)
+        let pack = location.pack
+        let entry = location.content
         guard entry.isInner, !cache.holds(pack), moves.find(pack) == nil,
             let record = try? catalogue.record(of: pack), fragments.isNear(record),
             await watchOver(record),
@@ -103,9 +104,8 @@ extension FragmentStore {
     /// Reads an unverified range of a shard; `nil` on failure.
     private func shard(_ record: PackRecord, _ index: Int, _ range: Range<Int>) async -> [UInt8]? {
         let name = record.name(index)
-        let (start, end) = (
-            Fragment.headerBytes + range.lowerBound, Fragment.headerBytes + range.upperBound
-        )
+        let start = Fragment.headerBytes + range.lowerBound
+        let end = Fragment.headerBytes + range.upperBound
         guard let provider = provider(record.fragments[index]),
             !standings.isAvoided(provider.name),
             let piece = try? await asked(

@@ -55,7 +55,8 @@ extension FragmentStore {
     /// Whether a backend has most of its fragments of these packs. An unmounted disk shows none, or
     /// only those written since.
     private func hasMost(of packs: [PackRecord], _ provider: any StorageBackend) async -> Bool {
-        var (found, missing) = (0, 0)
+        var found = 0
+        var missing = 0
         for pack in packs {
             for index in pack.fragments.indices
             where pack.fragments[index].provider == provider.name {

@@ -62,7 +62,8 @@ package struct VersionStream: AsyncSequence, Sendable {
         private mutating func read(
             _ part: Range<Int>, of location: Location
         ) async throws -> ([UInt8], PackSource?) {
-            let (entry, keys) = (location.content, located.keys)
+            let entry = location.content
+            let keys = located.keys
             if let source,
                 let piece = try? await BlockingPool.run({
                     try Vault.openPart(part, of: entry, keys, source)

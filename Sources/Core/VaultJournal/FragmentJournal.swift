@@ -50,7 +50,8 @@ package final class FragmentJournal: Sendable {
 
     /// - Parameter list: gives the names in a folder; none if it does not exist.
     package init(folder: String, list: @escaping @Sendable (String) throws -> [String]) {
-        (self.folder, self.list) = (folder, list)
+        self.folder = folder
+        self.list = list
     }
 
     /// Appends a fragment durably. Returns `false` if the journal has no room.

@@ -32,7 +32,8 @@ enum JournalEntry {
 
     /// Where the intact entries of a segment lie.
     static func scan(_ segment: [UInt8]) -> [Digest: Range<Int>] {
-        var (found, next) = ([Digest: Range<Int>](), 0)
+        var found = [Digest: Range<Int>]()
+        var next = 0
         while let start = segment[next...].firstIndex(of: magic[0]) {
             next = start + 1
             guard let (name, fragment) = decode(segment[start...]) else { continue }

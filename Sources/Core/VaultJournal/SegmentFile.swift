@@ -8,7 +8,9 @@ package struct JournalError: Error {
     package let number: Int32
 
     init(_ operation: String, _ path: String, _ number: Int32 = errno) {
-        (self.operation, self.path, self.number) = (operation, path, number)
+        self.operation = operation
+        self.path = path
+        self.number = number
     }
 }
 
@@ -24,7 +26,8 @@ final class SegmentFile: Sendable {
         let descriptor = open(path, flags | O_CLOEXEC | O_NONBLOCK, 0o600)
         if descriptor < 0, errno == ENOENT { return nil }
         guard descriptor >= 0 else { throw JournalError("open", path) }
-        (self.path, self.descriptor) = (path, descriptor)
+        self.path = path
+        self.descriptor = descriptor
     }
 
     deinit {
@@ -96,7 +99,8 @@ final class SegmentFile: Sendable {
     func sync() throws {
         try failure.withLock { failure in
             if let failure { throw failure }
-            var (held, named) = (stat(), stat())
+            var held = stat()
+            var named = stat()
             if fdatasync(descriptor) != 0 {
                 failure = JournalError("fdatasync", path)
             } else if fstat(descriptor, &held) != 0 || stat(path, &named) != 0

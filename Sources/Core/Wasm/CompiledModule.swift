@@ -21,7 +21,8 @@ package struct HostCall {
     }
 
     fileprivate init(_ function: Int, _ run: UnsafeMutableRawPointer) {
-        (self.function, self.run) = (function, run)
+        self.function = function
+        self.run = run
     }
 
     /// An argument, unsigned.
@@ -113,7 +114,9 @@ package final class CompiledModule: Sendable {
         let handle = cairn_wasm_compile(
             metered.bytes, metered.bytes.count, offered, offered.count, &message)
         guard handle != 0 else { throw Self.failure("compile", message) }
-        (self.handle, methods, instanceFuel) = (handle, metered.methods, metered.instanceFuel)
+        self.handle = handle
+        methods = metered.methods
+        instanceFuel = metered.instanceFuel
         compileTime = Self.threadTime - start
     }
 
@@ -129,7 +132,8 @@ package final class CompiledModule: Sendable {
     /// - Throws: `WasmTrap`, an error of `serve`, or `ExecutionFailure`.
     package func run(_ method: String, fuel: inout Int, serve: (HostCall) throws -> Int) throws {
         precondition(methods.contains(method), "only methods may be called without a type check")
-        var (run, message) = (cairn_wasm_run(), cairn_wasm_message())
+        var run = cairn_wasm_run()
+        var message = cairn_wasm_message()
         run.fuel = Int64(fuel - instanceFuel)
         run.host = { run, function in
             guard let run else { return false }

@@ -47,7 +47,9 @@ struct MeteredFunction {
 
     init(_ code: ArraySlice<UInt8>, parameters: Int, globals: Int, pagesMax: Int) throws {
         reader = WasmReader(rest: code)
-        (locals, self.globals, self.pagesMax) = (parameters, globals, pagesMax)
+        locals = parameters
+        self.globals = globals
+        self.pagesMax = pagesMax
         let groups = try reader.count(of: "locals", atMost: WasmLimit.locals)
         body = .leb128(groups + 1)
         for _ in 0..<groups {

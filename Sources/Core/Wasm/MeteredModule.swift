@@ -15,7 +15,11 @@ package struct MeteredModule {
     private var types: [FunctionType] = []
     /// Imported ones first.
     private var functions: [FunctionType] = []
-    private var (imported, globals, tableSize, pages, pagesMax) = (0, 0, 0, 0, 0)
+    private var imported = 0
+    private var globals = 0
+    private var tableSize = 0
+    private var pages = 0
+    private var pagesMax = 0
 
     /// What every module begins with.
     package static let header: [UInt8] = [0, 0x61, 0x73, 0x6d, 1, 0, 0, 0]
@@ -40,7 +44,8 @@ package struct MeteredModule {
         var reader = WasmReader(rest: code.dropFirst(Self.header.count))
         var found: ArraySlice<(id: UInt8, content: ArraySlice<UInt8>)> = []
         while !reader.rest.isEmpty {
-            let (id, content) = try (reader.byte(), reader.sized())
+            let id = try reader.byte()
+            let content = try reader.sized()
             // Custom sections are dropped.
             if id != 0 { found.append((id, content)) }
         }
@@ -97,7 +102,8 @@ package struct MeteredModule {
     }
 
     private mutating func readImport(_ reader: inout WasmReader) throws {
-        let (module, name) = try (reader.sized(), reader.sized())
+        let module = try reader.sized()
+        let name = try reader.sized()
         guard module.elementsEqual("cairn".utf8), try reader.byte() == 0,
             let offered = imports.first(where: { name.elementsEqual($0.name.utf8) })
         else {
@@ -143,7 +149,9 @@ package struct MeteredModule {
     private mutating func readExports(_ count: Int, _ reader: inout WasmReader) throws -> [UInt8] {
         var kept: [(name: String, kind: UInt8, index: Int)] = []
         for _ in 0..<count {
-            let (name, kind, index) = try (reader.sized(), reader.byte(), reader.number())
+            let name = try reader.sized()
+            let kind = try reader.byte()
+            let index = try reader.number()
             guard kind == 0, (imported..<functions.count).contains(index),
                 functions[index] == FunctionType(), name.count <= 64,
                 (0x61...0x7a).contains(name.first ?? 0), name.allSatisfy(Self.isInName)

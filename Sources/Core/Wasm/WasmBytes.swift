@@ -1,16 +1,36 @@
 /// The bytes of the binary format that are read or written by name.
 enum Opcode {
-    static let (i32, i64, f64): (UInt8, UInt8, UInt8) = (0x7f, 0x7e, 0x7c)
-    static let (void, functionType, funcref): (UInt8, UInt8, UInt8) = (0x40, 0x60, 0x70)
-    static let (unreachable, block, loop, `if`): (UInt8, UInt8, UInt8, UInt8) = (0, 2, 3, 4)
-    static let (end, call, callIndirect): (UInt8, UInt8, UInt8) = (0x0b, 0x10, 0x11)
-    static let (localGet, localTee): (UInt8, UInt8) = (0x20, 0x22)
-    static let (globalGet, globalSet): (UInt8, UInt8) = (0x23, 0x24)
-    static let (memorySize, memoryGrow): (UInt8, UInt8) = (0x3f, 0x40)
-    static let (i32Const, i64Const, f64Const): (UInt8, UInt8, UInt8) = (0x41, 0x42, 0x44)
-    static let (i32LtS, i32GtU, i64LtS): (UInt8, UInt8, UInt8) = (0x48, 0x4b, 0x53)
-    static let (i32Add, i32Sub, i64Sub): (UInt8, UInt8, UInt8) = (0x6a, 0x6b, 0x7d)
-    static let (i32Shl, i32ShrU, i64ExtendU): (UInt8, UInt8, UInt8) = (0x74, 0x76, 0xad)
+    static let i32: UInt8 = 0x7f
+    static let i64: UInt8 = 0x7e
+    static let f64: UInt8 = 0x7c
+    static let void: UInt8 = 0x40
+    static let functionType: UInt8 = 0x60
+    static let funcref: UInt8 = 0x70
+    static let unreachable: UInt8 = 0
+    static let block: UInt8 = 2
+    static let loop: UInt8 = 3
+    static let `if`: UInt8 = 4
+    static let end: UInt8 = 0x0b
+    static let call: UInt8 = 0x10
+    static let callIndirect: UInt8 = 0x11
+    static let localGet: UInt8 = 0x20
+    static let localTee: UInt8 = 0x22
+    static let globalGet: UInt8 = 0x23
+    static let globalSet: UInt8 = 0x24
+    static let memorySize: UInt8 = 0x3f
+    static let memoryGrow: UInt8 = 0x40
+    static let i32Const: UInt8 = 0x41
+    static let i64Const: UInt8 = 0x42
+    static let f64Const: UInt8 = 0x44
+    static let i32LtS: UInt8 = 0x48
+    static let i32GtU: UInt8 = 0x4b
+    static let i64LtS: UInt8 = 0x53
+    static let i32Add: UInt8 = 0x6a
+    static let i32Sub: UInt8 = 0x6b
+    static let i64Sub: UInt8 = 0x7d
+    static let i32Shl: UInt8 = 0x74
+    static let i32ShrU: UInt8 = 0x76
+    static let i64ExtendU: UInt8 = 0xad
 }
 
 /// Reads the binary format; throws `InvalidModule`.

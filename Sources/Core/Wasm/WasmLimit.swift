@@ -43,7 +43,9 @@ package struct WasmImport: Sendable {
     /// - Parameter resultBits: 32 or 64, or 0 for no result.
     package init(_ name: String, parameters: Int, resultBits: Int = 0) {
         precondition(parameters <= 4, "a host call has room for four arguments")
-        (self.name, self.parameters, self.resultBits) = (name, parameters, resultBits)
+        self.name = name
+        self.parameters = parameters
+        self.resultBits = resultBits
     }
 
     var type: FunctionType {

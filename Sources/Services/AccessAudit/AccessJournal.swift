@@ -143,7 +143,8 @@ package final class AccessJournal: Sendable {
     /// The events of a decrypted `WireAccessBatch`.
     static func receipts(in bytes: [UInt8]) throws -> [EncodedEvent] {
         try bytes.withUnsafeBytes { message in
-            var (rest, events) = (message, [EncodedEvent]())
+            var rest = message
+            var events = [EncodedEvent]()
             while let field = try WireField(popping: &rest) {
                 guard field.number == 1 else { throw WireField.invalid }
                 events.append(try EncodedEvent(field.bytes))

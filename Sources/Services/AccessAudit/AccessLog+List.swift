@@ -34,7 +34,8 @@ extension AccessLog {
             }
             list.proof = proof.field
             var reader = Reader(journal: try journal, map: map)
-            var (room, toldRoom) = (AccessListFile.bytesMax / 2, toldBytes)
+            var room = AccessListFile.bytesMax / 2
+            var toldRoom = toldBytes
             for ordinal in (0..<count).reversed() {
                 var listed = WireListedAccess()
                 let (bytes, receipt) = try reader.read(key, ordinal + 1)

@@ -63,7 +63,8 @@ package final class AccessLog: Sendable {
         space = SpaceGuard(
             path: directory.path, reserveBytes: configuration.reserveBytes / 4, clock: clock)
         reserve = AccessReserve(in: directory.access)
-        let (network, seal) = (identity.genesis.digest, AccessSeal(identity))
+        let network = identity.genesis.digest
+        let seal = AccessSeal(identity)
         beside = OfflineAuditSpool(directory, seal)
         let place = configuration.emergencyJournal ?? directory.emergency
         let room = AccessReserve(
@@ -120,7 +121,8 @@ package final class AccessLog: Sendable {
     ///
     /// - Throws: `NodeError`: `storageFull`, `busy`, or `unavailable` after a disk failure.
     package func keep(_ request: AccessRequest, _ notes: [AccessNote]) async throws {
-        let (now, parts) = (clock(), notes.flatMap { $0.parts })
+        let now = clock()
+        let parts = notes.flatMap { $0.parts }
         try allowance.withLock {
             try $0.take(parts.count, of: request.caller, at: commits.identity.member)
         }

@@ -57,16 +57,20 @@ package struct AccessMap: Sendable {
         private var head: Digest
 
         init(_ access: WireSubjectAccess) {
-            (count, head) = (access.count, Digest(access.head) ?? .zero)
+            count = access.count
+            head = Digest(access.head) ?? .zero
         }
 
         func add(_ event: Digest) {
-            (count, head, isUnchanged) = (count + 1, Domain.accessChain.digest(head, event), false)
+            count = count + 1
+            head = Domain.accessChain.digest(head, event)
+            isUnchanged = false
         }
 
         var wire: WireSubjectAccess {
             var access = WireSubjectAccess()
-            (access.count, access.head) = (count, head.bytes.field)
+            access.count = count
+            access.head = head.bytes.field
             return access
         }
     }

@@ -12,7 +12,8 @@ package struct EncodedEvent: Sendable {
         var writer = WireWriter(capacity: event.fields.count + 11)
         writer.add(1, number)
         writer.add(fields: event.fields)
-        (bytes, self.number) = (writer.bytes, number)
+        bytes = writer.bytes
+        self.number = number
     }
 
     init(_ message: UnsafeRawBufferPointer) throws {
@@ -34,7 +35,10 @@ package struct EncodedEvent: Sendable {
     /// What `AccessChain.keys(of:)` and `digest(of:)` give for the decoded event.
     func chainEntry() throws -> (keys: [[UInt8]], digest: Digest) {
         try bytes.withUnsafeBytes { message in
-            var (unread, reader, rest, subject) = (message, [UInt8](), [UInt8](), [UInt8]())
+            var unread = message
+            var reader = [UInt8]()
+            var rest = [UInt8]()
+            var subject = [UInt8]()
             reader.reserveCapacity(message.count)
             rest.reserveCapacity(message.count)
             while let field = try WireField(popping: &unread) {

@@ -139,7 +139,8 @@ package struct PatientFinder: Sendable {
             }
         }
         found.resources.sort {
-            let (first, second) = ($0.reference, $1.reference)
+            let first = $0.reference
+            let second = $1.reference
             let isFirst = first.hasPrefix("Patient/")
             return isFirst == second.hasPrefix("Patient/") ? first < second : isFirst
         }

@@ -85,7 +85,8 @@ extension AccessControl {
             evidence: .zero)
         var reader = try reader(
             AccessRequest(caller, purpose: .treat, workstation: ""), trail(), records)
-        (reader.house.needsRelationship, reader.steps) = (false, AccessStep.allCases)
+        reader.house.needsRelationship = false
+        reader.steps = AccessStep.allCases
         return reader.withoutRoleLimits()
     }
 

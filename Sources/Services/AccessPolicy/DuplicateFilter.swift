@@ -38,7 +38,8 @@ private struct IdentifiedRecord {
 
     /// Whether it says the same as another record, and was stored later.
     func supersedes(_ other: IdentifiedRecord) -> Bool {
-        let (own, theirs) = (found.row, other.found.row)
+        let own = found.row
+        let theirs = other.found.row
         return (own.lastUpdatedMs, own.record) > (theirs.lastUpdatedMs, theirs.record)
             && statement == other.statement
             && (codes == other.codes || !codes.isDisjoint(with: other.codes))

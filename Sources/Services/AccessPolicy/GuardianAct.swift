@@ -30,7 +30,8 @@ extension AccessControl {
             let guardian = try listener(person, .patrqt)
         else { return }
         var note = AccessNote(.listing, of: subject, nil)
-        (note.step, note.source) = (.own, act.mark)
+        note.step = .own
+        note.source = act.mark
         try await log.keep(guardian.request, [note])
     }
 }

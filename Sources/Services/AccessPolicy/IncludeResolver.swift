@@ -24,7 +24,9 @@ struct IncludeResolver {
         // To follow a reference is to read; to find what refers to something is to search.
         let scopes = (forward: reader.doing(.reading).scope, reverse: reader.doing(.search).scope)
         var known = Set(matches.map(\.row))
-        var (all, newest, steps) = ([FoundRecord](), matches, includes)
+        var all = [FoundRecord]()
+        var newest = matches
+        var steps = includes
         for depth in 0... {
             guard !newest.isEmpty, !steps.isEmpty else { break }
             guard depth <= SearchInclude.depthMax else {

@@ -99,14 +99,16 @@ extension AccessControl {
             .flatMap { try rules.objections(of: $0, to: member, for: purposes) }
             .compactMap { objection in
                 var rule = objection
-                (rule.provision.operations, rule.provision.purposes) = (.all, .all)
+                rule.provision.operations = .all
+                rule.provision.purposes = .all
                 guard rule.keepsBack(data.sensitivity, dataMs: data.dataMs, for: .all) else {
                     return nil
                 }
                 rule.provision = AccessRule.Provision(objection.provision.whom)
                 rule.provision.operations = objection.provision.operations
                 rule.provision.purposes = objection.provision.purposes
-                (rule.records, rule.untouched) = ([data.record], .none)
+                rule.records = [data.record]
+                rule.untouched = .none
                 return rule
             }
     }

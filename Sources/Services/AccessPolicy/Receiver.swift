@@ -30,7 +30,10 @@ package struct Receiver: Hashable, Sendable {
 
     /// One that needs no approval.
     package init(_ kind: Kind, _ name: String, owner: Identifier? = nil, detail: String = "") {
-        (self.kind, self.name, self.owner, self.detail) = (kind, name, owner, detail)
+        self.kind = kind
+        self.name = name
+        self.owner = owner
+        self.detail = detail
     }
 
     /// Takes all mail.

@@ -191,7 +191,8 @@ package struct RecordLookup: Sendable {
         // Only officers may look up records under a legal duty.
         guard isOfficer else { return try step == nil && reader.note(.listing, found) }
         var note = AccessNote(.listing, of: found.data.subject, nil)
-        (note.step, note.source) = (step, duty)
+        note.step = step
+        note.source = duty
         note.custodian = reader.access.custodian(of: found)
         reader.trail.add(note, record: found.row.record)
         return true

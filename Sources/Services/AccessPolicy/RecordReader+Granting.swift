@@ -113,7 +113,8 @@ extension RecordReader {
             let isMerged = try rows[0].contains { row in
                 ReplacedMark.isIn(try records.index.ask { try $0.entries(row.record) })
             }
-            let (had, gets) = (try accounts(in: rows[0]), try accounts(in: rows[1]))
+            let had = try accounts(in: rows[0])
+            let gets = try accounts(in: rows[1])
             if !isMerged, !gets.isSubset(of: had), try hasRecords(duplicate) {
                 try requireSoleSigner()
             }

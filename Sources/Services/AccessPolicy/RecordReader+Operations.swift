@@ -148,7 +148,8 @@ extension RecordReader {
     {
         let start = ContinuousClock.now
         await bring(rows)
-        var (versions, shares) = ([StoredVersion](), Set<Digest>())
+        var versions = [StoredVersion]()
+        var shares = Set<Digest>()
         for row in rows {
             do {
                 let stored = try await opened(row, inForce: shares)

@@ -10,11 +10,13 @@ extension RecordReader {
     /// An unfiled record is hidden along with a patient's record that it refers to, except from its
     /// author, who would learn that the hidden one exists.
     func decide(unfiled found: FoundRecord, _ operation: AccessOperation) throws -> AccessDecision {
-        let (own, index) = (try decide(found.data, operation), records.index)
+        let own = try decide(found.data, operation)
+        let index = records.index
         guard own.isPermitted, operation != .write else { return own }
         var reader = self
         reader.steps.removeAll { $0 == .scope }
-        var (pending, seen) = ([found.row], Set([found.row.record]))
+        var pending = [found.row]
+        var seen = Set([found.row.record])
         while let row = pending.popLast() {
             for source in try index.found(filingSources: index.filingSources(of: row))
             where seen.insert(source.row.record).inserted {
@@ -82,7 +84,8 @@ extension RecordReader {
         for subject in subjects {
             // As if it were filed there: whatever overrides that objection lifts it here, too.
             var filed = data
-            (filed.subject, filed.share) = (subject, nil)
+            filed.subject = subject
+            filed.share = nil
             let there = try access.decide(
                 filed, operation, for: request, caller, at: house, since: moment,
                 steps: RecordReader.stepsOverObjections + [.objection])

@@ -71,7 +71,8 @@ extension RecordReader {
             nextCursor: page.nextCursor, withheld: withheld,
             sealedDocuments: sealed, unread: unread)
         result.included = versions.filter { !matches.contains($0.row.locator) }
-        (result.summary, result.elements) = (query.summary, query.elements)
+        result.summary = query.summary
+        result.elements = query.elements
         return result
     }
 
@@ -124,7 +125,8 @@ extension RecordReader {
     ) async throws -> (versions: [StoredVersion], unread: [VersionRow]) {
         await records.bring(rows)
         let start = ContinuousClock.now
-        var (versions, unread) = ([StoredVersion](), [VersionRow]())
+        var versions = [StoredVersion]()
+        var unread = [VersionRow]()
         var problem: NodeError?
         for row in rows {
             do {

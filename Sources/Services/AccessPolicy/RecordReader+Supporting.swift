@@ -28,7 +28,8 @@ extension RecordReader {
                 try $0.data.share == nil && !$0.row.deleted
                     && !["Binary", "Bundle"].contains($0.row.type) && doing(.reading).mayRead($0)
             }.map(\.row)
-            var (pending, seen) = (Set<[String]>(), Set<[String]>())
+            var pending = Set<[String]>()
+            var seen = Set<[String]>()
             await records.bring(rows)
             for row in rows { pending.formUnion(try await content(of: row)?.targets ?? []) }
             while let target = pending.popFirst() {

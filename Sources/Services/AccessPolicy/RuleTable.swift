@@ -40,7 +40,9 @@ package final class RuleTable: Sendable {
         /// When `recent` is full, it replaces `former`, whose entries are dropped.
         mutating func keep(_ rules: [AccessRule], for asked: Asked) {
             if recent.count >= recentMax || recentRules >= recentRulesMax {
-                (former, recent, recentRules) = (recent, [:], 0)
+                former = recent
+                recent = [:]
+                recentRules = 0
             }
             recent[asked] = rules
             recentRules += rules.count

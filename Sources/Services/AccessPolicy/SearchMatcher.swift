@@ -16,7 +16,8 @@ package struct SearchMatcher {
     /// Prepares a search as the reader would run it, with value sets and linked Patients.
     package init(_ search: SearchQuery, _ reader: RecordReader) async throws {
         query = try SearchPlan(try await reader.resolved([search]), reader).queries[0]
-        (scope, records) = (reader.doing(.search).scope, reader.records)
+        scope = reader.doing(.search).scope
+        records = reader.records
     }
 
     /// The visible records whose newest versions match, and meet further conditions.

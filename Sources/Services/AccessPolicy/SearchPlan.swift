@@ -109,7 +109,8 @@ struct SearchPlan {
             IndexQuery(type: $0.type, clauses: $0.clauses, limit: IndexLimits.pageRowsMax)
         }
         let scope = reader.doing(.search).scope
-        var (found, linked) = ([FoundRecord](), [FoundRecord]())
+        var found = [FoundRecord]()
+        var linked = [FoundRecord]()
         while true {
             let page = try plan.page(in: scope, reader)
             found += page.found

@@ -10,12 +10,14 @@ extension AccessControl {
         for purpose: PurposeOfUse
     ) async throws {
         var receipt = WireAccessReceipt()
-        (receipt.atMs, receipt.salt) = (clock(), WireAccessReceipt.freshSalt())
-        (receipt.member, receipt.purpose) = (member.bytes.field, purpose.rawValue)
-        (receipt.kind, receipt.evidence) = (
-            AccessNote.Kind.export.rawValue, Digest.zero.bytes.field
-        )
-        (receipt.subject, receipt.records) = ((subject?.bytes ?? []).field, [record.bytes.field])
+        receipt.atMs = clock()
+        receipt.salt = WireAccessReceipt.freshSalt()
+        receipt.member = member.bytes.field
+        receipt.purpose = purpose.rawValue
+        receipt.kind = AccessNote.Kind.export.rawValue
+        receipt.evidence = Digest.zero.bytes.field
+        receipt.subject = (subject?.bytes ?? []).field
+        receipt.records = [record.bytes.field]
         try await log.keep([receipt])
     }
 }

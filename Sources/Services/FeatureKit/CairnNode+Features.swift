@@ -12,7 +12,8 @@ extension NodeContext {
         _ configuration: NodeConfiguration, _ identity: NodeIdentity, _ records: Records,
         _ finality: Finality, _ services: FeatureServices
     ) throws {
-        let (state, clock) = (records.state, records.clock)
+        let state = records.state
+        let clock = records.clock
         let commits = AccessCommits(
             engine: records.committer.engine, identity: identity, clock: clock)
         let access = try AccessControl(

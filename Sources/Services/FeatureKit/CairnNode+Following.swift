@@ -114,7 +114,8 @@ extension CairnNode {
         let wire = try Wire.decode(
             WireSignedHeader.self, from: bytes, what: "signed header",
             limitBytes: CairnNode.signedHeaderBytesMax)
-        let (block, head) = (try SignedHeader(wire), engine.head.tip.height)
+        let block = try SignedHeader(wire)
+        let head = engine.head.tip.height
         let height = block.header.height
         let key = try engine.keys.stamp(ofBlock: height).publicKey()
         guard ledger.isLeader, height > head, block.node == identity.node,

@@ -57,9 +57,8 @@ extension CairnNode {
     package static func rebuild(_ directory: DataDirectory, features: [any Feature.Type])
         async throws
     {
-        let (configuration, identity) = (
-            NodeConfiguration(directory: directory), try NodeIdentity.open(directory)
-        )
+        let configuration = NodeConfiguration(directory: directory)
+        let identity = try NodeIdentity.open(directory)
         let recovery = try Recovery(configuration, identity, channel: channel)
         defer { recovery.state.store.close() }
         let tip = try await recovery.applyChain().tip

@@ -132,9 +132,11 @@ package final class CairnNode: Sendable {
         clock: @escaping @Sendable () -> UInt64
     ) async throws {
         let directory = configuration.directory
-        let (network, channel) = (identity.genesis.digest, CairnNode.channel)
+        let network = identity.genesis.digest
+        let channel = CairnNode.channel
         let recovery = try Recovery(configuration, identity, channel: channel)
-        let (state, chain) = (recovery.state, recovery.chain)
+        let state = recovery.state
+        let chain = recovery.chain
         let (tip, headerBytes, replayed) = try await recovery.applyChain()
         let ties = ProviderTies(directory, identity, state, configuration.fragmentPeers)
         let storage = try ties.connect(storage)
@@ -153,9 +155,14 @@ package final class CairnNode: Sendable {
         let main = try ChannelLedger(
             configuration, identity, reader, head: (tip, headerBytes), name: channel,
             passkeys: PasskeyTable(directory.passkeys), parent: nil, clock: clock)
-        (engine, checkpoints, finality) = (main.engine, main.checkpoints, main.finality)
-        (peers, feed, restored) = (main.peers, main.feed, main.restored)
-        (consortium, leaderFollower) = (main.consortium, main.leaderFollower)
+        engine = main.engine
+        checkpoints = main.checkpoints
+        finality = main.finality
+        peers = main.peers
+        feed = main.feed
+        restored = main.restored
+        consortium = main.consortium
+        leaderFollower = main.leaderFollower
         ledgers = Ledgers(main)
         services.add(ledgers, as: (any HealthSource).self)
         (publication, timestamps, witness) = try CairnNode.outside(
@@ -173,13 +180,18 @@ package final class CairnNode: Sendable {
         outbox = try await Outbox(directory, identity, records)
         let context = try NodeContext(configuration, identity, records, finality, services)
         observers = try await context.open(features, orphans: orphans, role: role)
-        (access, self.features) = (context.access, features)
+        access = context.access
+        self.features = features
         proofs = ProofMaker(
             identity: identity, reader: reader, publication: publication,
             records: records, nodeCertificates: try .forProofs(identity, clock: clock))
         people = PeopleDirectory(state: state, clock: clock)
-        (self.configuration, self.identity, self.lock) = (configuration, identity, lock)
-        (self.isNew, self.replays, recoveredBlocks) = (isNew, replays, replayed)
+        self.configuration = configuration
+        self.identity = identity
+        self.lock = lock
+        self.isNew = isNew
+        self.replays = replays
+        recoveredBlocks = replayed
     }
 
     /// Works until `stop` was called and everything accepted is durable, applied and indexed.

@@ -196,7 +196,8 @@ package struct PatientRecordStore<Value: PatientRecordValue>: Sendable {
         -> VersionRow
     {
         try requireWritable()
-        let (filing, index) = (value.filing, records.index)
+        let filing = value.filing
+        let index = records.index
         let sources = Self.sources(of: filing)
         let subject = try filing.patient.flatMap { try index.subject(of: $0) }
         guard filing.patient == nil || subject != nil, try !sources.contains(where: isGone) else {

@@ -36,7 +36,9 @@ package final class RetryQueue<Job: Hashable & Sendable>: RetryStatusSource {
         pauses: ClosedRange<Duration> = .milliseconds(250)...Duration.seconds(15),
         warnsAfter: Duration = .seconds(60)
     ) {
-        (self.name, self.pauses, self.warnsAfter) = (name, pauses, warnsAfter)
+        self.name = name
+        self.pauses = pauses
+        self.warnsAfter = warnsAfter
         services.add(self, as: (any HealthSource).self, (any RetryStatusSource).self)
     }
 

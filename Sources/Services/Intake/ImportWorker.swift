@@ -38,7 +38,8 @@ package final class ImportWorker: ImportFollower, PrimaryWorker, BlockObserver {
     var records: Records { access.records }
 
     package init(_ intake: IntakeService, _ context: NodeContext) {
-        (self.intake, access) = (intake, context.access)
+        self.intake = intake
+        access = context.access
         jobs = RetryQueue("imports", context.services, pauses: .seconds(1)...Duration.seconds(60))
         startedMs = Int64(clamping: context.clock())
     }

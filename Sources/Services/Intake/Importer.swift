@@ -60,9 +60,15 @@ package struct ImportFormat: Sendable {
         bytesMax: Int = IntakeService.fileBytesMax,
         readsRanges: Bool = false
     ) {
-        (self.name, self.title, self.mediaType) = (name, title, mediaType)
-        (self.isText, self.isOrdered, self.hasOnePatient) = (isText, isOrdered, hasOnePatient)
-        (self.mayWait, self.bytesMax, self.readsRanges) = (mayWait, bytesMax, readsRanges)
+        self.name = name
+        self.title = title
+        self.mediaType = mediaType
+        self.isText = isText
+        self.isOrdered = isOrdered
+        self.hasOnePatient = hasOnePatient
+        self.mayWait = mayWait
+        self.bytesMax = bytesMax
+        self.readsRanges = readsRanges
     }
 }
 
@@ -107,8 +113,11 @@ package struct ImportInput: Sendable {
         _ bytes: [UInt8], source: String, place: String? = nil, patient: String? = nil,
         options: [String: String] = [:]
     ) {
-        (self.bytes, self.source, self.place) = (bytes, source, place)
-        (self.patient, self.options) = (patient, options)
+        self.bytes = bytes
+        self.source = source
+        self.place = place
+        self.patient = patient
+        self.options = options
     }
 }
 
@@ -155,7 +164,9 @@ package struct ImportItem: Sendable {
     }
 
     package init(patient: [UInt8], title: String, entries: @escaping Entries) {
-        (self.patient, self.title, self.entries) = (patient, title, entries)
+        self.patient = patient
+        self.title = title
+        self.entries = entries
     }
 }
 
@@ -198,7 +209,8 @@ package struct Unmappable: Error, Sendable {
 
     /// - Parameter awaiting: it is replayed when an input `provides` one of these names.
     package init(_ reason: String, awaiting: [String] = []) {
-        (self.reason, awaited) = (reason, awaiting)
+        self.reason = reason
+        awaited = awaiting
     }
 
     /// The same for an input in which a field names a second patient.

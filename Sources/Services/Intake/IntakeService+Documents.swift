@@ -107,7 +107,8 @@ extension Importer {
         var input = input
         if let large = input.large, !format.readsRanges {
             guard large.sizeBytes <= format.bytesMax else { return nil }
-            (input.bytes, input.large) = (try await large.read(0..<large.sizeBytes), nil)
+            input.bytes = try await large.read(0..<large.sizeBytes)
+            input.large = nil
         }
         do { return try await read(input) } catch is Unmappable { return nil } catch let error
             as NodeError where error.isAboutContent

@@ -26,9 +26,10 @@ package final class IntakeService: Sendable {
         _ access: AccessControl, authors: Set<Role>,
         purpose: @escaping @Sendable (Caller) -> PurposeOfUse, matcher: any PatientMatcher
     ) {
-        (self.access, self.authors, self.purpose, self.matcher) = (
-            access, authors, purpose, matcher
-        )
+        self.access = access
+        self.authors = authors
+        self.purpose = purpose
+        self.matcher = matcher
     }
 
     /// Those that features have added.

@@ -17,7 +17,9 @@ package struct LargeFile: Sendable {
         sizeBytes: Int, key: String = "",
         read: @escaping @Sendable (Range<Int>) async throws -> [UInt8]
     ) {
-        (self.sizeBytes, self.key, self.read) = (sizeBytes, key, read)
+        self.sizeBytes = sizeBytes
+        self.key = key
+        self.read = read
     }
 
     /// Reads all of it, in order.

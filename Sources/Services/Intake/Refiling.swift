@@ -46,8 +46,11 @@ package struct Refiling: Sendable {
             return true
         }
         guard !files.isEmpty else { return nil }
-        (self.files, self.records, self.caller) = (Set(files), records, try caller())
-        (former, patientReference) = (try patient(formerSubject), owner.reference)
+        self.files = Set(files)
+        self.records = records
+        self.caller = try caller()
+        former = try patient(formerSubject)
+        patientReference = owner.reference
         stored = try await records.open(found.row)
         self.patient = try await records.open(owner).parsed()
     }

@@ -22,7 +22,8 @@ struct CallPoller: PrimaryWorker {
     private static let pause = Duration.milliseconds(50)
 
     init(calls: MemberCalls, engine: LedgerEngine, _ services: FeatureServices) {
-        (self.calls, self.engine) = (calls, engine)
+        self.calls = calls
+        self.engine = engine
         // Another member's restart is no reason for a warning here.
         retries = RetryQueue(
             "member-calls", services, pauses: Self.retry...Self.retry, warnsAfter: .seconds(600))

@@ -49,7 +49,9 @@ enum CallMessage {
         let hint: String?
 
         init(_ error: NodeError) {
-            (code, message, hint) = (error.code.rawValue, error.message, error.hint)
+            code = error.code.rawValue
+            message = error.message
+            hint = error.hint
         }
 
         var error: NodeError {

@@ -3,7 +3,8 @@
 package func bisect<Number: BinaryInteger>(
     from low: Number, below high: Number, _ isPast: (Number) throws -> Bool
 ) rethrows -> Number {
-    var (low, high) = (low, high)
+    var low = low
+    var high = high
     while low < high {
         let middle = low + (high - low) / 2
         if try isPast(middle) { high = middle } else { low = middle + 1 }

@@ -7,7 +7,9 @@ package import Vault
 /// The catalogue is signed with the node's first stamp key, under a domain of its own.
 package enum CatalogueSigning {
     package static func signer(_ keys: NodeKeys) -> CatalogueSigner {
-        let (key, verify, own) = (keys.firstStamp, verify(keys), OwnSignatures())
+        let key = keys.firstStamp
+        let verify = verify(keys)
+        let own = OwnSignatures()
         return CatalogueSigner(
             sign: { bytes in
                 let signature = [UInt8](try key.signature(for: Domain.catalogue.prefix + bytes))

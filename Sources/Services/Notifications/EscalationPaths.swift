@@ -50,7 +50,8 @@ extension AccessControl {
         of people: Set<Identifier>
     ) throws -> [Identifier: (supervisors: Set<Identifier>, heads: Set<Identifier>)] {
         guard !people.isEmpty else { return [:] }
-        let (directory, all) = (PeopleDirectory(state: state), try superiors())
+        let directory = PeopleDirectory(state: state)
+        let all = try superiors()
         return Dictionary(
             uniqueKeysWithValues: try people.map { id in
                 let supervisors = try directory.person(id).map {

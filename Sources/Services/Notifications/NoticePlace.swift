@@ -46,7 +46,8 @@ package struct PatientNotification: Sendable {
     package let subject: Identifier?
 
     package init(notice: Notice, subject: Identifier?) {
-        (self.notice, self.subject) = (notice, subject)
+        self.notice = notice
+        self.subject = subject
     }
 }
 

@@ -13,7 +13,8 @@ extension Outbox {
         let (entries, observer) = state.withLock { state in
             (state.unindexed.compactMap { state.queue.entries[$0] }, state.observer)
         }
-        var (indexed, failure) = ([UnverifiedTransaction](), (any Error)?.none)
+        var indexed = [UnverifiedTransaction]()
+        var failure = (any Error)?.none
         for entry in entries.sorted(by: { $0.number < $1.number }) {
             do {
                 if !entry.isDiscarded { try await index(entry) }
@@ -26,7 +27,8 @@ extension Outbox {
     }
 
     private func index(_ entry: OutboxEntry) async throws {
-        var (entry, lacking) = (entry, [IndexedVersion]())
+        var entry = entry
+        var lacking = [IndexedVersion]()
         for version in entry.versions where try records.state.erasure(of: version.record) == nil {
             if try records.index.version(record: version.record, version.number) != nil {
                 entry.patients[version.record] = try records.index.subject(of: version.record)
@@ -70,7 +72,8 @@ extension Outbox {
 
     /// Holds and hides what erasures have overtaken.
     func reviewErasures() throws {
-        var (changed, hidden) = ([OutboxEntry](), [Identifier]())
+        var changed = [OutboxEntry]()
+        var hidden = [Identifier]()
         for var entry in state.withLock({ $0.queue.ordered }) {
             guard entry.hold != .contentLost, let hold = try erasureHold(of: entry) else {
                 continue

@@ -89,7 +89,8 @@ extension Outbox: WriteQueue {
     private func take(_ entries: [OutboxEntry]) async throws -> [Answer] {
         let transactions = entries.map(\.transaction)
         let verified = await engine.verify(transactions)
-        var (answers, logged) = ([Answer](), [Int: OutboxEntry]())
+        var answers = [Answer]()
+        var logged = [Int: OutboxEntry]()
         let isDirect = try await exclusively {
             let isDirect =
                 try engine.ordering.isConnected && !usesPending(entries)
@@ -136,7 +137,8 @@ extension Outbox: WriteQueue {
     ) throws -> ([Answer], [Int: OutboxEntry]) {
         var overlay = try records.state.overlay(withPending: entries.flatMap(\.keys))
         var passed = [Int: OutboxEntry]()
-        let (now, last) = (nowMs, log.newest.number)
+        let now = nowMs
+        let last = log.newest.number
         let answers = entries.enumerated().map { place, entry in
             Answer {
                 let checked = try verified[place].get()
@@ -147,7 +149,8 @@ extension Outbox: WriteQueue {
                 }
                 if reason == nil {
                     var entry = entry
-                    (entry.number, entry.claimedMs) = (last + UInt64(passed.count) + 1, now)
+                    entry.number = last + UInt64(passed.count) + 1
+                    entry.claimedMs = now
                     passed[place] = entry
                 }
                 return engine.localAnswer(entry.transaction, refusal: reason, timeMs: now)

@@ -75,8 +75,10 @@ package final class Outbox: Sendable {
         async throws
     {
         let contents = try OutboxContents(directory, identity, records.state)
-        (self.records, member) = (records, identity.member)
-        (engine, indexer) = (records.committer.engine, records.committer.indexer)
+        self.records = records
+        member = identity.member
+        engine = records.committer.engine
+        indexer = records.committer.indexer
         log = OutboxLog(directory, contents, records.committer.engine)
         state = Watched(State(publishedHeight: records.committer.engine.heads.height))
         // The node may have been online since, without the flag.
@@ -106,7 +108,10 @@ package final class Outbox: Sendable {
         if let obstacle, obstacle.code == .conflict { throw obstacle }
         activate()
         let height = engine.heads.height
-        state.change { ($0.isEnabled, $0.obstacle, $0.publishedHeight) = (true, obstacle, height) }
+        state.change { 
+                       $0.isEnabled = true
+                       $0.obstacle = obstacle
+                       $0.publishedHeight = height }
     }
 
     /// Returns `false` if the task was cancelled first.
@@ -143,7 +148,8 @@ package final class Outbox: Sendable {
     /// The link's state and the number of entries.
     package var status: OutboxStatus {
         guard isActive else { return OutboxStatus() }
-        let (isReachable, now) = (engine.ordering.isReachable, records.clock())
+        let isReachable = engine.ordering.isReachable
+        let now = records.clock()
         return state.withLock { state in
             state.offlineSinceMs = isReachable ? nil : state.offlineSinceMs ?? now
             var status = OutboxStatus(

@@ -79,7 +79,8 @@ package struct OutboxContents {
     ) throws -> [OutboxEntry.Stored] {
         let head = try FileSystem.readIfPresent(directory.outboxHead, limitBytes: 1_024) ?? []
         let durable = head.prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-        var (open, last) = ([UInt64: OutboxEntry.Stored](), [UInt8]())
+        var open = [UInt64: OutboxEntry.Stored]()
+        var last = [UInt8]()
         if !FileSystem.isAbsent(directory.outbox) {
             let findings = try ChainLog.inspect(
                 directory: directory.outbox, network: identity.genesis.digest,
@@ -91,9 +92,12 @@ package struct OutboxContents {
                     throw NodeError(.damaged, "record \(height) is not the one that was written")
                 }
                 for entry in newest.entries {
-                    (open[entry.number], heights[entry.number]) = (entry, height)
+                    open[entry.number] = entry
+                    heights[entry.number] = height
                 }
-                for number in newest.closed { (open[number], heights[number]) = (nil, nil) }
+                for number in newest.closed { 
+                                              open[number] = nil
+                                              heights[number] = nil }
             }
             if let found = findings.first(where: { !$0.isHarmless && $0.kind != .unknownFile }) {
                 throw NodeError(.damaged, "\(found.file) is damaged at offset \(found.offset)")
@@ -119,7 +123,8 @@ package struct OutboxContents {
         guard segments.isEmpty || newest.previous == "\(digest)" else {
             throw NodeError(.damaged, "record \(record.height) does not follow the one before it")
         }
-        (height, digest) = (record.height, Digest.sha256(record.payload))
+        height = record.height
+        digest = Digest.sha256(record.payload)
         if segments.last?.segment != record.position.segment { segments.append(record.position) }
     }
 

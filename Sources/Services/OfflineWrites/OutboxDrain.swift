@@ -33,7 +33,8 @@ package struct OutboxDrain {
 
     /// - Parameter blocksBehind: how many blocks the node lacks; `nil` while it may not send.
     package init(_ outbox: Outbox, blocksBehind: @escaping @Sendable () -> UInt64?) {
-        (self.outbox, self.blocksBehind) = (outbox, blocksBehind)
+        self.outbox = outbox
+        self.blocksBehind = blocksBehind
     }
 
     /// Works until it is cancelled.
@@ -102,7 +103,9 @@ package struct OutboxDrain {
             return false
         }
         let limit = behind > Self.farBehindBlocks ? Self.aheadBytes : bytesMax
-        defer { outbox.state.withLock { ($0.awaited, $0.refusals) = ([], [:]) } }
+        defer { outbox.state.withLock { 
+                                        $0.awaited = []
+                                        $0.refusals = [:] } }
         let planned = try await outbox.exclusively { try plan(bytes: limit) }
         guard !planned.isEmpty else { return false }
         let start = ContinuousClock.now
@@ -118,9 +121,12 @@ package struct OutboxDrain {
     /// Chains the oldest waiting entries, and holds those that the ledger would refuse.
     private func plan(bytes limit: Int) throws -> [UnverifiedTransaction] {
         let start = try Deferrals.head(of: engine.node, engine.state.overlay)
-        var (overlay, head) = (try engine.state.localOverlay, start)
-        var (planned, bytes) = ([UnverifiedTransaction](), 0)
-        var (held, heldKeys) = ([OutboxEntry](), Set<StateKey>())
+        var overlay = try engine.state.localOverlay
+        var head = start
+        var planned = [UnverifiedTransaction]()
+        var bytes = 0
+        var held = [OutboxEntry]()
+        var heldKeys = Set<StateKey>()
         for var entry in outbox.state.withLock({ $0.queue.waiting }) {
             if !planned.isEmpty, bytes + entry.transaction.bytes.count > limit { break }
             guard heldKeys.isDisjoint(with: entry.keys) else {
@@ -138,7 +144,8 @@ package struct OutboxDrain {
                 heldKeys.formUnion(entry.writtenKeys)
             } else {
                 planned.append(transaction)
-                (head, bytes) = (transaction.outboxHead ?? head, bytes + transaction.bytes.count)
+                head = transaction.outboxHead ?? head
+                bytes = bytes + transaction.bytes.count
             }
         }
         try outbox.update(held)

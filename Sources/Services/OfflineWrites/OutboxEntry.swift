@@ -41,7 +41,9 @@ package struct OutboxEntry: Sendable {
         _ transaction: UnverifiedTransaction, claimedMs: UInt64, credential: Digest?,
         member: Identifier
     ) throws {
-        (self.transaction, self.claimedMs, self.credential) = (transaction, claimedMs, credential)
+        self.transaction = transaction
+        self.claimedMs = claimedMs
+        self.credential = credential
         let attachment = transaction.attachment
         versions = try zip(RecordsCommand.writes(transaction.intent.command), attachment.writes)
             .filter { $1.satisfiedBy == nil }.map {
@@ -64,17 +66,21 @@ package struct OutboxEntry: Sendable {
         for (place, write) in writes.enumerated() where attachment.writes[place].satisfiedBy == nil
         {
             var entry = WireRecordState()
-            (entry.custodian, entry.transaction) = (member.bytes.field, id.bytes.field)
-            (entry.version, entry.write) = (write.previous + 1, UInt32(place))
+            entry.custodian = member.bytes.field
+            entry.transaction = id.bytes.field
+            entry.version = write.previous + 1
+            entry.write = UInt32(place)
             values[.record(write.record)] = Wire.encode(entry)
         }
         for id in attachment.released { values[.claim(id, of: member)] = .some(nil) }
         for claim in attachment.claims {
             var entry = WireClaimState()
             entry.kind = WireClaimKind(rawValue: claim.kind.rawValue) ?? .unspecified
-            (entry.custodian, entry.transaction) = (member.bytes.field, id.bytes.field)
+            entry.custodian = member.bytes.field
+            entry.transaction = id.bytes.field
             let record = attachment.writes[claim.write].satisfiedBy ?? writes[claim.write].record
-            (entry.record, entry.expiresMs) = (record.bytes.field, claim.expiresMs ?? 0)
+            entry.record = record.bytes.field
+            entry.expiresMs = claim.expiresMs ?? 0
             values[.claim(claim.id, of: member)] = Wire.encode(entry)
         }
         return values
@@ -101,7 +107,8 @@ extension OutboxEntry {
         try self.init(
             UnverifiedTransaction(bytes: [UInt8](stored.transaction)), claimedMs: stored.claimedMs,
             credential: stored.credential.flatMap { Digest(hex: $0) }, member: member)
-        (number, isDiscarded) = (stored.number, stored.isDiscarded)
+        number = stored.number
+        isDiscarded = stored.isDiscarded
         hold = stored.hold.map { RefusalReason($0) }
         released = stored.released.map { RefusalReason($0) }
     }

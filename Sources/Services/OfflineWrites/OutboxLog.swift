@@ -27,9 +27,11 @@ final class OutboxLog: Sendable {
     private let state: Mutex<State>
 
     init(_ directory: DataDirectory, _ contents: OutboxContents, _ engine: LedgerEngine) {
-        (self.directory, self.engine) = (directory, engine)
+        self.directory = directory
+        self.engine = engine
         var next = contents.newest
-        (next.entries, next.closed) = ([], [])
+        next.entries = []
+        next.closed = []
         state = Mutex(
             State(
                 next: next, digest: contents.digest, height: contents.height,
@@ -68,11 +70,13 @@ final class OutboxLog: Sendable {
 
     /// Appends a record with new or changed entries; on a full disk nothing changes.
     func append(_ entries: [OutboxEntry], counter: UInt64 = 0) throws {
-        let (key, stored) = (engine.stampKey, entries.map(\.stored))
+        let key = engine.stampKey
+        let stored = entries.map(\.stored)
         try state.withLock { state in
             let height = state.height + 1
             var record = state.next
-            (record.previous, record.entries) = ("\(state.digest)", stored)
+            record.previous = "\(state.digest)"
+            record.entries = stored
             record.oldest = state.heights.values.min() ?? height
             record.number = max(record.number, stored.map(\.number).max() ?? 0)
             record.counter = max(record.counter, counter)
@@ -85,8 +89,11 @@ final class OutboxLog: Sendable {
             }
             if state.segments.last?.segment != position.segment { state.segments.append(position) }
             for entry in stored { state.heights[entry.number] = height }
-            (record.entries, record.closed) = ([], [])
-            (state.next, state.height, state.digest) = (record, height, .sha256(payload))
+            record.entries = []
+            record.closed = []
+            state.next = record
+            state.height = height
+            state.digest = .sha256(payload)
         }
     }
 

@@ -26,7 +26,8 @@ struct OutboxQueue: Sendable {
     /// Replaces entries whose holds have changed.
     mutating func update(_ changed: [OutboxEntry]) {
         for entry in changed where entries[entry.id] != nil { entries[entry.id] = entry }
-        (blocked, blockedKeys) = ([], [])
+        blocked = []
+        blockedKeys = []
         for entry in ordered { classify(entry) }
     }
 
@@ -41,7 +42,8 @@ struct OutboxQueue: Sendable {
 
     /// The other entries that build on some, directly or not, oldest first.
     func dependents(of ids: Set<Digest>) -> [Digest] {
-        var (keys, found) = (Set<StateKey>(), [Digest]())
+        var keys = Set<StateKey>()
+        var found = [Digest]()
         for entry in ordered where ids.contains(entry.id) || !keys.isDisjoint(with: entry.keys) {
             keys.formUnion(entry.writtenKeys)
             if !ids.contains(entry.id) { found.append(entry.id) }

@@ -67,7 +67,8 @@ package struct ErasureResolver: Sendable {
 
     /// Adds the Provenances that would have no target left. An import's go with its original.
     private func withProvenances(_ rows: [VersionRow]) throws -> [VersionRow] {
-        var (all, pending) = (rows, rows)
+        var all = rows
+        var pending = rows
         while let row = pending.popLast() {
             let subjects = [nil, try index.subject(of: row.record)]
             for found in try index.provenances("target", row)

@@ -59,7 +59,8 @@ extension Indexer {
     /// Queues relabelling if a published version arrived after a record derived from it, or
     /// concurrently with its own source.
     func noteLate(_ version: IndexedVersion) throws {
-        let (row, label) = (version.row, version.access.sensitivity)
+        let row = version.row
+        let label = version.access.sensitivity
         grown.unfiled.note(version)
         if row.type == "Patient" || row.type == "Task" {
             grown.mayMatchQueue.store(true, ordering: .releasing)

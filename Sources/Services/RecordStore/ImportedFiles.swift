@@ -127,7 +127,9 @@ extension VersionRow {
 extension Records {
     /// The start of the ids of an import's Provenance, of its queue item, and of the resources that
     /// were read from a clinical document.
-    package static let (importPrefix, queuePrefix, entryPrefix) = ("import-", "intake-", "doc-")
+    package static let importPrefix = "import-"
+    package static let queuePrefix = "intake-"
+    package static let entryPrefix = "doc-"
 
     /// The start of the id of a Provenance whose files their sender has withdrawn.
     package static let withdrawalPrefix = importPrefix + "withdrawn-"

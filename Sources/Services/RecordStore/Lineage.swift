@@ -75,7 +75,8 @@ package struct Lineage: Sendable {
     /// erasure.
     func repeating(_ row: VersionRow) throws -> [VersionRow] {
         let subject = try index.subject(of: row.record)
-        var (all, pending) = ([row], [row])
+        var all = [row]
+        var pending = [row]
         while let next = pending.popLast() {
             for found in try derived(from: [next.record])
             where found.data.subject == subject && !all.contains(found.row)

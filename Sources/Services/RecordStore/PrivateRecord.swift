@@ -46,7 +46,9 @@ extension RecordIndex {
 
     /// This member's private records that are erased with some records, directly or in turn.
     package func privateRecords(following sources: [Identifier]) throws -> [FoundRecord] {
-        var (found, seen, next) = ([FoundRecord](), Set(sources), sources)
+        var found = [FoundRecord]()
+        var seen = Set(sources)
+        var next = sources
         while !next.isEmpty {
             let more = try privateRecords(withKeys: next.map(PrivateRecord.key(following:)))
                 .filter { seen.insert($0.row.record).inserted }

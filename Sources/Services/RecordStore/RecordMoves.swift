@@ -142,7 +142,8 @@ package struct RecordMoves: Sendable {
     {
         guard record.row.version > 1 else { return nil }
         let height = try index.height(of: file.record, file.version)
-        var (low, high) = (UInt32(1), record.row.version)
+        var low = UInt32(1)
+        var high = record.row.version
         while low < high {
             let middle = high - (high - low) / 2
             let isEarlier = try index.height(of: record.row.record, middle) <= height

@@ -172,7 +172,8 @@ extension Recovery {
     package init(_ configuration: NodeConfiguration, _ identity: NodeIdentity, channel: String)
         throws
     {
-        let (directory, network) = (configuration.directory, identity.genesis.digest)
+        let directory = configuration.directory
+        let network = identity.genesis.digest
         stateHistoryBlocks = configuration.stateHistoryBlocks
         let store = try RocksLedgerStore(directory: directory.state)
         self.identity = identity

@@ -48,11 +48,13 @@ struct ReplayBatch {
         }
         if entries.isEmpty { return nil }
         if let known {
-            (verified, refused) = (known, [:])
+            verified = known
+            refused = [:]
             return
         }
         let stamps = await CheckedStamps(
             entries.flatMap { $0.submissions.flatMap(\.transactions) }, state: state)
-        (verified, refused) = (stamps.byDigest, stamps.refused)
+        verified = stamps.byDigest
+        refused = stamps.refused
     }
 }

@@ -56,8 +56,13 @@ package final class UnfiledRecords: Sendable {
         _ work: (_ due: Set<Identifier>, _ needsSweep: Bool) async throws -> Void
     ) async rethrows {
         let (due, needsSweep) = state.withLock { state in
-            defer { (state.due, state.needsSweep, state.isWorking) = ([], false, true) }
-            if state.needsSweep { (state.waiting, state.hasOverflowed) = ([:], false) }
+            defer { 
+                    state.due = []
+                    state.needsSweep = false
+                    state.isWorking = true }
+            if state.needsSweep { 
+                                  state.waiting = [:]
+                                  state.hasOverflowed = false }
             return (state.due, state.needsSweep)
         }
         defer { state.withLock { $0.isWorking = false } }
@@ -138,7 +143,8 @@ extension RecordIndex {
                 dependents[source.row.record, default: []].append(row)
             }
         }
-        var (pending, reached) = (rows, Set<VersionRow>())
+        var pending = rows
+        var reached = Set<VersionRow>()
         while let row = pending.popLast() {
             pending += dependents[row.record, default: []].filter { reached.insert($0).inserted }
         }

@@ -27,7 +27,8 @@ package struct WireField {
             throw WireField.invalid
         }
         let end = isDelimited ? start + Int(value) : start
-        (number, integer) = (tag >> 3, value)
+        number = tag >> 3
+        integer = value
         bytes = UnsafeRawBufferPointer(rebasing: rest[start..<end])
         encoded = UnsafeRawBufferPointer(rebasing: rest[..<end])
         rest = UnsafeRawBufferPointer(rebasing: rest[end...])
@@ -36,7 +37,8 @@ package struct WireField {
     private static func varint(
         _ bytes: UnsafeRawBufferPointer, _ place: inout Int
     ) throws(MalformedBytes) -> UInt64 {
-        var (value, shift): (UInt64, UInt64) = (0, 0)
+        var value: UInt64 = 0
+        var shift: UInt64 = 0
         while place < bytes.count, shift < 64 {
             let byte = bytes[place]
             place += 1

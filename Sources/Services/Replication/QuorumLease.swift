@@ -83,7 +83,8 @@ package final class QuorumLease: Sendable {
     }
 
     private func isSilent(forMs maxMs: UInt64) -> Bool {
-        let (now, heardMs) = (clock(), times.withLock { $0.heardMs })
+        let now = clock()
+        let heardMs = times.withLock { $0.heardMs }
         return isBehind(now, heardMs) || now > heardMs && now - heardMs > maxMs
     }
 

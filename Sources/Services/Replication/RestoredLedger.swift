@@ -32,7 +32,9 @@ package final class RestoredLedger: Sendable {
         _ directory: DataDirectory, _ identity: NodeIdentity, _ members: PeerDirectory,
         creator: Identifier? = nil, mayHaveGrown: Bool = false
     ) throws {
-        (path, member, isMain) = (directory.restored, identity.member, creator == nil)
+        path = directory.restored
+        member = identity.member
+        isMain = creator == nil
         self.members = members
         if FileSystem.exists(path), identity.isLeader(creator: creator),
             try !members.isOrderedByEtcd()
@@ -110,7 +112,8 @@ package final class RestoredLedger: Sendable {
         let others = try others()
         return state.withLock { state in
             state.heard.insert(member)
-            (state.missing, state.height) = (others.subtracting(state.heard), height)
+            state.missing = others.subtracting(state.heard)
+            state.height = height
             if state.missing.isEmpty, !isMain { unlink(path) }
             return state.missing.isEmpty
         }

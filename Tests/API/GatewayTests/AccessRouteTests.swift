@@ -21,9 +21,9 @@ import Testing
     /// Every kind of read leaves its receipt; who looks at the receipts does, too.
     @Test func readsStandInThePatientsList() async throws {
         let server = try SharedServer.server
-        let (own, nurse, auditor) = (
-            WalletKey.generate(), WalletKey.generate(), WalletKey.generate()
-        )
+        let own = WalletKey.generate()
+        let nurse = WalletKey.generate()
+        let auditor = WalletKey.generate()
         let person = try await server.enrol(own, roles: [.patient])
         let id = try await patient(server, of: person)
         let reader = try await server.enrol(nurse, roles: [.nurse])
@@ -93,7 +93,8 @@ import Testing
     /// Nothing is written, and the answer tells all the same that there is somebody.
     @Test func whoIsRefusedForWhatIsThereStandsInTheList() async throws {
         let server = try SharedServer.server
-        let (own, nurse) = (WalletKey.generate(), WalletKey.generate())
+        let own = WalletKey.generate()
+        let nurse = WalletKey.generate()
         let id = try await patient(server, of: try await server.enrol(own, roles: [.patient]))
         let person = try await server.enrol(nurse, roles: [.nurse])
         let tried = try await server.send(
@@ -107,7 +108,8 @@ import Testing
     /// By their office nobody treats anybody.
     @Test func whoLooksByTheirOfficeDoesSoForTheHouse() async throws {
         let server = try SharedServer.server
-        let (own, officer) = (WalletKey.generate(), WalletKey.generate())
+        let own = WalletKey.generate()
+        let officer = WalletKey.generate()
         let id = try await patient(server, of: try await server.enrol(own, roles: [.patient]))
         _ = try await server.enrol(officer, roles: [.administrator])
         let places = try await server.send(
@@ -120,9 +122,9 @@ import Testing
     /// Names, roles or departments, as the member has it.
     @Test func patientsSeeOfReadersWhatTheMemberShows() async throws {
         let server = try SharedServer.server
-        let (own, nurse, officer) = (
-            WalletKey.generate(), WalletKey.generate(), WalletKey.generate()
-        )
+        let own = WalletKey.generate()
+        let nurse = WalletKey.generate()
+        let officer = WalletKey.generate()
         let id = try await patient(server, of: try await server.enrol(own, roles: [.patient]))
         let reader = try await server.enrol(nurse, roles: [.nurse])
         let decider = try await server.enrol(officer, roles: [.privacyOfficer])
@@ -134,7 +136,8 @@ import Testing
         _ = try await server.send("GET", "/fhir/Patient/\(id)", as: .wallet(nurse))
         // Another member tells of a department, and this one shows no more than it does of its own.
         var read = WireToldRead()
-        (read.kind, read.unit) = ("opening", "oncology")
+        read.kind = "opening"
+        read.unit = "oncology"
         var there = WireAccessReceipt()
         there.kind = read.kind
         there.subject = try server.node.subject(ofPatient: id).bytes.field
@@ -159,7 +162,8 @@ import Testing
     /// Where a law asks for silence, whom it is about does not hear either of who prepares it.
     @Test func whoPreparesADutyShowsLater() async throws {
         let server = try SharedServer.server
-        let (own, officer) = (WalletKey.generate(), WalletKey.generate())
+        let own = WalletKey.generate()
+        let officer = WalletKey.generate()
         let id = try await patient(server, of: try await server.enrol(own, roles: [.patient]))
         let person = try await server.enrol(officer, roles: [.privacyOfficer])
         var policy = WireAccessPolicy()
@@ -173,7 +177,8 @@ import Testing
                 + #""provision":{"type":"permit"}}"#)
         #expect(made.status == 201, "\(made.text)")
         let seen = try await server.send("GET", "/fhir/AuditEvent?patient=\(id)", as: .wallet(own))
-        let (total, shown) = (seen.json["total"] as? Int, seen.json["entry"] as? [Any])
+        let total = seen.json["total"] as? Int
+        let shown = seen.json["entry"] as? [Any]
         #expect(!seen.text.contains("\(person)"), "\(seen.text)")
         #expect(total ?? 0 > shown?.count ?? 0, "it counts: \(seen.text)")
         try await server.demand(WireAccessPolicy(), by: person, officer)
@@ -206,7 +211,8 @@ import Testing
     /// Who looks again and again at somebody whom they never wrote about is named, with why.
     @Test func readsWithoutTreatmentAreReported() async throws {
         let server = try SharedServer.server
-        let (nurse, officer) = (WalletKey.generate(), WalletKey.generate())
+        let nurse = WalletKey.generate()
+        let officer = WalletKey.generate()
         let person = try await server.enrol(nurse, roles: [.nurse])
         _ = try await server.enrol(officer, roles: [.privacyOfficer])
         let id = try await self.patient(server, of: person)
@@ -229,7 +235,8 @@ import Testing
     /// often it happens.
     @Test func aBrokenGlassShows() async throws {
         let server = try SharedServer.server
-        let (own, nurse) = (WalletKey.generate(), WalletKey.generate())
+        let own = WalletKey.generate()
+        let nurse = WalletKey.generate()
         let person = try await server.enrol(own, roles: [.patient])
         let id = try await patient(server, of: person)
         let reader = try await server.enrol(nurse, roles: [.nurse])
@@ -326,7 +333,8 @@ import Testing
 
     @Test func othersSeeNothingOfIt() async throws {
         let server = try SharedServer.server
-        let (own, other) = (WalletKey.generate(), WalletKey.generate())
+        let own = WalletKey.generate()
+        let other = WalletKey.generate()
         let id = try await patient(server, of: try await server.enrol(own, roles: [.patient]))
         let curious = try await server.enrol(other, roles: [.patient])
         for path in ["/patients/\(id)/access", "/patients/\(id)/access/list"] {

@@ -79,7 +79,8 @@ extension ApplicationTests {
         let items = URLComponents(string: place)?.queryItems ?? []
         let asked = Dictionary(
             items.map { ($0.name, $0.value ?? "") }, uniquingKeysWith: { first, _ in first })
-        let (state, nonce) = (try #require(asked["state"]), try #require(asked["nonce"]))
+        let state = try #require(asked["state"])
+        let nonce = try #require(asked["nonce"])
         let cookie = try #require(left.headers["set-cookie"]).prefix { $0 != ";" }
 
         func back(

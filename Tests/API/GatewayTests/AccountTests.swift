@@ -26,7 +26,9 @@ struct Invitee {
         let link = try #require(
             page.firstMatch(of: /invitations\/(\w+)#invitation=(\w+)/), "\(page)")
         #expect(!page.contains("Ada ") && !page.contains("born"))
-        (server, id, secret) = (staff.server, String(link.1), String(link.2))
+        server = staff.server
+        id = String(link.1)
+        secret = String(link.2)
         device = try SoftAuthenticator()
     }
 
@@ -83,8 +85,10 @@ struct Invitee {
     }
 
     @Test func aLinkOpensNothingUntilTwoOfStaffSignForTheCode() async throws {
-        let (clerk, nurse) = try await (user(.registrationClerk), user(.nurse))
-        let (chart, _) = try await (chart("own"), chart("other"))
+        let clerk = try await user(.registrationClerk)
+        let nurse = try await user(.nurse)
+        _ = try await chart("other")
+        let chart = try await chart("own")
         let ada = try await Invitee(by: clerk, "\(chart)/patient")
         let code = try await ada.code()
         #expect(try await ada.logIn().text.contains("not been activated"))
@@ -122,7 +126,8 @@ struct Invitee {
     }
 
     @Test func aDeadLinkSaysWhy() async throws {
-        let (nurse, form) = try await (user(.nurse), chart("dead") + "/patient")
+        let nurse = try await user(.nurse)
+        let form = try await chart("dead") + "/patient"
         let guessed = try await Invitee(by: nurse, form)
         #expect(try await guessed.answer(born: "").json["needsBirthDate"] as? Bool == true)
         for status in [422, 422, 422, 422, 403] {
@@ -154,8 +159,10 @@ struct Invitee {
     }
 
     @Test func aGuardianGetsTheChosenScopeAndCanBeRestored() async throws {
-        let (clerk, sibling) = try await (user(.registrationClerk), chart("sibling"))
-        let (nurse, chart) = try await (user(.nurse), chart("ward"))
+        let clerk = try await user(.registrationClerk)
+        let sibling = try await chart("sibling")
+        let nurse = try await user(.nurse)
+        let chart = try await chart("ward")
         var fields = ["name": "Grace", "relationship": "PRN", "until": "2001-01-01"]
         #expect(try await nurse.post("\(chart)/guardian", fields).status == 422)
         fields["until"] = "2999-01-01"
@@ -194,7 +201,8 @@ struct Invitee {
     }
 
     @Test func twoOfStaffRestoreADoctorWhoIsTold() async throws {
-        let (nurse, doctor) = try await (user(.nurse), user(.practitioner))
+        let nurse = try await user(.nurse)
+        let doctor = try await user(.practitioner)
         let phone = try await SessionTests.browser(nurse.server, as: .wallet(doctor.key))
         let administrator = User(administratorOf: nurse.server)
         let form = "/accounts/\(doctor.person)/invite"
@@ -233,8 +241,10 @@ struct Invitee {
     }
 
     @Test func anAdministratorOpensAChartAloneOnlyAsAClinicianAndOnRecord() async throws {
-        let (clerk, nurse) = try await (user(.registrationClerk), user(.nurse))
-        let (server, manager) = (clerk.server, try await user(.registrationClerk))
+        let clerk = try await user(.registrationClerk)
+        let nurse = try await user(.nurse)
+        let server = clerk.server
+        let manager = try await user(.registrationClerk)
         let founder = User(administratorOf: server)
         try await founder.sign("/people/\(manager.person)/grant", ["role": "administrator"])
         let officer = try await user(.privacyOfficer)

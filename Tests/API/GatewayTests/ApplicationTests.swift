@@ -261,7 +261,8 @@ import Testing
     @Test func aStolenTokenIsNothingWithoutItsKey() async throws {
         let stage = try await Stage.make()
         try stage.register([Self.application])
-        let (key, thief) = (P256.Signing.PrivateKey(), P256.Signing.PrivateKey())
+        let key = P256.Signing.PrivateKey()
+        let thief = P256.Signing.PrivateKey()
         let answer = try await stage.exchange(
             try await stage.code(), proof: try stage.proof("POST", "/oauth/token", nil, key))
         #expect(answer.json["token_type"] as? String == "DPoP", "\(answer.text)")
@@ -297,7 +298,8 @@ import Testing
 
     @Test func anApplicationProvesWhoItIsAndActsAsItsPerson() async throws {
         let stage = try await Stage.make()
-        let (key, nurse) = (P384.Signing.PrivateKey(), WalletKey.generate())
+        let key = P384.Signing.PrivateKey()
+        let nurse = WalletKey.generate()
         let person = try await stage.server.enrol(nurse, roles: [.nurse])
         let own = SignedJWT.jwk(key.publicKey.x963Representation, "P-384")
         let keys = try JWKSet(json: Array(#"{"keys":[\#(own)]}"#.utf8)).keys

@@ -38,7 +38,8 @@ import Testing
     private func withStage(_ body: (Stage) async throws -> Void) async throws {
         let folder = FileManager.default.temporaryDirectory.path + "/export-\(UUID())"
         defer { FileSystem.removeTree(folder) }
-        let (directory, ahead) = (DataDirectory(folder), TestServer.Ahead())
+        let directory = DataDirectory(folder)
+        let ahead = TestServer.Ahead()
         func open() async throws -> CairnNode {
             try await CairnNode.open(
                 NodeConfiguration(directory: directory, reserveBytes: 1 << 20)
@@ -114,7 +115,8 @@ import Testing
 
     @Test func anErasureStopsAJobThatIsWritingTheRecord() async throws {
         try await withStage { stage in
-            let (job, other) = (try stage.start(), try stage.start())
+            let job = try stage.start()
+            let other = try stage.start()
             let record = stage.node.identity.node
             job.willOpen(record)
             try stage.node.exports.erase([record], for: .zero)

@@ -245,9 +245,8 @@ import Testing
 
     @Test func anErasureDestroysTheExportsThatHaveTheRecord() async throws {
         try await withRecords { server in
-            let (all, ward) = (
-                try await server.kickOff("$export"), try await server.kickOff("Group/ward/$export")
-            )
+            let all = try await server.kickOff("$export")
+            let ward = try await server.kickOff("Group/ward/$export")
             let file = try #require(try await server.download(all).files["output"]?.first)
             _ = try await server.download(ward)
             let record = try await server.node.records.read(type: "Observation", id: "bob-1").row

@@ -85,14 +85,16 @@ import Testing
     func aResourceThatMissesItsConditionIsCreatedOnce(number: String, written: String) async throws
     {
         let server = try SharedServer.server
-        let (json, criteria) = (Self.patient(number), "identifier=\(written)")
+        let json = Self.patient(number)
+        let criteria = "identifier=\(written)"
         @Sendable func create() async throws -> TestResponse {
             try await server.send(
                 "POST", "/fhir/Patient", json: json, headers: [("if-none-exist", criteria)])
         }
         let update: (line: String, resource: String?) = ("PUT Patient?\(criteria)", json)
         #expect(try await server.bundle("transaction", [update, update]).status == 400)
-        async let (one, other) = (create(), create())
+        async let one = create()
+        async let other = create()
         let answers = try await [one, other].sorted { $0.status < $1.status }
         #expect(answers.map(\.status) == [201, 400] && answers[1].text.contains("duplicate"))
         #expect(try await server.bundle("batch", [update]).entryStatuses == [400])

@@ -10,7 +10,8 @@ import Testing
         let server = try SharedServer.server
         var bytes = 0
         var seen = Set<String>()
-        var (open, onDemand) = (scripts, [String]())
+        var open = scripts
+        var onDemand = [String]()
         while let name = open.last ?? onDemand.popLast() {
             let isAtOnce = open.popLast() != nil
             guard seen.insert(name).inserted else { continue }

@@ -33,8 +33,10 @@ import Testing
         let server = try SharedServer.server
         let key = WalletKey.generate()
         let person = try await server.enrol(key, roles: [.patient])
-        let (own, other) = (try await patient("Own", person: person), try await patient("Other"))
-        let (ownWeight, otherWeight) = (try await weight(of: own), try await weight(of: other))
+        let own = try await patient("Own", person: person)
+        let other = try await patient("Other")
+        let ownWeight = try await weight(of: own)
+        let otherWeight = try await weight(of: other)
         let browser = try await SessionTests.browser(server, as: .wallet(key))
         let start = try await browser.send("GET", "/")
         #expect(start.status == 303 && start.headers["location"] == "/home")
@@ -81,9 +83,8 @@ import Testing
         let server = try SharedServer.server
         let key = WalletKey.generate()
         let person = try await server.enrol(key, roles: [.patient])
-        let (one, other) = (
-            try await patient("Once", person: person), try await patient("Again", person: person)
-        )
+        let one = try await patient("Once", person: person)
+        let other = try await patient("Again", person: person)
         let browser = try await SessionTests.browser(server, as: .wallet(key))
         let start = try await browser.send("GET", "/home")
         for own in [one, other] {

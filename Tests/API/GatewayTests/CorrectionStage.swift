@@ -74,10 +74,10 @@ struct CorrectionStage {
 
     init(_ server: TestServer) async throws {
         self.server = server
-        (doctor, nurse) = (
-            try await User(.practitioner, at: server), try await User(.nurse, at: server)
-        )
-        (ada, ben) = (try await User(.patient, at: server), try await User(.patient, at: server))
+        doctor = try await User(.practitioner, at: server)
+        nurse = try await User(.nurse, at: server)
+        ada = try await User(.patient, at: server)
+        ben = try await User(.patient, at: server)
         for (reference, user, name) in [
             ("Patient/ada", ada, "Ada"), ("Patient/ben", ben, "Ben"),
             ("Practitioner/lee", doctor, "Lee"),

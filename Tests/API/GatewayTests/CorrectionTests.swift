@@ -10,12 +10,11 @@ import Testing
 
     @Test func anAmendmentKeepsItsReasonAndReachesWhoReadTheOldVersion() async throws {
         try await CorrectionStage.with { stage in
-            let (doctor, path) = (stage.doctor, "/corrections/Observation/k/amend")
+            let doctor = stage.doctor
+            let path = "/corrections/Observation/k/amend"
             try await stage.putResult("k", more: #","note":[{"text":"a"},{"text":"b"}]"#)
-            let (late, clerk) = (
-                try await User(.nurse, at: stage.server),
-                try await User(.registrationClerk, at: stage.server)
-            )
+            let late = try await User(.nurse, at: stage.server)
+            let clerk = try await User(.registrationClerk, at: stage.server)
             #expect(try await stage.nurse.get("/fhir/Observation/k").status == 200)
             var fields = [
                 "valueQuantity-value": "6.50", "interpretation": "H", "note-0": "a", "note-1": "b",
@@ -155,7 +154,8 @@ import Testing
 
     @Test func aMovedReportLeavesNothingWithTheWrongPatient() async throws {
         try await CorrectionStage.with { stage in
-            let (doctor, subject) = (stage.doctor, #""subject":{"reference":"Patient/ada"}"#)
+            let doctor = stage.doctor
+            let subject = #""subject":{"reference":"Patient/ada"}"#
             try await stage.put(
                 "Encounter/visit", subject + #","status":"finished","class":{"code":"AMB"}"#)
             try await stage.putResult("k", more: #","encounter":{"reference":"Encounter/visit"}"#)
@@ -217,7 +217,8 @@ import Testing
 
     @Test func aPatientsRequestIsDeclinedOrCorrected() async throws {
         try await CorrectionStage.with { stage in
-            let (ada, doctor) = (stage.ada, stage.doctor)
+            let ada = stage.ada
+            let doctor = stage.doctor
             let path = "/corrections/Observation/k/request"
             try await stage.putResult("k")
             let fields = ["text": markup, "form-key": String(repeating: "a", count: 32)]

@@ -27,7 +27,8 @@ import Testing
 
     @Test func patientsFindWhoWorksHereAndNoPatients() async throws {
         let server = try SharedServer.server
-        let (own, nurse) = (WalletKey.generate(), WalletKey.generate())
+        let own = WalletKey.generate()
+        let nurse = WalletKey.generate()
         let patient = try await server.enrol(own, roles: [.patient])
         let colleague = try await server.enrol(nurse, roles: [.nurse])
         let found = try await server.send(

@@ -32,7 +32,8 @@ import Testing
     /// Nothing has to be looked up first, and nobody learns by it who is there.
     @Test func aRefusedPageOpensTheRecordsInAnEmergency() async throws {
         let server = try SharedServer.server
-        let (key, clerk) = (WalletKey.generate(), WalletKey.generate())
+        let key = WalletKey.generate()
+        let clerk = WalletKey.generate()
         let nurse = try await server.enrol(key, roles: [.nurse])
         _ = try await server.enrol(clerk, roles: [.registrationClerk])
         let patient = try await Self.hidden(from: nurse)
@@ -59,7 +60,8 @@ import Testing
     /// Its person hears of it, and logs in and opens records all the same.
     @Test func aCopiedPasskeyRefusesNoEmergency() async throws {
         let server = try SharedServer.server
-        let (device, key) = (try SoftAuthenticator(), WalletKey.generate())
+        let device = try SoftAuthenticator()
+        let key = WalletKey.generate()
         let person = try await server.enrol(key, roles: [.nurse])
         var command = WirePeopleCommand()
         command.addKey.person = person.bytes.field

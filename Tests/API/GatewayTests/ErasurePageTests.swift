@@ -14,7 +14,9 @@ import Testing
 
     @Test func aWholeRecordWithItsFileIsErasedOnAppeal() async throws {
         try await CorrectionStage.with { stage in
-            let (ada, server, form) = (stage.ada, stage.server, "/patients/ada/erasure")
+            let ada = stage.ada
+            let server = stage.server
+            let form = "/patients/ada/erasure"
             let officer = try await User(.privacyOfficer, at: server)
             let administrator = try await User(.administrator, at: server)
             let file = try await server.send(

@@ -75,7 +75,8 @@ extension InferenceStage {
 extension InferenceStage.Side {
     /// Shares something with a member that is admitted for it, and has no node.
     fileprivate func share(_ prepared: ShareSender.Prepared) async throws {
-        let (node, administrator) = (server.node, server.wallet)
+        let node = server.node
+        let administrator = server.wallet
         let invitations = node.invitations
         let joining = try Joining.begin(
             DataDirectory(node.configuration.directory.path + "/other"), url: "https://localhost:1",

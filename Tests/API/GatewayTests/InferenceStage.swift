@@ -46,7 +46,8 @@ struct InferenceStage: Sendable {
 
     init(_ full: TestServer, _ bare: TestServer) async throws {
         family = try Family()
-        (nurse, officer) = (WalletKey.generate(), WalletKey.generate())
+        nurse = WalletKey.generate()
+        officer = WalletKey.generate()
         for transaction in family.transactions {
             for server in transaction.isHidden ? [full] : [full, bare] {
                 let loaded = try await server.send("POST", "/fhir", json: transaction.json)
@@ -146,7 +147,8 @@ struct InferenceStage: Sendable {
     func differences() async throws -> [String: String] {
         var found = try await searches { _ in .wallet(nurse) }
         func compare(_ name: String, _ ask: (Side) async throws -> String) async throws {
-            let (first, second) = (try await ask(full), try await ask(bare))
+            let first = try await ask(full)
+            let second = try await ask(bare)
             if first != second { found[name] = "\(first)\ninstead of \(second)" }
         }
         for query in InferenceStage.pages {

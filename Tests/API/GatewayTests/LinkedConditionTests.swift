@@ -33,7 +33,8 @@ import Testing
     @Test func everyConditionalInteractionTakesAChain() async throws {
         let server = try SharedServer.server
         try await server.put("Patient/a", #","identifier":[{"value":"a"}]"#)
-        let (query, body) = ("patient.identifier=a&code=k", result(of: "Patient/a"))
+        let query = "patient.identifier=a&code=k"
+        let body = result(of: "Patient/a")
         let path = "/fhir/Observation?" + query
         for status in [201, 200] {
             let answer = try await server.send(

@@ -27,7 +27,8 @@ import Testing
     private static func knock(_ port: Int, times: Int) async -> Duration {
         await withCheckedContinuation { continuation in
             Thread.detachNewThread {
-                var (longest, met) = (Duration.zero, 0)
+                var longest = Duration.zero
+                var met = 0
                 while met < times, longest < .seconds(10) {
                     guard let socket = try? TestSocket(port: port) else { continue }
                     let start = ContinuousClock.now

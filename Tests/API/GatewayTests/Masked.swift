@@ -16,7 +16,8 @@ enum Masked {
     /// Rules out most places cheaply: `own` is slow in unoptimised code.
     private static func mayBeOwn(_ bytes: [UInt8], at place: Int) -> Bool {
         guard place + 2 < bytes.count else { return false }
-        let (first, second) = (bytes[place], bytes[place + 1])
+        let first = bytes[place]
+        let second = bytes[place + 1]
         if first == UInt8(ascii: "_") || first == UInt8(ascii: "u") { return true }
         return isHex(first) && isHex(second) && isHex(bytes[place + 2])
     }

@@ -9,7 +9,8 @@ import Testing
 extension AccessRouteTests {
     @Test func aLiveStreamGoesOnWhereItEnded() async throws {
         let server = try SharedServer.server
-        let (own, nurse) = (WalletKey.generate(), WalletKey.generate())
+        let own = WalletKey.generate()
+        let nurse = WalletKey.generate()
         let person = try await server.enrol(own, roles: [.patient])
         _ = try await server.enrol(nurse, roles: [.nurse])
         func look(after last: String?) async throws -> (notices: [String], id: String) {
@@ -59,7 +60,8 @@ extension AccessRouteTests {
     }
 
     @Test func nobodyTakesTheStreamsOfOthers() {
-        let (live, one) = (LiveStreams(), Fresh.identifier())
+        let live = LiveStreams()
+        let one = Fresh.identifier()
         var places = (0...LiveStreams.onesMax).compactMap { _ in live.enter(one) }
         #expect(places.count == LiveStreams.onesMax && live.enter(Fresh.identifier()) != nil)
         places.removeLast()
@@ -69,7 +71,8 @@ extension AccessRouteTests {
     /// Whoever decides hears that somebody waits, and the patient that a record of theirs went.
     @Test func erasuresAreTold() async throws {
         let server = try SharedServer.server
-        let (own, officer) = (WalletKey.generate(), WalletKey.generate())
+        let own = WalletKey.generate()
+        let officer = WalletKey.generate()
         let person = try await server.enrol(own, roles: [.patient])
         let decider = try await server.enrol(officer, roles: [.privacyOfficer])
         func create(_ json: String, _ type: String) async throws -> String {

@@ -20,11 +20,14 @@ import Testing
         let key: WalletKey
 
         init(administratorOf server: TestServer) {
-            (self.server, person, key) = (server, server.wallet.person, server.wallet.defaultKey)
+            self.server = server
+            person = server.wallet.person
+            key = server.wallet.defaultKey
         }
 
         init(_ role: Role, at server: TestServer) async throws {
-            (self.server, key) = (server, WalletKey.generate())
+            self.server = server
+            key = WalletKey.generate()
             person = try await server.enrol(key, roles: [role])
         }
 
@@ -163,7 +166,8 @@ import Testing
                 "/people/new", ["name": Self.markup, "role": "nurse"])
             #expect(signed.contains("Enrol \(Self.escaped) as nurse."))
             let id = String(try Self.value(after: "data-next=\"/accounts/", in: signed).prefix(32))
-            let (person, change) = (try #require(Identifier(hex: id)), "/people/\(id)/change")
+            let person = try #require(Identifier(hex: id))
+            let change = "/people/\(id)/change"
             _ = try await administrator.post("/people/\(id)/name", ["name": Self.markup])
             let invited = try await administrator.post("/accounts/\(id)/invite", [:]).text
             let secret = try Self.value(after: "#invitation=", in: invited)

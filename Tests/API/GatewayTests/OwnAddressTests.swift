@@ -126,7 +126,9 @@ extension AuthenticationTests {
         let keys = [WalletKey.generate(), WalletKey.generate()]
         for key in keys { _ = try await server.enrol(key, roles: [.nurse]) }
         let local = try SocketAddress(ipAddress: "127.0.0.1", port: 1)
-        let (authority, path, now) = ("127.0.0.1:1", "/api/v1/people/me", server.clock())
+        let authority = "127.0.0.1:1"
+        let path = "/api/v1/people/me"
+        let now = server.clock()
         let identity = server.node.identity
         for home in [identity.member, identity.node] {
             let authenticator = Authenticator(

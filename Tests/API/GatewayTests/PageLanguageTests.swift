@@ -34,7 +34,8 @@ import Testing
 
     @Test(arguments: [(Role.patient, "ar"), (.nurse, "es"), (.auditor, "en")])
     func aPageClaimsOnlyALanguageThatItHas(role: Role, tag: String) async throws {
-        let (server, key) = (try SharedServer.server, WalletKey.generate())
+        let server = try SharedServer.server
+        let key = WalletKey.generate()
         _ = try await server.enrol(key, roles: [role])
         let browser = try await SessionTests.browser(server, as: .wallet(key))
         let headers = [("accept", "text/html, */*"), ("accept-language", "ar, es;q=0.5")]

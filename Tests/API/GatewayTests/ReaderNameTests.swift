@@ -8,7 +8,8 @@ extension ApplicationTests {
         let stage = try await Stage.make()
         try stage.register([Self.application])
         let server = stage.server
-        let (own, officer) = (WalletKey.generate(), WalletKey.generate())
+        let own = WalletKey.generate()
+        let officer = WalletKey.generate()
         let person = try await server.enrol(own, roles: [.patient])
         let decider = try await server.enrol(officer, roles: [.privacyOfficer])
         func link(_ person: Identifier) -> String {

@@ -69,14 +69,14 @@ import Testing
 
     @Test func onlyAPrivacyOfficerLowersALabel() async throws {
         let server = try SharedServer.server
-        let (nurse, officer) = (
-            try await server.staff(.nurse), try await server.staff(.privacyOfficer)
-        )
+        let nurse = try await server.staff(.nurse)
+        let officer = try await server.staff(.privacyOfficer)
         func label() async throws -> String? {
             try await server.send("GET", "/fhir/Condition/l").headers["cairn-sensitivity"]
         }
         try await diagnose("l", #","meta":{"tag":[{"code":"own"}]}"#)
-        let (add, delete) = ("Condition/l/$meta-add", "Condition/l/$meta-delete")
+        let add = "Condition/l/$meta-add"
+        let delete = "Condition/l/$meta-delete"
         #expect(try await meta(add, hiv, as: nurse) == "2 HIV own")
         #expect(try await meta(delete, hiv, as: nurse) == "403")
         #expect(

@@ -13,12 +13,10 @@ struct RestorationTests {
     @Test func trusteesAndASoleAdministratorLockNobodyOut() async throws {
         let time = TestServer.Ahead()
         try await TestServer.withStop(skipped: time) { server, _ in
-            let (founder, nurse) = (
-                User(administratorOf: server), try await User(.nurse, at: server)
-            )
-            let (doctor, ada) = try await (
-                User(.practitioner, at: server), User(.patient, at: server)
-            )
+            let founder = User(administratorOf: server)
+            let nurse = try await User(.nurse, at: server)
+            let doctor = try await User(.practitioner, at: server)
+            let ada = try await User(.patient, at: server)
             for user in [doctor, ada] {
                 try await submit(
                     .planRecovery(

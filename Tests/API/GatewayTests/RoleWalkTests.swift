@@ -130,7 +130,8 @@ import Testing
             #expect(answer.status == status, "\(purpose ?? "none")")
         }
         // Who says one that is not theirs leaves a receipt by that alone.
-        let (other, auditor) = (WalletKey.generate(), WalletKey.generate())
+        let other = WalletKey.generate()
+        let auditor = WalletKey.generate()
         let person = try await server.enrol(other, roles: [.registrationClerk])
         _ = try await server.enrol(auditor, roles: [.auditor])
         let refused = try await server.send(

@@ -18,7 +18,8 @@ final class ServerCertificateTests {
 
     /// A certificate that is valid for 90 days.
     private func issue(daysAgo: Double) throws -> (leaf: String, chain: String, key: String) {
-        let (now, key) = (Date(timeIntervalSinceNow: -daysAgo * 86_400), P256.Signing.PrivateKey())
+        let now = Date(timeIntervalSinceNow: -daysAgo * 86_400)
+        let key = P256.Signing.PrivateKey()
         let issuer = try CertificateAuthority.create(
             memberName: "Test", key: P256.Signing.PrivateKey(), now: now)
         var random = SystemRandomNumberGenerator()
@@ -43,8 +44,11 @@ final class ServerCertificateTests {
 
     @Test func aHalfWrittenRenewalKeepsTheOldCertificate() throws {
         let certificate = try open(daysAgo: 60)
-        let (before, endMs) = (certificate.context, certificate.expiresMs)
-        let (new, old, early) = try (issue(daysAgo: 1), issue(daysAgo: 100), issue(daysAgo: -2))
+        let before = certificate.context
+        let endMs = certificate.expiresMs
+        let new = try issue(daysAgo: 1)
+        let old = try issue(daysAgo: 100)
+        let early = try issue(daysAgo: -2)
         for (chain, key) in [
             ("", new.key), (new.chain, ""), (new.chain, old.key), (new.key, new.chain),
             (String(new.chain.prefix(200)), new.key), (String(new.chain.dropLast(100)), new.key),

@@ -98,7 +98,8 @@ import Testing
 
     @Test func aPasskeyLogsInOnceForEachChallenge() async throws {
         let server = try SharedServer.server
-        let (device, key) = (try SoftAuthenticator(), WalletKey.generate())
+        let device = try SoftAuthenticator()
+        let key = WalletKey.generate()
         let person = try await server.enrol(key, roles: [.nurse])
         let other = try await server.enrol(.generate(), roles: [.nurse])
         var command = WirePeopleCommand()
@@ -175,7 +176,8 @@ import Testing
     /// that request, once.
     @Test func anEmergencyTakesMoreThanASession() async throws {
         let server = try SharedServer.server
-        let (key, other) = (WalletKey.generate(), WalletKey.generate())
+        let key = WalletKey.generate()
+        let other = WalletKey.generate()
         _ = try await server.enrol(key, roles: [.nurse])
         _ = try await server.enrol(other, roles: [.nurse])
         let browser = try await Self.browser(server, as: .wallet(key))
@@ -284,7 +286,8 @@ import Testing
     /// that go on too.
     @Test func aRemovedKeyEndsWhatBeganWithIt() async throws {
         let server = try SharedServer.server
-        let (lost, kept) = (WalletKey.generate(), WalletKey.generate())
+        let lost = WalletKey.generate()
+        let kept = WalletKey.generate()
         let person = try await server.enrol(lost, roles: [.nurse])
         var command = WirePeopleCommand()
         command.addKey.person = person.bytes.field

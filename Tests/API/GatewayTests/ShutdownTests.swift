@@ -167,7 +167,9 @@ import Testing
     /// reads in an emergency waits for nobody.
     @Test func unreadAnswersKeepNobodyOut() async throws {
         let budget = ResponseMemoryPool(capacity: 16 << 20, waitSeconds: 0)
-        let (slow, other, third) = (Fresh.identifier(), Fresh.identifier(), Fresh.identifier())
+        let slow = Fresh.identifier()
+        let other = Fresh.identifier()
+        let third = Fresh.identifier()
         func take(
             _ bytes: Int, for person: Identifier, isUrgent: Bool = false
         ) async throws -> AnswerLease {
@@ -239,7 +241,8 @@ import Testing
     @Test func nobodyWaitsForWhoReadsTheLog() throws {
         var ends: [CInt] = [0, 0]
         try #require(pipe(&ends) == 0)
-        let (echo, ended) = (LogEcho(to: ends[1]), DispatchSemaphore(value: 0))
+        let echo = LogEcho(to: ends[1])
+        let ended = DispatchSemaphore(value: 0)
         // Sixteen times what a pipe holds, on a thread of its own: it might not come back.
         DispatchQueue(label: "log").async {
             for _ in 0..<1_000 { echo.write([UInt8](repeating: 0x61, count: 1_000)) }

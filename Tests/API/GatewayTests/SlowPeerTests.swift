@@ -40,7 +40,8 @@ private final class FarNode: ChannelInboundHandler {
     init(_ bytes: Int) { self.bytes = bytes }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        let (before, channel) = (taken, context.channel)
+        let before = taken
+        let channel = context.channel
         taken += unwrapInboundIn(data).readableBytes
         if before < pauseAt, taken >= pauseAt {
             pauseAt += bytes / 12

@@ -17,7 +17,8 @@ extension ApplicationTests {
     }
 
     @Test func aPatientAuthorisesAnApplicationInHerLanguage() async throws {
-        let (stage, key) = (try await Stage.make(), WalletKey.generate())
+        let stage = try await Stage.make()
+        let key = WalletKey.generate()
         try stage.register([Self.application])
         let person = try await stage.server.enrol(key, roles: [.patient])
         _ = try await Stage.create(

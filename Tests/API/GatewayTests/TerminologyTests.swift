@@ -105,8 +105,10 @@ import Testing
     }
 
     private func answers(_ server: TestServer) async throws {
-        let (yes, no) = (#""result","valueBoolean":true"#, #""result","valueBoolean":false"#)
-        let (zoo, member) = ("system=urn:zoo&code", "ValueSet/mammals/$validate-code?code")
+        let yes = #""result","valueBoolean":true"#
+        let no = #""result","valueBoolean":false"#
+        let zoo = "system=urn:zoo&code"
+        let member = "ValueSet/mammals/$validate-code?code"
         for (path, parts) in [
             ("\(member)=kitten", [yes]), ("\(member)=dodo", [no]),
             ("\(member)=cat&system=urn:other", [no]), ("\(member)=cat&display=katze", [yes]),
@@ -169,7 +171,8 @@ import Testing
             try JSONView.shared("terminology/\(name).json").entryResources
         }
         let server = try SharedServer.server
-        let (systems, maps) = (try resources("codesystems"), try resources("conceptmaps"))
+        let systems = try resources("codesystems")
+        let maps = try resources("conceptmaps")
         let valueSets = try resources("valuesets-with-official-expansion")
         let composed = valueSets.map { valueSet in
             let kept = valueSet.members.filter { $0.key.string != "expansion" }

@@ -30,7 +30,8 @@ import Testing
                 "AllergyIntolerance",
                 #""code":{"text":"\#(name)"},"patient":{"reference":"Patient/\#(patient)"}"#)
         }
-        let (lost, kept) = (try await allergy("Latex"), try await allergy("Penicillin"))
+        let lost = try await allergy("Latex")
+        let kept = try await allergy("Penicillin")
         try lose("AllergyIntolerance", lost)
         let search = "/fhir/AllergyIntolerance?patient=\(patient)"
         let found = try await server.send("GET", search)

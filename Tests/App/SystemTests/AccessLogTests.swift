@@ -5,7 +5,8 @@ import Testing
 @Suite("cairn access-log") struct AccessLogTests {
     @Test func linesShowNamesAndTheBasisWithoutControlCharacters() async throws {
         let bench = try await Bench.start("access-names")
-        let (server, wallet) = (bench.server, bench.folder.path + "/nurse.wallet")
+        let server = bench.server
+        let wallet = bench.folder.path + "/nurse.wallet"
         @discardableResult func run(_ arguments: String...) async throws -> String {
             let result = try await server.run(arguments)
             try #require(result.exit == 0, "\(result)")

@@ -106,7 +106,8 @@ struct CommandErasureTests {
     @Test func aRestoredBackupDoesNotBringItBack() async throws {
         let bench = try await ErasureBench.start("erase-restore")
         let ids = try await bench.patients(["Okafor", "Lindqvist"])
-        let (copy, keys) = (bench.folder.path + "/copy", bench.folder.path + "/keys")
+        let copy = bench.folder.path + "/copy"
+        let keys = bench.folder.path + "/keys"
         let backup = try await CairnBinary.run(
             ["backup", "--data", bench.data, "--to", copy, "--keys", keys],
             environment: Self.passphrase)

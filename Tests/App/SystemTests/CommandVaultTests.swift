@@ -17,7 +17,8 @@ struct CommandVaultTests {
         #expect(try await bench.server.stop().exit == 0)
         let files = try Self.fragments(data)
         #expect(files.count == 24)
-        let (lost, altered) = (files[3], files[17])
+        let lost = files[3]
+        let altered = files[17]
         let before = try [lost, altered].map { try Data(contentsOf: URL(filePath: $0)) }
         try FileManager.default.removeItem(atPath: lost)
         try Data(before[1].dropLast(3)).write(to: URL(filePath: altered))

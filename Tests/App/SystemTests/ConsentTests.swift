@@ -57,7 +57,8 @@ struct ConsentTests {
         let network = try await Network.pair(
             arguments: ["--config", folder.path + "/serve.json"],
             shared: ["--notice-host", "127.0.0.1:\(receiver.port)"])
-        let (hospital, clinic) = (network.hospital, try network.second())
+        let hospital = network.hospital
+        let clinic = try network.second()
         let (ada, wallet) = try await Self.enrol("patient", at: hospital, network)
         let (nurseID, nurse) = try await Self.enrol("nurse", at: clinic, network)
         let token = try await CairnBinary.run(
@@ -187,7 +188,8 @@ struct ConsentTests {
         _ network: Network, for nurse: String, _ nursing: HTTPClient, patient ada: String,
         _ wallet: String
     ) async throws {
-        let (hospital, clinic) = (network.hospital, try network.second())
+        let hospital = network.hospital
+        let clinic = try network.second()
         func appoint(_ member: String) async throws {
             let proposed = try await hospital.run(["network", "authorities", "training", member])
             try await network.approve(Network.proposal(proposed))

@@ -85,7 +85,8 @@ import Testing
         let bench = try await Bench.start("corrections")
         let server = bench.server
         let console = Console(browser: try await Browser.start(width: 1_600), server: server)
-        let (patient, officer) = (bench.folder.path + "/patient", bench.folder.path + "/officer")
+        let patient = bench.folder.path + "/patient"
+        let officer = bench.folder.path + "/officer"
         let identifier = try await Self.enrol("patient", patient, at: server)
         _ = try await Self.enrol("privacy-officer", officer, at: server)
         try await Self.put(
@@ -129,7 +130,9 @@ import Testing
 
     /// Uses the type-ahead field by keyboard, also after the form has come back.
     private static func codeADiagnosis(_ console: Console) async throws {
-        let (browser, down, enter) = (console.browser, "\u{e015}", "\u{e007}")
+        let browser = console.browser
+        let down = "\u{e015}"
+        let enter = "\u{e007}"
         func choose(_ text: String, seeing name: String) async throws {
             try await browser.wait("document.querySelector('#field-problem[role=combobox]')")
             try await console.fill("field-problem", "")
@@ -153,7 +156,9 @@ import Testing
     }
 
     private static func erase(_ console: Console, patient: String, officer: String) async throws {
-        let (browser, server, line) = (console.browser, console.server, "cairn person add-key")
+        let browser = console.browser
+        let server = console.server
+        let line = "cairn person add-key"
         try await PersonKeyTests.register("#keep", line, browser, server, with: patient)
         try await console.open("/patients/41/erasure")
         try await console.look("erasure-request", at: "all records of Ngozi Okafor")
@@ -190,8 +195,10 @@ import Testing
 
     @Test func readersAtAnotherMemberAreToldAndLoseAMovedRecord() async throws {
         let network = try await Network.pair()
-        let (hospital, clinic) = (network.hospital, try network.second())
-        let (there, here) = (try await clinic.client(), try await hospital.client())
+        let hospital = network.hospital
+        let clinic = try network.second()
+        let there = try await clinic.client()
+        let here = try await hospital.client()
         try await Self.put("Patient/ada", #""name":[{"text":"Ada Moss"}]"#, at: clinic)
         try await Self.put("Patient/ben", #""name":[{"text":"Ben Moss"}]"#, at: clinic)
         try await Self.put("Observation/k", Self.result(of: "Patient/ada"), at: clinic)
@@ -209,7 +216,8 @@ import Testing
         try await Self.wait(for: #""total":1"#, at: "/fhir/ServiceRequest", here)
         let order = try JSONText(await here.get("/fhir/ServiceRequest").body)["entry"]?.items[0][
             "resource"]
-        let (id, subject) = (order?["id"]?.text ?? "", order?["subject"]?["reference"]?.text ?? "")
+        let id = order?["id"]?.text ?? ""
+        let subject = order?["subject"]?["reference"]?.text ?? ""
         try await Self.put("Patient/cy", #""name":[{"text":"Cy Moss"}]"#, at: hospital)
         try await Self.put(
             "Observation/r",
@@ -244,9 +252,8 @@ import Testing
         let record = try await stage.clinicDoctor.get(
             "/api/v1/erasures/scope?record=MedicationRequest/m")
         let id = try #require(JSONText(record.body)["records"]?.items.first?["record"]?.text)
-        let (path, form) = (
-            "/corrections/MedicationRequest/\(id)", "application/x-www-form-urlencoded"
-        )
+        let path = "/corrections/MedicationRequest/\(id)"
+        let form = "application/x-www-form-urlencoded"
         try await Self.wait(for: "Clinic keeps this record", at: path + "/request", stage.patient)
         let asked = try await stage.patient.send(
             "POST", path + "/request", Data("text=Never+prescribed".utf8), type: form)

@@ -18,7 +18,8 @@ extension DemoTests {
 
     /// At the hospital Maren sees the clinic's prescription, and its doctor finds her once.
     func expectOneRecord(_ report: RunningDemo.Report, isSharedWithTheDoctor: Bool) async throws {
-        let (maren, doctor) = (report.people[0], report.people[1])
+        let maren = report.people[0]
+        let doctor = report.people[1]
         let id = try #require(maren.patient)
         let everything = "/fhir/Patient/\(id)/$everything?_type=MedicationRequest&_count=200"
         for (person, seesTheClinic) in [(maren, true), (doctor, isSharedWithTheDoctor)] {
@@ -55,7 +56,8 @@ extension DemoTests {
 
     /// Maren signs at the hospital for her account at the clinic, with the keys of her login.
     func withdrawConsent(_ report: RunningDemo.Report, _ browser: Browser) async throws {
-        let (maren, doctor) = (report.people[0], report.people[1])
+        let maren = report.people[0]
+        let doctor = report.people[1]
         let id = try #require(maren.patient)
         try await logIn(as: "patient", report, browser)
         try await browser.open("\(maren.url)/patients/\(id)/sharing")

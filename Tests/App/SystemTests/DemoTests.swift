@@ -26,7 +26,8 @@ struct DemoTests {
         #expect(patients.allSatisfy { $0 > 0 } && patients.reduce(0, +) >= 60, "\(patients)")
         let story = try await storyCounts(first.report)
 
-        let (hospital, clinic) = (first.report.members[0], first.report.members[1])
+        let hospital = first.report.members[0]
+        let clinic = first.report.members[1]
         try #require(kill(clinic.pid, SIGKILL) == 0)
         try await Network.eventually("the demo reports the clinic's death") {
             let errors = first.process.stderr
@@ -56,7 +57,8 @@ struct DemoTests {
     func onEtcdItSurvivesTheFounderAndAnEtcdAndRestarts() async throws {
         let folder = try TempFolder("demo")
         let first = try await RunningDemo(in: folder, usingEtcd: true)
-        let (members, etcd) = (first.report.members, try #require(first.report.etcd))
+        let members = first.report.members
+        let etcd = try #require(first.report.etcd)
         try #require(members.map(\.kind) == ["hospital", "clinic", "practice"] && etcd.count == 3)
         try await expectPeopleCanSignIn(first.report)
         try await expectOneRecord(first.report, isSharedWithTheDoctor: true)

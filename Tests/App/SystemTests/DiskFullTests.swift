@@ -113,7 +113,8 @@ struct DiskFullTests {
 
     @Test func aRestartOnAFullDiskNamesTheCause() async throws {
         let disk = try await SmallDisk(mebibytes: 120)
-        let (data, writer) = (disk.path + "/data", Writer("restart", seed: 35))
+        let data = disk.path + "/data"
+        let writer = Writer("restart", seed: 35)
         let server = try await RunningServer.start(data)
         try await writer.write(server.client(), limit: 5)
         try await server.kill()
@@ -152,7 +153,8 @@ struct DiskFullTests {
             let made = try await client.send("POST", "/fhir/Patient", Data(body.utf8))
             return "/fhir/Patient/\(try #require(made.object["id"] as? String, "\(made)"))"
         }
-        let (wanted, stranger) = (try await patient("4711"), try await patient("4712"))
+        let wanted = try await patient("4711")
+        let stranger = try await patient("4712")
         /// Takes what is free again, too: the node's stores let go of files.
         var fillers = 0
         func fill() throws {

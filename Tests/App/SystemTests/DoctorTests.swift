@@ -81,7 +81,8 @@ import Testing
             #expect(check.status == status && check.finding.contains(text), "\(check)")
         }
         let otherDisk = folder.path.hasPrefix("/dev/shm") ? "/var/tmp" : "/dev/shm"
-        let (keys, away) = (folder.path + "/keys", try TempFolder("doctor", in: otherDisk))
+        let keys = folder.path + "/keys"
+        let away = try TempFolder("doctor", in: otherDisk)
         #expect(try await step("backup", server).contains("serve --backup-to"))
         _ = try await CairnBinary.run(
             ["backup", "--data", server.data, "--to", folder.path + "/backup", "--keys", keys],
@@ -165,7 +166,8 @@ import Testing
         #expect(verified.exit == 0, "\(verified)")
         _ = try await clinic.stop()
 
-        let (copy, keys) = (folder.path + "/backup", ["--keys", folder.path + "/keys"])
+        let copy = folder.path + "/backup"
+        let keys = ["--keys", folder.path + "/keys"]
         for command in [
             ["backup", "--data", server.data, "--to", copy],
             ["restore", "--data", folder.path + "/restored", "--from", copy],
@@ -179,7 +181,8 @@ import Testing
     }
 
     @Test func aCertificateNearItsEndFails() async throws {
-        let (chain, key) = (folder.path + "/chain.pem", folder.path + "/key.pem")
+        let chain = folder.path + "/chain.pem"
+        let key = folder.path + "/key.pem"
         let request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a"
         _ = try await ChildProcess(
             "/bin/sh", ["-c", #"openssl \#(request) -days 90 -out "$0" -keyout "$1""#, chain, key]
@@ -206,7 +209,8 @@ import Testing
         #expect(Doctor.etcd(status).status == .unknown)
         status.problem = EtcdError.full.description
         #expect(Doctor.etcd(status).status == .failed)
-        (status.problem, status.isConnected) = (nil, true)
+        status.problem = nil
+        status.isConnected = true
         #expect(Doctor.etcd(status).status == .passed)
     }
 

@@ -104,7 +104,8 @@ import Testing
     }
 
     private func move(_ patient: String) async throws {
-        let (safe, key) = (folder + "/safe.key", folder + "/offline.pub")
+        let safe = folder + "/safe.key"
+        let key = folder + "/offline.pub"
         try await host(["escrow", "offline-key", "create", "--out", safe, "--public", key])
         let keys = ["--keys", folder + "/valle.keys", "--offline-key"]
         let handOver = ["guest", "hand-over", "valle", "--data", network.hospitalData] + keys

@@ -13,7 +13,8 @@ struct IPFSAndRcloneTests {
     private var data: String { folder.path + "/data" }
 
     init() throws {
-        (kubo, rclone) = (try StorageServer("kubo"), try StorageServer("rclone"))
+        kubo = try StorageServer("kubo")
+        rclone = try StorageServer("rclone")
         folder = try TempFolder("ipfs")
         let folders = (1...4).map { #"{"name": "\#($0)", "directory": "providers/\#($0)"},"# }
         let providers = """

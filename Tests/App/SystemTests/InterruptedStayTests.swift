@@ -7,7 +7,8 @@ import Testing
 @Suite struct InterruptedStayTests {
     /// As a real sender does, it repeats the message that got no answer.
     @Test(.soak) func aShuffledStayEndsTheSameAcrossKills() async throws {
-        let (folder, port) = (try TempFolder("stay"), Int(try LoopbackPorts.reserve()))
+        let folder = try TempFolder("stay")
+        let port = Int(try LoopbackPorts.reserve())
         func start() async throws -> RunningServer {
             try await RunningServer.start(
                 folder.path + "/data", arguments: ["--mllp-listen", "127.0.0.1:\(port)"])

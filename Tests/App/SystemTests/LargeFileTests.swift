@@ -71,7 +71,8 @@ struct LargeFileTests {
         try Data().write(to: URL(filePath: path))
         let handle = try FileHandle(forWritingTo: URL(filePath: path))
         defer { try? handle.close() }
-        var (piece, hasher) = (Sample.bytes(1 << 20), SHA256())
+        var piece = Sample.bytes(1 << 20)
+        var hasher = SHA256()
         for number in 0..<mebibytes {
             withUnsafeBytes(of: UInt64(number)) { piece.replaceSubrange(0..<8, with: $0) }
             try handle.write(contentsOf: piece)

@@ -38,7 +38,8 @@ struct LinkFormatTests {
 
     @Test func partsMayRepeatButLeaveNoGapAndStayTheirMembers() throws {
         let submission = (0..<5_000).map { UInt8($0 % 251) }
-        let (parts, (bytes, first)) = (SubmissionParts(), SubmissionPart.pack(submission))
+        let parts = SubmissionParts()
+        let (bytes, first) = SubmissionPart.pack(submission)
         #expect(bytes.count < 500)
         func add(_ range: Range<Int>, of byte: UInt8 = 1) throws -> (Int, [UInt8]?) {
             var part = first

@@ -47,7 +47,8 @@ import Testing
             "package/p.json",
             #"{"resourceType":"StructureDefinition","url":"http://x/p","type":"Patient","#
                 + #""differential":{"element":[{"path":"Patient.gender","min":1}]}}"#)
-        let (package, other) = (folder + "/x.tgz", folder + "/other.tgz")
+        let package = folder + "/x.tgz"
+        let other = folder + "/other.tgz"
         for (archive, content) in [(package, "package"), (other, "a.xml")] {
             _ = try await ChildProcess(
                 "/usr/bin/env", ["tar", "czf", archive, "-C", folder, content]

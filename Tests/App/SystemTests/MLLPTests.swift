@@ -11,7 +11,9 @@ import Testing
 
     @Test(.enabled(if: canRun, "mllp_send is missing (Debian: python3-hl7)"))
     func whatWasAcknowledgedSurvivesAKill() async throws {
-        let (folder, port, count) = (try TempFolder("mllp"), try LoopbackPorts.reserve(), 5)
+        let folder = try TempFolder("mllp")
+        let port = try LoopbackPorts.reserve()
+        let count = 5
         let messages = (1...count).map {
             """
             MSH|^~\\&|LIS|LAB|CAIRN|HOSP|20260301120000+0100||ORU^R01|M\($0)|P|2.5.1

@@ -110,7 +110,8 @@ struct MigrationTests {
 
     /// Writes until ten writes were ordered by etcd, and returns how many there were in all.
     private func writeAcrossTheMove(at member: MemberNode) async throws -> Int {
-        var (written, onEtcd) = (0, 0)
+        var written = 0
+        var onEtcd = 0
         while onEtcd < 10 {
             let rules = try await member.client().get("/api/v1/ledger/main/ordering").object
             if rules["ordering"] as? String == "etcd" { onEtcd += 1 }
@@ -143,7 +144,8 @@ struct MigrationTests {
 
     /// Returns the proof's file. A node makes a proof only once the write is final.
     private func proveAWrite(at member: MemberNode, _ name: String) async throws -> String {
-        let (id, file) = (try await write(at: member), release.path("\(name).proof"))
+        let id = try await write(at: member)
+        let file = release.path("\(name).proof")
         try await network.agree()
         _ = try await member.output(["proof", "Patient/\(id)", "--with-state", "--out", file])
         return file

@@ -140,7 +140,8 @@ struct NetworkErasureTests {
         #expect(try await network.hospital.stop().exit == 0)
 
         let destroyed = try destroyed(certificate)
-        var (gone, left): ([VersionKeys], [VersionKeys]) = ([], [])
+        var gone: [VersionKeys] = []
+        var left: [VersionKeys] = []
         for (image, disk) in zip(images, disks) {
             let before = try image.keys()
             let all = Set(before.keys)

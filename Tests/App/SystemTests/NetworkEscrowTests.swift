@@ -195,9 +195,11 @@ struct NetworkEscrowTests {
         let written = try await server.client().send(
             "POST", "/fhir/Patient", Data(#"{"resourceType":"Patient"}"#.utf8))
         let id = try #require(written.object["id"] as? String, "\(written)")
-        let (safe, machine) = (folder.path + "/safe.key", folder.path + "/offline.pub")
+        let safe = folder.path + "/safe.key"
+        let machine = folder.path + "/offline.pub"
         try await done(["escrow", "offline-key", "create", "--out", safe, "--public", machine])
-        let (copy, keys) = (folder.path + "/copy", folder.path + "/keys")
+        let copy = folder.path + "/copy"
+        let keys = folder.path + "/keys"
         try await done([
             "backup", "--data", server.data, "--to", copy, "--keys", keys, "--offline-key", machine,
         ])

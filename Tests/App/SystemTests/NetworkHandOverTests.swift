@@ -30,8 +30,10 @@ struct NetworkHandOverTests {
 
     @Test func hopIsProvenAndARedirectedOneIsRefused() async throws {
         let network = try await Network.pair()
-        let (hospital, clinic) = (network.hospital, try network.second())
-        let (giver, taker) = (try Self.wallet(hospital), try Self.wallet(clinic))
+        let hospital = network.hospital
+        let clinic = try network.second()
+        let giver = try Self.wallet(hospital)
+        let taker = try Self.wallet(clinic)
         func record(acceptedBy wallet: Wallet) throws -> OwnIntent {
             try OwnIntent(hospital, window: -30_000...60_000, version: 2) {
                 try Self.stamps($0, by: giver, to: taker, acceptedBy: wallet)
@@ -45,7 +47,8 @@ struct NetworkHandOverTests {
         try await network.agree()
 
         let id = try #require(handedOver.patients.first)
-        let (proof, state) = (network.folder.path + "/proof", network.folder.path + "/state")
+        let proof = network.folder.path + "/proof"
+        let state = network.folder.path + "/state"
         let made = try await hospital.run(["proof", "Patient/\(id)", "--out", proof])
         #expect(made.exit == 0, "\(made)")
         // The other member's node says who holds it, too.
@@ -68,7 +71,8 @@ struct NetworkHandOverTests {
     /// By the commands: the receiver at the other member hands on, before the giver hands it in.
     @Test func peopleHandOverAndOnByAFile() async throws {
         let network = try await Network.pair()
-        let (hospital, clinic) = (network.hospital, try network.second())
+        let hospital = network.hospital
+        let clinic = try network.second()
         let written = try await hospital.client().send(
             "POST", "/fhir/Patient", Data(Sample.patient(family: "Handed").utf8))
         let id = try #require(written.object["id"] as? String, "\(written)")

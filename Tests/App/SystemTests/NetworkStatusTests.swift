@@ -12,7 +12,8 @@ struct NetworkStatusTests {
     func membersOnEtcdReportAndShareWithoutTheFounder() async throws {
         let network = try await EtcdNetwork(etcdCount: 1)
         let servers = try network.members.map { try $0.server() }
-        let (founder, clinic) = (servers[0], servers[1])
+        let founder = servers[0]
+        let clinic = servers[1]
         var laboratory = servers[2]
         try await Self.expectHealthy(clinic)
         try await Self.share(from: founder, with: "Laboratory", laboratory)

@@ -141,7 +141,8 @@ struct NetworkTests {
 
     /// The clinic leaves by its own word: it has no vote any more, and is told so.
     private func leave(_ network: Network) async throws {
-        let (hospital, clinic) = (network.hospital, try network.second())
+        let hospital = network.hospital
+        let clinic = try network.second()
         let founder = try await clinic.run(["network", "strike", "Hospital", "--yes"])
         #expect(
             founder.exit == 3 && founder.stderr.contains("runs the ordering node"), "\(founder)")

@@ -94,7 +94,8 @@ struct NetworkVersionTests {
     /// the same block, name the release to install, and keep serving reads.
     @Test func nodesThatMissAnUpgradeHaltAndKeepServingReads() async throws {
         let network = try await Network.pair()
-        let (hospital, clinic) = (network.hospital, try network.second())
+        let hospital = network.hospital
+        let clinic = try network.second()
         let refused = try await hospital.run(["network", "activate", "people=77"])
         #expect(refused.exit == 3 && refused.stderr.contains("would halt"), "\(refused)")
         let act = try Network.proposal(
@@ -212,7 +213,8 @@ struct NetworkVersionTests {
     /// Nobody stamps in time: that is said, the same intent is not taken again, and a new one is.
     @Test(.soak) func expiredProposalIsMadeAgain() async throws {
         let network = try await Network.pair()
-        let (hospital, clinic) = (network.hospital, try network.second())
+        let hospital = network.hospital
+        let clinic = try network.second()
         let wallet = try WalletFile.read(hospital.wallet).unlock(passphrase: nil)
         var pause = WireMembersCommand()
         pause.pause.contract = "records"

@@ -56,7 +56,8 @@ import Testing
 
     @Test func anAdministratorEnrolsAnOfficerWhoReviewsAnAccess() async throws {
         let network = try await Network.pair()
-        let (hospital, browser) = (network.hospital, try await Browser.start(width: 1_600))
+        let hospital = network.hospital
+        let browser = try await Browser.start(width: 1_600)
         let patient = #"{"resourceType":"Patient","id":"41","name":[{"text":"Ngozi Okafor"}]}"#
         let client = try await hospital.client()
         _ = try await client.send("PUT", "/fhir/Patient/41", Data(patient.utf8))

@@ -53,7 +53,8 @@ extension OrderConsoleTests {
         try await doctor.see("does not perform CT of the head")
         try await doctor.look("orders-performer")
 
-        let (site, file) = (["--data", clinic.data], "\(clinic.data)-tests.txt")
+        let site = ["--data", clinic.data]
+        let file = "\(clinic.data)-tests.txt"
         let exported = try await clinic.run(["test-catalogue", "export"] + site).stdout
         for (line, isValid) in [("performers = \(offered)", true), ("performer = x", false)] {
             try exported.replacing("CT of the head\n", with: "CT of the head\n\(line)\n")

@@ -30,7 +30,8 @@ import Testing
 
     @Test func aResultComesBackAndIsAcknowledged() async throws {
         let network = try await Network.pair()
-        let (clinic, browser) = (try network.second(), try await Browser.start(width: 1_600))
+        let clinic = try network.second()
+        let browser = try await Browser.start(width: 1_600)
         try await logIn("practitioner", "Dr. Miriam Lindqvist", at: clinic, browser)
         try await logIn("laboratory-technician", "Agata Wilk", at: network.hospital, browser)
         for (width, name) in [(1_600, "Tobias Wrenfield"), (360, "Ngozi Okafor")] {

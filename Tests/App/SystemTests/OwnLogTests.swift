@@ -16,7 +16,8 @@ struct OwnLogTests {
     /// By the genesis alone nobody can tell the two logs apart; by the members' keys everybody can.
     @Test func membersKeysTellItFromTheLogThatBothKeep() async throws {
         let folder = try TempFolder("own-log")
-        let (before, trust) = (folder.path + "/before", folder.url("members.keys").path)
+        let before = folder.path + "/before"
+        let trust = folder.url("members.keys").path
         let network = try await Network.pair { data in
             let alone = try await RunningServer.start(data, arguments: ["--member", "Hospital"])
             _ = try await alone.stop()
@@ -26,7 +27,8 @@ struct OwnLogTests {
         #expect(keys.exit == 0 && keys.stdout.split(separator: "\n").count == 2, "\(keys)")
         #expect(try await network.second().run(["network", "keys"]).stdout == keys.stdout)
         try folder.write(Data(keys.stdout.utf8), to: "members.keys")
-        let (honest, own) = (folder.path + "/honest.proof", folder.path + "/own.proof")
+        let honest = folder.path + "/honest.proof"
+        let own = folder.path + "/own.proof"
         try await prove(network.hospital, honest)
         _ = try await network.hospital.stop()
         let founder = try await RunningServer.start(before)

@@ -27,7 +27,8 @@ import Testing
         }
         server = try await RunningServer.start(data)
         // The node stores the event by itself, and with it the serial numbers.
-        let (client, deadline) = (HTTPClient(url: server.url, token: token), Deadline(seconds: 60))
+        let client = HTTPClient(url: server.url, token: token)
+        let deadline = Deadline(seconds: 60)
         while try await !client.send("GET", "/epcis/events").text.contains("commissioning") {
             try #require(!deadline.isOver)
             try await Task.sleep(for: .milliseconds(20))

@@ -47,11 +47,14 @@ struct PackMergeTests {
         let second = try await RunningServer.start(data)
         // On a busy machine merging rests longer: it is late where it comes no further. A step of
         // 512 packs removes nothing before its end, and its new pack raises the count again.
-        var (least, end) = (try fragments(data), Deadline(seconds: 120))
+        var least = try fragments(data)
+        var end = Deadline(seconds: 120)
         while least > Self.fragmentsMax, !end.isOver {
             try await Task.sleep(for: .milliseconds(250))
             let count = try fragments(data)
-            if count < least { (least, end) = (count, Deadline(seconds: 120)) }
+            if count < least { 
+                               least = count
+                               end = Deadline(seconds: 120) }
         }
         #expect(least <= Self.fragmentsMax)
         #expect(try await second.client().get("/metrics").text.contains("cairn_packs_merged"))
@@ -69,7 +72,8 @@ struct PackMergeTests {
     @Test(.soak, .timeLimit(.minutes(5))) func aBackupWhilePacksAreMergedIsWhole() async throws {
         let folder = try TempFolder("merging")
         let server = try await RunningServer.start(folder.path + "/data")
-        let (before, meanwhile) = (writers("before"), writers("meanwhile"))
+        let before = writers("before")
+        let meanwhile = writers("meanwhile")
         try await write(before, server, each: 100)
         let backup = try ChildProcess(
             try CairnBinary.path(),

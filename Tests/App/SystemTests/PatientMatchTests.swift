@@ -64,9 +64,8 @@ struct PatientMatchTests {
 
     @Test func staffFindReviewAndLinkAcrossMembers() async throws {
         let network = try await Network.pair()
-        let (hospital, clinic) = (
-            try await network.hospital.client(), try await network.second().client()
-        )
+        let hospital = try await network.hospital.client()
+        let clinic = try await network.second().client()
         let maren = Self.patient("h", "Maren")
         let local = try await Self.put("h", maren, hospital)
         try await Self.put("dup", Self.patient("dup", "<b>Maren", number: "000-00-0000"), hospital)

@@ -107,10 +107,8 @@ struct PersonKeyTests {
             ["wallet", "restore", "\(path).txt", "--out", "\(path).again"],
             environment: ["CAIRN_PIN": pin])
         #expect(restored.exit == 0, "\(restored)")
-        let (old, new) = (
-            try await wallet(["show", path], at: server),
-            try await wallet(["show", "\(path).again"], at: server)
-        )
+        let old = try await wallet(["show", path], at: server)
+        let new = try await wallet(["show", "\(path).again"], at: server)
         let id = try #require(old["keys"]?.items.first?["id"]?.text)
         #expect(new["keys"]?.items.map { $0["id"]?.text } == [id])
     }
@@ -236,8 +234,10 @@ struct PersonKeyTests {
     /// one waits; the nurse has theirs after all, and revokes it. Then they leave.
     @Test func aKeyByOthersWaitsAndItsOwnerTakesItBack() async throws {
         let network = try await Network.pair()
-        let (hospital, clinic) = (network.hospital, try network.second())
-        let (old, new) = (network.folder.path + "/old", network.folder.path + "/new")
+        let hospital = network.hospital
+        let clinic = try network.second()
+        let old = network.folder.path + "/old"
+        let new = network.folder.path + "/new"
         let nurse = try await Self.enrol("nurse", old, at: hospital)
         var plan = ["person", "plan-recovery", "--days", "1", "--wallet", old]
         let trustee = try await Self.wallet(["show", hospital.wallet], at: hospital)
@@ -256,7 +256,8 @@ struct PersonKeyTests {
 
         let fresh = try await Self.wallet(["new", "--out", new, "--person", nurse], at: hospital)
         let key = try #require(fresh["keys"]?.items.first)
-        let (text, id) = (try #require(key["key"]?.text), try #require(key["id"]?.text))
+        let text = try #require(key["key"]?.text)
+        let id = try #require(key["id"]?.text)
         let refused = try await hospital.run(["person", "recover", nurse, text])
         #expect(refused.exit != 0 && refused.stderr.contains("no-recovery"), "\(refused)")
         let added = try await hospital.run(["person", "add-key", nurse, text])
@@ -286,8 +287,10 @@ struct PersonKeyTests {
         let clock = try await SetClock()
         let network = try await Network.pair(
             hospitalEnvironment: clock.environment, clinicEnvironment: clock.environment)
-        let (hospital, clinic) = (network.hospital, try network.second())
-        let (old, new) = (network.folder.path + "/old", network.folder.path + "/new")
+        let hospital = network.hospital
+        let clinic = try network.second()
+        let old = network.folder.path + "/old"
+        let new = network.folder.path + "/new"
         let nurse = try await Self.enrol("nurse", old, at: hospital)
         var plan = ["person", "plan-recovery", "--days", "1", "--wallet", old]
         for server in [hospital, clinic] {

@@ -14,7 +14,8 @@ struct PortalStage {
 
     static func start() async throws -> PortalStage {
         let network = try await Network.pair()
-        let (hospital, clinic) = (network.hospital, try network.second())
+        let hospital = network.hospital
+        let clinic = try network.second()
         let wallet = network.folder.path + "/patient.wallet"
         let own = try await enrol("patient", wallet, at: hospital)
         let derived = try await json(hospital, ["portal", "key", "Clinic", "--wallet", wallet])

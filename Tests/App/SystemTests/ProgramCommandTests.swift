@@ -22,7 +22,8 @@ struct ProgramCommandTests {
         let project = try await ProgramProject("c")
         try await project.build()
         let network = try await Network.pair()
-        let (main, trade) = (Ledger(network, "main"), Ledger(network, "trade"))
+        let main = Ledger(network, "main")
+        let trade = Ledger(network, "trade")
         let unreachable = try await network.second()
             .run(["channel", "create", "trade", "--member", "Hospital"])
         #expect(unreachable.exit == 3 && unreachable.stderr.contains("cannot reach this node"))
@@ -88,7 +89,8 @@ struct ProgramCommandTests {
         let channel: [String]
 
         init(_ network: Network, _ name: String) {
-            (self.network, channel) = (network, ["--channel", name])
+            self.network = network
+            channel = ["--channel", name]
         }
 
         func result(_ arguments: [String]) async throws -> CommandResult {
@@ -109,7 +111,8 @@ struct ProgramCommandTests {
         /// Proposes a change, which the clinic approves once it has read `words` about it.
         func decide(_ arguments: [String], _ words: String) async throws {
             let before = try await run("list")
-            let (id, clinic) = (try Network.proposal(await result(arguments)), try network.second())
+            let id = try Network.proposal(await result(arguments))
+            let clinic = try network.second()
             try await Network.eventually("the clinic sees the proposal") {
                 let known = try await clinic.run(["network", "proposals"] + channel)
                 return (known.stdout.contains(words), "\(known)")

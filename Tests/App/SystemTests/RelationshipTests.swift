@@ -46,14 +46,16 @@ struct RelationshipTests {
         try folder.write(Data(#"{"sharing": "relationship"}"#.utf8), to: "serve.json")
         let network = try await Network.pair(
             arguments: ["--config", folder.path + "/serve.json"])
-        let (hospital, clinic) = (network.hospital, try network.second())
+        let hospital = network.hospital
+        let clinic = try network.second()
         let (ada, wallet) = try await Self.enrol("patient", at: hospital, network)
         let (_, other) = try await Self.enrol("practitioner", at: clinic, network)
         let token = try await CairnBinary.run(
             ["token"], environment: ["CAIRN_SERVER": clinic.url, "CAIRN_WALLET": other])
         let colleague = HTTPClient(
             url: clinic.url, token: token.stdout.trimmingCharacters(in: .whitespacesAndNewlines))
-        let (staff, doctor) = (try await hospital.client(), try await clinic.client())
+        let staff = try await hospital.client()
+        let doctor = try await clinic.client()
         let person = try #require(
             try await doctor.get("/api/v1/people/me").object["id"] as? String)
 

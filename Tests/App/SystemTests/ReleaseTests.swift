@@ -8,7 +8,8 @@ struct ReleaseTests {
 
     @Test(.soak) func allFourMustAgreeAndOneRefusalEndsIt() async throws {
         let network = try await Network.pair()
-        let (hospital, clinic) = (network.hospital, try network.second())
+        let hospital = network.hospital
+        let clinic = try network.second()
         func path(_ name: String) -> String { "\(network.folder.path)/\(name)" }
         func run(_ server: RunningServer, _ arguments: String...) async throws -> String {
             let result = try await server.run(arguments)

@@ -34,7 +34,8 @@ struct ReplicaTests {
         ]) { node in
             paths.append(try await create("Before", at: try await node.client()))
         }
-        let (first, second) = (member.first, member.second)
+        let first = member.first
+        let second = member.second
         let one = try await first.client()
         let two = HTTPClient(url: second.url, token: one.token)
         let person = try #require(try await two.get("/api/v1/people/me").object["id"] as? String)
@@ -96,7 +97,8 @@ struct ReplicaTests {
     private func pause(
         _ member: ReplicatedMember, _ one: HTTPClient, _ two: HTTPClient, _ paths: inout [String]
     ) async throws {
-        let (first, second) = (member.first, member.second)
+        let first = member.first
+        let second = member.second
         // A primary that wakes after a takeover becomes a replica.
         try second.server().signal(SIGSTOP)
         try await member.expect(first, "role: primary")

@@ -4,9 +4,8 @@ import Testing
 extension ReplicatedMember {
     /// A patient answers a survey at the replica. Returns the command, to repeat after a takeover.
     func answerSurvey(_ client: HTTPClient) async throws -> [String] {
-        let (wallet, token) = (
-            network.folder.path + "/ada.wallet", network.folder.path + "/ada.token"
-        )
+        let wallet = network.folder.path + "/ada.wallet"
+        let token = network.folder.path + "/ada.token"
         let made = try await CairnBinary.run(
             ["wallet", "new", "--out", wallet, "--json"], environment: ["CAIRN_SERVER": second.url]
         ).stdout

@@ -22,7 +22,8 @@ struct ReplicatedMember {
             settings.arguments += arguments
             if index == 1 { settings.arguments += ["--host-fragments", "256MiB"] }
         }
-        let (first, clinic) = (network.members[0], network.members[1])
+        let first = network.members[0]
+        let clinic = network.members[1]
         let data = network.folder.path + "/replica"
         let adding = ["network", "add-node", "--data", first.settings.data, "--to", data, "--json"]
         let refused = try await first.run(adding)
@@ -46,7 +47,8 @@ struct ReplicatedMember {
         let added = try JSONSerialization.jsonObject(
             with: Data(try await first.output(adding).utf8))
         var settings = first.settings
-        (settings.data, settings.port) = (data, try Network.freePort())
+        settings.data = data
+        settings.port = try Network.freePort()
         settings.peerPort = try Network.freePort()
         let member = ReplicatedMember(
             network: network, first: first, second: MemberNode(name: "Replica", settings),

@@ -48,13 +48,15 @@ extension ChildProcess {
     /// A start takes as long as other tests leave it the processor, so it has no deadline. It fails
     /// if the demo exits, or if it adds no file to its data for two minutes.
     func waitForDemo(in folder: String, isReady: (String) -> Bool) async throws {
-        var (files, check) = (0, Deadline(seconds: 120))
+        var files = 0
+        var check = Deadline(seconds: 120)
         while !isReady(stdout) {
             var isStuck = false
             if check.isOver {
                 let count = FileManager.default.enumerator(atPath: folder)?.allObjects.count ?? 0
                 isStuck = count <= files
-                (files, check) = (count, Deadline(seconds: 120))
+                files = count
+                check = Deadline(seconds: 120)
             }
             guard isRunning, !isStuck else {
                 signal(SIGTERM)

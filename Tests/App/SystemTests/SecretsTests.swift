@@ -129,7 +129,8 @@ struct SecretsTests {
             _ = try await change.result(timeoutSeconds: 30)
             if let found = try? file.open(.file(next)) {
                 #expect(found.keys.rendered == keys)
-                (now, from) = (.file(next), ["--secrets-from", next])
+                now = .file(next)
+                from = ["--secrets-from", next]
             } else {
                 #expect(try file.open(now).keys.rendered == keys)
             }

@@ -51,7 +51,8 @@ struct SlowLinkTests {
             settings.arguments += ["--peer-url", "https://127.0.0.1:\(link.port)"]
             relay = link
         }
-        let (founder, clinic) = (network.members[0], network.members[1])
+        let founder = network.members[0]
+        let clinic = network.members[1]
         try await network.etcd.restore(from: nil)
         try await clinic.createPatientEventually("recovered")
         try await founder.stop()

@@ -16,7 +16,8 @@ import Testing
     }
 
     @Test func onlyTheNamedTypeIsReported() async throws {
-        let (folder, receiver) = (try TempFolder("filter"), try NoticeReceiver())
+        let folder = try TempFolder("filter")
+        let receiver = try NoticeReceiver()
         defer { receiver.stop() }
         let node = try await RunningServer.start(
             folder.path + "/node", arguments: ["--notice-host", "127.0.0.1:\(receiver.port)"])

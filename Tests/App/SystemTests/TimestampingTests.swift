@@ -144,7 +144,8 @@ struct TimestampingTests {
     @Test(.soak) func silenceEndsTheWritesOfTheOtherMemberToo() async throws {
         let served = try await ServedAuthority(required: true)
         let network = try await Network.pair(arguments: served.arguments)
-        let (hospital, clinic) = (network.hospital, try network.second())
+        let hospital = network.hospital
+        let clinic = try network.second()
         func write(_ server: RunningServer) async throws -> HTTPAnswer {
             let body = Data(Sample.patient(family: "Followed").utf8)
             return try await server.client().send("POST", "/fhir/Patient", body)

@@ -24,7 +24,8 @@ import Testing
                 by: home.person, key: home.personKey, contract: "members",
                 command: Act.strike(ledger.members[index].id), version: 3
             ).intent.bytes
-            var (proposal, approval) = (WireApprovalsCommand(), WireApprovalsCommand())
+            var proposal = WireApprovalsCommand()
+            var approval = WireApprovalsCommand()
             proposal.propose.intent = intent.field
             approval.approve.intent = Intent.id(of: intent).bytes.field
             try take(proposal, by: home)

@@ -31,7 +31,8 @@ enum CertificateVectors {
                 }
             }
         }
-        let (home, other) = (ledger.home, ledger.members[1])
+        let home = ledger.home
+        let other = ledger.members[1]
         let good = try home.certificate()
         let authority = home.authority?.certificate.der ?? []
         try add("certificate-of-the-node", nil, [(home.node, good)])
@@ -74,7 +75,8 @@ enum CertificateVectors {
     /// A record that two members' people stamped, one of them with an Ed25519 key.
     private static func people(_ list: inout ProofVectorList) throws {
         let ledger = try ProofLedger(memberCount: 2)
-        let (home, other) = (ledger.home, ledger.members[1])
+        let home = ledger.home
+        let other = ledger.members[1]
         let key = SigningKey.ed25519(.init())
         try ledger.append(
             try ledger.people(.addKey(person: home.person, key: try key.publicKey())))

@@ -211,7 +211,8 @@ extension String {
         let bytes = Array("{\"a\": \"x\u{7f}\u{85}\u{202e}é\"}".utf8)
         let shown = TerminalText.json(bytes)
         #expect(String(decoding: shown, as: UTF8.self) == #"{"a": "x\u007f\u0085\u202eé"}"#)
-        let (before, after) = (try JSONDocument(parsing: bytes), try JSONDocument(parsing: shown))
+        let before = try JSONDocument(parsing: bytes)
+        let after = try JSONDocument(parsing: shown)
         #expect(after.root["a"]?.string == before.root["a"]?.string)
     }
 

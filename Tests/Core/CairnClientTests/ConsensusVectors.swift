@@ -90,7 +90,8 @@ enum ConsensusVectors {
             $0.checkpoint = Array(checkpoint.note.utf8).field
         }
         let keys = ledger.members.map { ledger.noteKey($0).text + "\n" }.joined()
-        let (plain, strict) = (Array(keys.utf8), Array((keys + "quorum two-thirds\n").utf8))
+        let plain = Array(keys.utf8)
+        let strict = Array((keys + "quorum two-thirds\n").utf8)
         try add("two-thirds-missed-under-keys", .quorumMissing, cosigners: 2, trust: plain)
         try add("two-thirds-of-trusted-keys", nil, cosigners: 3, trust: strict)
         // Only the trust file holds against a prover who omits the vote.

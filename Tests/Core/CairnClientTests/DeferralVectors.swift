@@ -57,7 +57,8 @@ enum DeferralVectors {
             return try $0.entry(isApproved: true)
         }
         try add("after-late-revocations", holds: true) { outage in
-            let (ledger, nurse) = (outage.ledger, outage.nurse)
+            let ledger = outage.ledger
+            let nurse = outage.nurse
             let late = try [
                 ledger.people(.revokeKey(person: nurse, key: outage.key.publicKey().id)),
                 ledger.people(.leave(person: nurse, reason: "left"), version: 5),

@@ -223,7 +223,8 @@ import Testing
             path: "cairn-evidence-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }
-        let (file, trust) = (folder.path + "/e", folder.path + "/g")
+        let file = folder.path + "/e"
+        let trust = folder.path + "/g"
         try Data(ledger.genesis.bytes).write(to: URL(filePath: trust))
         for (evidence, status) in [
             (try checkpoint(), CommandStatus.done), (try checkpoint(size: 4), .checkFailed),

@@ -49,7 +49,8 @@ enum KeyVectors {
     /// What a node handed in before, between and after.
     private static func stamps(_ list: inout ProofVectorList) throws {
         let ledger = try ProofLedger(memberCount: 2)
-        let (old, new) = (ledger.home.nodeKey, SigningKey.ed25519(.init()))
+        let old = ledger.home.nodeKey
+        let new = SigningKey.ed25519(.init())
         func add(_ name: String, under key: SigningKey) throws {
             try ledger.append([try handedIn(try ledger.entry(), ledger, under: key)])
             try list.add(name, nil, on: ledger)

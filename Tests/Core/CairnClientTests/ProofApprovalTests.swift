@@ -9,7 +9,8 @@ import Testing
     /// A nurse, enrolled by a proposal that two members' administrators stand behind, writes.
     private func proof(approved: Bool = true) throws -> (ProofLedger, WireProof?) {
         let ledger = try ProofLedger(memberCount: 3)
-        let (home, other) = (ledger.members[0], ledger.members[1])
+        let home = ledger.members[0]
+        let other = ledger.members[1]
         let nurse = Fresh.identifier()
         let key = SigningKey.ed25519(.init())
         let enrol = PeopleCommand.enrol(

@@ -99,8 +99,11 @@ enum ProposalVectors {
             ("nurse-restored", false, 0, nil),
             ("nurse-restored-by-nurses", false, 4, .membershipInvalid),
         ] {
-            let (cast, patient) = (try Cast(), Fresh.identifier())
-            let (ledger, nurse, key) = (cast.ledger, cast.people[3], SigningKey.ed25519(.init()))
+            let cast = try Cast()
+            let patient = Fresh.identifier()
+            let ledger = cast.ledger
+            let nurse = cast.people[3]
+            let key = SigningKey.ed25519(.init())
             let colleague = cast.people[name.hasPrefix("founder") ? 0 : 4]
             let lost = Cast.Person(
                 id: isPatient ? patient : colleague.id, key: key, member: ledger.home)

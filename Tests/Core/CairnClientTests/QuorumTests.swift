@@ -71,7 +71,9 @@ import Testing
         manifest.version = SnapshotFile.version
         manifest.genesis = ledger.genesis.bytes.field
         manifest.channel = ProofLedger.channel
-        (manifest.height, manifest.stateHeight, manifest.rootHeight) = (height, height, height)
+        manifest.height = height
+        manifest.stateHeight = height
+        manifest.rootHeight = height
         manifest.firstBody = omitsVote ? height : 0
         manifest.checkpoint = Array(try ledger.checkpoint(cosigners: cosigners).note.utf8).field
         var blocks = WireSnapshotBlocks()
@@ -95,7 +97,8 @@ import Testing
         }
         entries.entries = sorted.map { key, value in
             var entry = WireSnapshotEntry()
-            (entry.key, entry.value) = (key.field, value.field)
+            entry.key = key.field
+            entry.value = value.field
             return entry
         }
         var writer = SnapshotWriter()

@@ -164,7 +164,8 @@ enum RecoveryVectors {
             ("key-recovered-by-whom-somebody-has-just-named", true, 0, .membershipInvalid),
         ] {
             let cast = try Cast()
-            let (home, other) = (cast.ledger.home, cast.ledger.members[1])
+            let home = cast.ledger.home
+            let other = cast.ledger.members[1]
             let person = isNurse ? cast.nurse : home.person
             var command = WirePeopleCommand()
             command.plan.person = person.bytes.field
@@ -183,7 +184,8 @@ enum RecoveryVectors {
             ("recovery-planned-with-a-revoked-key", true, 0, .membershipInvalid),
         ] as [(String, Bool, UInt64, ProofRefusal.Reason?)] {
             let cast = try Cast()
-            let (home, other) = (cast.ledger.home, cast.ledger.members[1])
+            let home = cast.ledger.home
+            let other = cast.ledger.members[1]
             let stolen = SigningKey.ed25519(.init())
             func act(
                 _ key: SigningKey, _ change: (inout WirePeopleCommand) throws -> Void

@@ -99,7 +99,8 @@ enum ValidVectors {
     /// what the node hands in.
     private static func nodeKeys(_ list: inout ProofVectorList) throws {
         let ledger = try ProofLedger(memberCount: 2)
-        let (home, key) = (ledger.home, SigningKey.ed25519(.init()))
+        let home = ledger.home
+        let key = SigningKey.ed25519(.init())
         func stamped(_ key: SigningKey) throws -> UnverifiedTransaction {
             try ledger.transaction(
                 by: home.person, key: key, contract: "records", command: ProofLedger.write(),

@@ -185,7 +185,8 @@ enum VersionVectors {
             let ledger = try ProofLedger(memberCount: 2, contracts: contracts) {
                 $0.parameters.roles.removeAll { $0 == Role.supplyChainOfficer.rawValue }
             }
-            let (officer, key) = (Fresh.identifier(), SigningKey.ed25519(.init()))
+            let officer = Fresh.identifier()
+            let key = SigningKey.ed25519(.init())
             let enrolment = try ledger.people(
                 .enrol(
                     person: officer, member: ledger.home.id, keys: [try key.publicKey()],

@@ -20,7 +20,9 @@ import Testing
     }
 
     @Test func everyDayFollowsTheOneBefore() {
-        var (year, month, day) = (1899, 12, 31)
+        var year = 1899
+        var month = 12
+        var day = 31
         for number in -25_568...47_541 {
             let date = CivilDate(year: year, month: month, day: day)
             guard date.dayNumber == number, CivilDate(dayNumber: number) == date else {

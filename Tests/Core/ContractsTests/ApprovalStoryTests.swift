@@ -132,7 +132,8 @@ import Testing
 
     @Test func sameStoryLeadsToTheSameBlocksAlsoOverRestarts() async throws {
         for await item in Soak.cases(usual: 6, long: 2_000) {
-            let (one, other) = (try Story(item.random), try Story(item.random))
+            let one = try Story(item.random)
+            let other = try Story(item.random)
             for _ in 0..<40 {
                 try one.step()
                 try other.step()

@@ -337,7 +337,8 @@ import Testing
             stage.intent(
                 stage.home.administrator.id, "members", Wire.encode(NodeCommands.retire(node)))
         }
-        let (one, other) = (retire(identifier(700)), retire(stage.home.node))
+        let one = retire(identifier(700))
+        let other = retire(stage.home.node)
         let policy = SignaturePolicy.person(stage.home.doctor.id)
         try stage.accept(stage.propose(one, policy, by: stage.home.administrator))
         let through = try Submission(

@@ -81,7 +81,8 @@ import Testing
     /// In each capacity, those who hold it open and end its kinds, and nobody else does.
     @Test func eachCapacityTakesItsStamps() throws {
         let stage = try Stage()
-        let (home, member) = (stage.home, stage.home.member)
+        let home = stage.home
+        let member = stage.home.member
         let patient = try stage.enrol("patient", 110)
         let guardian = try stage.enrol("guardian", 111)
         let officer = try stage.enrol("privacy-officer", 112)

@@ -38,7 +38,9 @@ import Testing
 
     @Test(arguments: [true, false]) func theFounderGoesOnceEtcdOrders(leaves: Bool) throws {
         let stage = try Stage()
-        let (home, guest, third) = (stage.home, try stage.guest(), try House(3))
+        let home = stage.home
+        let guest = try stage.guest()
+        let third = try House(3)
         try stage.accept(stage.vote(stage.admit(third), with: [guest.administrator]))
         let voters = leaves ? [home] : [guest, third]
         func strike() throws -> RefusalReason? {

@@ -122,8 +122,10 @@ extension RefusedCase {
     /// A node that began from a snapshot does not know the ids of old transactions.
     @Test(arguments: [true, false]) func aRepeatIsJudgedByTheState(knowsIDs: Bool) throws {
         let stage = try Stage()
-        let (doctor, existing) = (stage.home.doctor, try stage.written()[0])
-        let (note, record) = (try stage.note(), stage.draw())
+        let doctor = stage.home.doctor
+        let existing = try stage.written()[0]
+        let note = try stage.note()
+        let record = stage.draw()
         let writes = [record, stage.draw()].map { stage.write($0, conditional: true) }
         let pair = try stage.records(writes, by: doctor) { $0.writes[1].satisfiedBy = existing }
         let update = try stage.records([stage.write(record, after: 1)], by: doctor)
@@ -148,7 +150,9 @@ extension RefusedCase {
     @Test(arguments: [RefusalReason.keyRevoked, .policyNotMet])
     func aRevokedAuthorNeedsTheirMembersOfficer(_ reason: RefusalReason) throws {
         let stage = try Stage()
-        let (home, guest, note) = (stage.home, try stage.guest(), try stage.note())
+        let home = stage.home
+        let guest = try stage.guest()
+        let note = try stage.note()
         let revoke =
             reason == .keyRevoked
             ? try PeopleCommands.revokeKey(home.doctor.key, of: home.doctor.id)
@@ -166,7 +170,8 @@ extension RefusedCase {
 
     @Test func nobodyReleasesTheirOwnWriteOrOneThatIsNotDeferred() throws {
         let stage = try Stage()
-        let (home, second) = (stage.home, try signingKey(77))
+        let home = stage.home
+        let second = try signingKey(77)
         try stage.appointOfficer()
         for command in [
             try PeopleCommands.addKey(second, to: home.nurse.id),

@@ -22,7 +22,8 @@ import Testing
     }
 
     @Test func channelHoldsItsOwnMembersAlone() throws {
-        let (home, away) = (try House(1), try House(2))
+        let home = try House(1)
+        let away = try House(2)
         var body = try home.genesis(contracts: []).body
         body.members.append(try away.memberDescription())
         body.nodes.append(try away.nodeDescription())
@@ -139,7 +140,8 @@ import Testing
     /// From version 2 on, a node stamps for people with keys that come and go.
     @Test func aNodesFurtherKeyStampsUntilItIsRevoked() throws {
         let stage = try Stage()
-        let (home, guest) = (stage.home, try stage.guest())
+        let home = stage.home
+        let guest = try stage.guest()
         let key = try signingKey(810)
         func change(
             _ command: WirePeopleCommand, by person: Person, version: UInt32 = 2
@@ -175,7 +177,8 @@ import Testing
 
     @Test func administratorsAreCountedByWhoCanAct() throws {
         let stage = try Stage()
-        let (administrator, nurse) = (stage.home.administrator, stage.home.nurse)
+        let administrator = stage.home.administrator
+        let nurse = stage.home.nurse
         func administrators() throws -> UInt32? {
             try stage.ledger.state(.member(stage.home.member), as: WireMemberState.self)?
                 .administrators

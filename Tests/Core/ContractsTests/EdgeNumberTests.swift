@@ -138,7 +138,8 @@ import Testing
     /// Times and counts of emergencies, bases, files and receipts.
     @Test func accessAtTheEdges() throws {
         let stage = try Stage()
-        let (home, guest) = (stage.home, try stage.guest())
+        let home = stage.home
+        let guest = try stage.guest()
         try stage.accept(
             stage.act(
                 .release, ReleaseCommands.policy(.role(.nurse)), by: home.administrator))
@@ -152,7 +153,8 @@ import Testing
                 stage.act(
                     .basis,
                     BasisCommands.open("order", as: "staff", to: guest.member) {
-                        ($0.fromMs, $0.untilMs) = (number, number)
+                        $0.fromMs = number
+                        $0.untilMs = number
                     }, by: home.doctor),
                 stage.act(
                     .release, ReleaseCommands.ask(home.member, untilMs: number), by: home.doctor),

@@ -29,7 +29,8 @@ import Testing
     }
 
     @Test func sameBatchesGiveTheSameHeaders() throws {
-        let (one, other) = (try Stage(), try Stage())
+        let one = try Stage()
+        let other = try Stage()
         let first = try story(one)
         let second = try story(other)
         #expect(first.map(\.block.bytes) == second.map(\.block.bytes))
@@ -104,7 +105,8 @@ import Testing
     }
 
     @Test func restartBetweenSealsChangesNothing() throws {
-        let (one, other) = (try Stage(), try Stage())
+        let one = try Stage()
+        let other = try Stage()
         for (index, seals) in [false, false, false, true, false, true].enumerated() {
             for stage in [one, other] {
                 let record = try stage.records(
@@ -208,7 +210,8 @@ import Testing
 
     /// Whoever checks beforehand may know more keys than the ledger; the outcome is the same.
     @Test func checkedBeforehandOrInPlaceGivesTheSameBlock() throws {
-        let (one, other) = (try Stage(), try Stage())
+        let one = try Stage()
+        let other = try Stage()
         let stranger = try Person(501, roles: ["nurse"])
         func transactions(_ stage: Stage) throws -> [UnverifiedTransaction] {
             let doctor = stage.home.doctor
@@ -319,7 +322,8 @@ import Testing
             #expect(outcomes == [RefusalReason?](repeating: nil, count: count))
             return seconds
         }
-        var (small, large) = (Double.infinity, Double.infinity)
+        var small = Double.infinity
+        var large = Double.infinity
         // Linear is 10, quadratic up to 100. Who shares the processor's caches slows the large ones
         // down more: what is linear is so in one of the tries.
         for _ in 0..<10 where !(large < 18 * small) {

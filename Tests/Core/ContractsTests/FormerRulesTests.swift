@@ -19,7 +19,8 @@ import Testing
     }
 
     @Test func whomSomebodyNamesFirstCountsAtOnce() throws {
-        let (doctor, nurse) = (stage.home.doctor, stage.home.nurse)
+        let doctor = stage.home.doctor
+        let nurse = stage.home.nurse
         let plan = PeopleCommands.plan(doctor.id, [nurse.id], threshold: 1, delayMs: 60_000)
         try stage.accept(stage.act(.people, plan, by: doctor, version: 3))
         let recover = try PeopleCommands.recover(signingKey(140), of: doctor.id)
@@ -38,7 +39,8 @@ import Testing
     }
 
     @Test func othersMayStampAnOfficersAct() throws {
-        let (home, nurse) = (stage.home, stage.home.nurse)
+        let home = stage.home
+        let nurse = stage.home.nurse
         let id = try stage.acceptedID(
             stage.act(.emergency, EmergencyCommands.glass(atMs: 1), by: home.administrator))
         try stage.accept(
@@ -49,7 +51,8 @@ import Testing
     }
 
     @Test func whoAgreedToAReleaseDoesNotAgreeByAnotherKey() throws {
-        let (asker, other) = (stage.home.administrator, try stage.enrol("administrator", 120))
+        let asker = stage.home.administrator
+        let other = try stage.enrol("administrator", 120)
         let both = ReleaseCommands.policy(
             .outOf(2, [.role(.administrator), .role(.administrator)]))
         try stage.accept(stage.act(.release, both, by: asker))
@@ -76,7 +79,8 @@ import Testing
     }
 
     @Test func aNodeSpeaksByAKeyThatEnded() throws {
-        let (home, second) = (stage.home, try signingKey(900))
+        let home = stage.home
+        let second = try signingKey(900)
         try stage.accept(stage.replace { $0.stamp = try second.publicKey().wire })
         try stage.accept(stage.end { $0.stamp = try home.nodeKey.publicKey().wire })
         let word = try stage.act(.access, AccessCommands.commit(1), byNodeOf: home)

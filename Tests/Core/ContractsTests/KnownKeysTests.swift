@@ -52,7 +52,8 @@ extension Stage {
 @Suite("Keys that others know a member by") struct KnownKeysTests {
     @Test func theStampKeyOfBeforeHandsInUntilItEnds() throws {
         let stage = try Stage()
-        let (first, second) = (stage.home.nodeKey, try signingKey(900))
+        let first = stage.home.nodeKey
+        let second = try signingKey(900)
         #expect(try stage.written(under: second) == .stampInvalid)
         let height = stage.next
         try stage.accept(stage.replace { $0.stamp = try second.publicKey().wire })
@@ -79,7 +80,8 @@ extension Stage {
     /// stamped: with the old one nobody says any more how much was read there.
     @Test func aKeyThatEndedSaysNothingInTheNodesName() throws {
         let stage = try Stage()
-        let (first, second) = (stage.home.nodeKey, try signingKey(900))
+        let first = stage.home.nodeKey
+        let second = try signingKey(900)
         func told(_ receipts: UInt64) throws -> RefusalReason? {
             let word = try stage.act(
                 .access, AccessCommands.commit(receipts), byNodeOf: stage.home)
@@ -97,7 +99,8 @@ extension Stage {
     /// Proofs show each transaction by itself, and its node's stamp must hold at its place.
     @Test func whatFollowsTheEndOfItsOwnKeyIsRefused() throws {
         let stage = try Stage()
-        let (first, second) = (stage.home.nodeKey, try signingKey(900))
+        let first = stage.home.nodeKey
+        let second = try signingKey(900)
         try stage.accept(stage.replace { $0.stamp = try second.publicKey().wire })
         let writes = try (0..<3).map { _ in
             try stage.records([stage.write(stage.draw())], by: stage.home.doctor)

@@ -27,7 +27,8 @@ import Testing
             try stage.submit(
                 stage.records([stage.write(record, after: previous)], by: stage.home.doctor))
         }
-        let (own, clinical) = (NodeRecords.id(from: stage.draw()), try stage.written()[0])
+        let own = NodeRecords.id(from: stage.draw())
+        let clinical = try stage.written()[0]
         #expect(try write(own) == .unknownAuthor)
         #expect(try doctorWrites(own, after: 0) == nil)
         #expect(try erase(own) == .policyNotMet)

@@ -7,8 +7,10 @@ import Testing
     /// on writing records until it is taken.
     @Test func retiredRoleStaysWithItsHolders() throws {
         let stage = try Stage()
-        let (home, guest) = (stage.home, try stage.guest())
-        let (chief, auditor) = (home.administrator, try stage.enrol("auditor", 900))
+        let home = stage.home
+        let guest = try stage.guest()
+        let chief = home.administrator
+        let auditor = try stage.enrol("auditor", 900)
         func role(_ name: String, _ like: String = "", version: UInt32 = 4) throws
             -> RefusalReason?
         {

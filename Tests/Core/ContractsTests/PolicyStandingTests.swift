@@ -59,7 +59,8 @@ import Testing
     ])
     func choiceIsOnePartOfACount(_ choice: SignaturePolicy) {
         let two = SignaturePolicy.outOf(2, [.role(.nurse), choice])
-        let (nurse, doctor) = (signer(3, ["nurse"]), signer(4, ["practitioner"]))
+        let nurse = signer(3, ["nurse"])
+        let doctor = signer(4, ["practitioner"])
         #expect(standing(two, approved: [nurse]) == .open)
         #expect(standing(two, approved: [doctor]) == .open)
         #expect(standing(two, approved: [nurse, doctor]) == .met)
@@ -202,7 +203,8 @@ import Testing
     }
 
     @Test func partWhoseDeadlineHasPassedIsOutOfReach() {
-        let (nurse, doctor) = (signer(3, ["nurse"]), signer(4, ["practitioner"]))
+        let nurse = signer(3, ["nurse"])
+        let doctor = signer(4, ["practitioner"])
         func isReachable(
             _ policy: SignaturePolicy, at seconds: UInt64, by approved: [SignaturePolicy.Signer]
         ) -> Bool {

@@ -71,9 +71,10 @@ struct ReachTests {
     /// Whoever keeps the records knows of which visit they are. Where they went, what did not come
     /// cannot be told from what came.
     @Test func aVisitIsChosenWhereItsRecordsAreKept() {
-        let (record, named, visit, excepted) = (
-            identifier(1), identifier(2), identifier(3), identifier(4)
-        )
+        let record = identifier(1)
+        let named = identifier(2)
+        let visit = identifier(3)
+        let excepted = identifier(4)
         var rule = AccessRule(.consent, source: .zero, .init(.anyone))
         rule.records = [named]
         rule.contexts = [visit]

@@ -54,7 +54,8 @@ import Testing
 
     @Test func refusedTransactionUndoesOverItsOwnBlock() throws {
         let stage = try Stage()
-        let (id, other) = (stage.draw(), stage.draw())
+        let id = stage.draw()
+        let other = stage.draw()
         let first = try stage.records([stage.write(id)], by: stage.home.doctor)
         let bad = try stage.records(
             [stage.write(id, after: 1), stage.write(other), stage.write(stage.draw(), after: 9)],
@@ -98,7 +99,9 @@ import Testing
 
     @Test func satisfiedWriteCreatesNothingAndItsClaimLeadsToTheWinner() throws {
         let stage = try Stage()
-        let (winner, loser, beside) = (stage.draw(), stage.draw(), stage.draw())
+        let winner = stage.draw()
+        let loser = stage.draw()
+        let beside = stage.draw()
         try stage.accept(stage.records([stage.write(winner)], by: stage.home.doctor))
         try stage.accept(
             stage.records(
@@ -119,7 +122,8 @@ import Testing
 
     @Test func releasedClaimIsFreeAgain() throws {
         let stage = try Stage()
-        let (first, second) = (stage.draw(), stage.draw())
+        let first = stage.draw()
+        let second = stage.draw()
         let claim = Attachment.Claim(id: leaf(1), kind: .condition, write: 0)
         try stage.accept(
             stage.records([stage.write(first)], by: stage.home.doctor) { $0.claims = [claim] })

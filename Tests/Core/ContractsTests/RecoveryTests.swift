@@ -155,7 +155,8 @@ import Testing
 
     /// The administrator's stamp is days old when the owner refuses, and only now suffices.
     @Test func whoRefusesAKeyDoesNotGetItAtOnce() throws {
-        let (administrator, key) = (stage.home.administrator, try signingKey(140))
+        let administrator = stage.home.administrator
+        let key = try signingKey(140)
         let intent = stage.waiting(
             try PeopleCommands.addKey(key, to: owner.id), by: administrator,
             lastsMs: 3 * Self.delayMs)
@@ -202,7 +203,8 @@ import Testing
 
     /// Whoever had named nobody hears of it, and has three days.
     @Test(arguments: Answer.allCases) func whomAThiefNamesWaits(_ answer: Answer) throws {
-        let (doctor, accomplice) = (stage.home.doctor, guest.nurse)
+        let doctor = stage.home.doctor
+        let accomplice = guest.nurse
         let stolen = try signingKey(140)
         try stage.add(stolen, to: doctor)
         let plan = try plan(of: doctor, [accomplice], by: stolen)
@@ -256,7 +258,8 @@ import Testing
 
     /// It is as old as its last stamp: whom somebody named meanwhile is not passed over.
     @Test func aPlanThatWaitedForStampsTakesNoPlaceAtOnce() throws {
-        let (doctor, accomplice) = (stage.home.doctor, guest.nurse)
+        let doctor = stage.home.doctor
+        let accomplice = guest.nurse
         let intent = stage.waiting(
             PeopleCommands.plan(doctor.id, [accomplice.id], threshold: 1, delayMs: 0), by: doctor,
             lastsMs: 5 * Self.usualMs, version: 3)
@@ -289,7 +292,8 @@ import Testing
 
     /// Keys, roles, attributes and trustees go at once; what they wrote stands.
     @Test func whoLeavesCanDoNothingMore() throws {
-        let (home, doctor) = (stage.home, stage.home.doctor)
+        let home = stage.home
+        let doctor = stage.home.doctor
         let record = try stage.written()[0]
         try stage.accept(
             stage.people(

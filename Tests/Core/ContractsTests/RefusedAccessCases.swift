@@ -32,14 +32,18 @@ extension RefusedCase {
             try open($0) { $0.operations = ["print"] }
         },
         .init(.malformed, "a basis that ends before it begins") {
-            try open($0) { ($0.fromMs, $0.untilMs) = (.max - 1, .max - 1) }
+            try open($0) { 
+                           $0.fromMs = .max - 1
+                           $0.untilMs = .max - 1 }
         },
         .init(.malformed, "a basis without terms") { try open($0) { $0.terms = .init() } },
         .init(.malformed, "a statute for a relationship") {
             try open($0) { $0.statute = "ifsg-7" }
         },
         .init(.malformed, "a duty without a statute") {
-            try open($0) { ($0.kind, $0.capacity) = ("duty", "officer") }
+            try open($0) { 
+                           $0.kind = "duty"
+                           $0.capacity = "officer" }
         },
         .init(.unknownSubject, "a basis towards nobody") { stage in
             try open(stage) { $0.grantee = stage.draw().bytes.field }
@@ -142,7 +146,8 @@ extension RefusedCase {
                     of: stage.home.administrator, .emergency, EmergencyCommands.review(id)))
         },
         .init(.stampNotAllowed, "a review of one's own emergency under a nurse's name") { stage in
-            let (administrator, nurse) = (stage.home.administrator, stage.home.nurse)
+            let administrator = stage.home.administrator
+            let nurse = stage.home.nurse
             let id = try stage.acceptedID(
                 stage.act(.emergency, EmergencyCommands.glass(atMs: 1), by: administrator))
             return try stage.submit(

@@ -117,7 +117,8 @@ extension RefusedCase {
                 by: stage.home.administrator)
         },
         .init(.keyNotYet, "a key that is good later") { stage in
-            let (nurse, key) = (stage.home.nurse, try signingKey(140))
+            let nurse = stage.home.nurse
+            let key = try signingKey(140)
             try stage.accept(
                 stage.people(
                     PeopleCommands.addKey(key, to: nurse.id), by: stage.home.administrator))

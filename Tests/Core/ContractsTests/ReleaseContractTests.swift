@@ -126,7 +126,8 @@ import Testing
         #expect(try stage.release(id)?.standing == .refused)
 
         id = try ask(by: administrators[0])
-        let (stolen, owner) = (administrators[1], administrators[1].id)
+        let stolen = administrators[1]
+        let owner = administrators[1].id
         #expect(try answer(id, by: stolen) == nil)
         let key = try signingKey(130)
         try stage.add(key, to: stolen)
@@ -141,7 +142,8 @@ import Testing
         #expect(try stage.release(id)?.standing == .run)
 
         // Also when all had agreed, until the file is handed out.
-        let (other, next) = (administrators[2], try signingKey(131))
+        let other = administrators[2]
+        let next = try signingKey(131)
         try stage.add(next, to: other)
         let late = try stage.transaction(
             stage.intent(other.id, "release", Wire.encode(ReleaseCommands.answer(id))),

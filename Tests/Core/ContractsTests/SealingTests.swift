@@ -31,7 +31,8 @@ import Testing
 
     private func check(_ item: SeededCase) throws {
         var random = item.random
-        let (one, other) = (try Stage(), try Stage())
+        let one = try Stage()
+        let other = try Stage()
         var roots = [UInt64: Digest]()
         for round in 0..<40 {
             let seal: Batch.Seal =

@@ -76,10 +76,10 @@ struct StaffSignatureTests {
     }
 
     @Test func noPairGainsARole() throws {
-        let (patient, auditor) = try (enrolled(150, "patient"), enrolled(151, "auditor"))
-        let (both, researcher) = try (
-            enrolled(152, "auditor", "patient"), enrolled(153, "researcher")
-        )
+        let patient = try enrolled(150, "patient")
+        let auditor = try enrolled(151, "auditor")
+        let both = try enrolled(152, "auditor", "patient")
+        let researcher = try enrolled(153, "researcher")
         try pass(days: 4)
         for (person, first, second) in [
             (home.administrator, home.doctor, home.nurse), (home.doctor, home.nurse, auditor),

@@ -7,7 +7,9 @@ import Testing
     /// said before about what still waits.
     @Test func struckMemberHasNoSay() throws {
         let stage = try Stage()
-        let (home, guest, third) = (stage.home, try stage.guest(), try House(3))
+        let home = stage.home
+        let guest = try stage.guest()
+        let third = try House(3)
         let both = [home.administrator, guest.administrator]
         try stage.accept(stage.versions(stage.admit(third), by: both))
         func pause(_ people: [Person]) throws -> RefusalReason? {

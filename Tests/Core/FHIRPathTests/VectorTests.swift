@@ -48,7 +48,8 @@ struct VectorTests {
         var expected = outputs.map { String($0.text.trimmingPrefix("@T").trimmingPrefix("@")) }
         var found = values.map { $0.text ?? "" }
         if test.attributes["ordered"] == "false" {
-            (expected, found) = (expected.sorted(), found.sorted())
+            expected = expected.sorted()
+            found = found.sorted()
         }
         #expect(found == expected, label)
         for (value, output) in zip(values, outputs) {
@@ -65,7 +66,8 @@ struct VectorTests {
                 try JSONDocument(parsing: #require(test[name]?.children.first).json()).root
             }
             let label: Comment = "\(test.attributes["name"] ?? "")"
-            let (patch, input) = (try resource("diff"), try resource("input"))
+            let patch = try resource("diff")
+            let input = try resource("input")
             guard test["error"] == nil else {
                 #expect(throws: FHIR.Issue.self, label) {
                     try FHIRPathPatch.apply(patch, to: input)

@@ -11,7 +11,8 @@ import Testing
     }
 
     @Test func itHoldsByThePublishedKeyAlone() async throws {
-        let (signer, other) = (IDTokenSigner(), IDTokenSigner())
+        let signer = IDTokenSigner()
+        let other = IDTokenSigner()
         let token = try signer.sign(Array(#"{"sub":"somebody"}"#.utf8))
         let keys = try await JWTKeyCollection().add(
             jwksJSON: String(decoding: signer.keys(), as: UTF8.self))

@@ -141,7 +141,8 @@ extension TestFolder {
     /// some may come or go under the copy.
     fileprivate func copied() async throws -> TestFolder {
         for _ in 0..<3_000 {
-            let (copy, before) = (TestFolder(), try? contents())
+            let copy = TestFolder()
+            let before = try? contents()
             try? FileManager.default.copyItem(atPath: path, toPath: copy.path)
             if let before, before == (try? copy.contents()), before == (try? contents()) {
                 return copy

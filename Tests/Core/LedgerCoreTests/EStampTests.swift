@@ -24,7 +24,8 @@ import Testing
     }
 
     @Test func stampHoldsUnderTheKeyItNamesAlone() throws {
-        let (signer, other) = (try TestKeys.ed25519(1), try TestKeys.ed25519(2))
+        let signer = try TestKeys.ed25519(1)
+        let other = try TestKeys.ed25519(2)
         var stamp = try EStamp(intent: leaf(1), purpose: .author, signingWith: signer)
         #expect(try !holds(stamp, leaf(1), other))
         stamp.key = try other.publicKey().id
@@ -87,7 +88,9 @@ import Testing
         stamp.signature = try signer.sign(stamp.message(intent: leaf(1)))
         #expect(try holds(stamp, leaf(1), signer))
         let changes: [(inout EStamp) -> Void] = [
-            { ($0.previous, $0.receiver) = ($0.receiver, nil) }, { $0.receiver = nil },
+            { 
+              $0.previous = $0.receiver
+              $0.receiver = nil }, { $0.receiver = nil },
             { $0.receiver = leaf(6) }, { $0.previous = leaf(6) },
         ]
         for (index, change) in changes.enumerated() {
@@ -98,7 +101,8 @@ import Testing
     }
 
     @Test func transactionIsVerifiedOnlyWhenEveryStampHolds() throws {
-        let (author, approver) = (try TestKeys.ed25519(1), try TestKeys.ed25519(2))
+        let author = try TestKeys.ed25519(1)
+        let approver = try TestKeys.ed25519(2)
         let bytes = Samples.intent().bytes
         let id = Intent.id(of: bytes)
         var stamps = [

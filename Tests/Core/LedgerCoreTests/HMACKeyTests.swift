@@ -7,9 +7,8 @@ import Testing
     @Test(arguments: [1, 32, 63, 64, 65, 200], [0, 1, 55, 56, 64, 1_000])
     func codesMatchSwiftCrypto(keyBytes: Int, messageBytes: Int) {
         var random = SeededGenerator(seed: UInt64(keyBytes + messageBytes))
-        let (secret, message) = (
-            SymmetricKey(data: random.bytes(keyBytes)), random.bytes(messageBytes)
-        )
+        let secret = SymmetricKey(data: random.bytes(keyBytes))
+        let message = random.bytes(messageBytes)
         let expected = Array(HMAC<SHA256>.authenticationCode(for: message, using: secret))
         let key = HMACKey(secret)
         // Twice: using a key must not change it.

@@ -66,7 +66,9 @@ import Testing
 
     @Test func whatDoesNotHoldIsNamed() throws {
         let whole = try chain([0, 1, 2])
-        let (author, offer, taken) = (whole[0], whole[1], whole[2])
+        let author = whole[0]
+        let offer = whole[1]
+        let taken = whole[2]
         func expect(
             _ kind: HandOverChain.Fault.Kind, at place: Int, _ stamps: [EStamp],
             _ line: SourceLocation = #_sourceLocation
@@ -109,7 +111,8 @@ import Testing
     }
 
     @Test func authorWithTwoStampsBeginsOneChainAlone() throws {
-        let (one, two) = (try stamp(.author, 0), try stamp(.author, 5))
+        let one = try stamp(.author, 0)
+        let two = try stamp(.author, 5)
         let offer = try stamp(.handOver, 0, after: one, to: 1)
         let taken = try stamp(.accept, 1, after: offer)
         #expect(try HandOverChain([one, two, offer, taken]).holder == id(1))

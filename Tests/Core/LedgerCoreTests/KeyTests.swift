@@ -38,7 +38,8 @@ import Testing
     ) throws {
         let secret = try TestKeys.ed25519(secret: hex(vector[0]))
         let key = try PublicKey(scheme: .ed25519, bytes: hex(vector[1]))
-        let (message, signature) = (try hex(vector[2]), try hex(vector[3]))
+        let message = try hex(vector[2])
+        let signature = try hex(vector[3])
         #expect(try secret.publicKey() == key)
         #expect(try secret.sign(message) == signature)
         let parsed = try ParsedKey(key)
@@ -107,7 +108,8 @@ import Testing
     /// (r, n - s) by way of big-endian subtraction from the published order of P-256.
     private func negated(_ signature: [UInt8]) -> [UInt8] {
         let order = Hex.decode("ffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551")
-        var (result, borrow) = (signature, 0)
+        var result = signature
+        var borrow = 0
         for position in (0..<32).reversed() {
             let difference = Int(order?[position] ?? 0) - Int(signature[32 + position]) - borrow
             borrow = difference < 0 ? 1 : 0

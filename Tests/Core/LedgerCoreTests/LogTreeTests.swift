@@ -30,7 +30,8 @@ private final class TileStore {
     /// A block's transactions are leaves of a tree of their own, too.
     @Test(arguments: [0, 1, 300])
     func leavesOfASmallTreeAreTheSameLeaves(count: Int) {
-        var (one, other) = (LogTree(), LogTree())
+        var one = LogTree()
+        var other = LogTree()
         _ = one.append(leaves(7))
         _ = other.append(leaves(7))
         let tiles = one.append(leaves(count))

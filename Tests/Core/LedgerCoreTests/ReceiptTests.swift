@@ -65,7 +65,8 @@ import Testing
     }
 
     @Test func receiptSpeaksOfOneTransaction() throws {
-        let (one, other) = (try Samples.transaction(), try Samples.transaction(nonce: 3))
+        let one = try Samples.transaction()
+        let other = try Samples.transaction(nonce: 3)
         let receipt = WriteReceipt(
             transaction: one.id, digest: one.digest, refused: nil, index: 0, path: [],
             headerBytes: [], node: Samples.identifier(2), signature: [])

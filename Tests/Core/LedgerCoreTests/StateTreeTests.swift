@@ -155,7 +155,8 @@ private struct Kept {
         // Of so many keys some have paths that are alike in 30 bits: pages down to depth 7.
         let changes = (0..<100_000).map { change($0, 1) }.sorted { $0.path < $1.path }
         func alike(_ place: Int) -> Int {
-            let (one, other) = (changes[place].path, changes[place + 1].path)
+            let one = changes[place].path
+            let other = changes[place + 1].path
             return (0..<256).first { one.bit($0) != other.bit($0) } ?? 256
         }
         let bits = (0..<changes.count - 1).map(alike)

@@ -56,7 +56,8 @@ import Testing
     @Test func orderIsThatOfTheBytes() async throws {
         for await item in Soak.cases(usual: 500, long: 200_000, pinned: 99) {
             var random = item.random
-            var (left, right) = (random.bytes(32), random.bytes(32))
+            var left = random.bytes(32)
+            var right = random.bytes(32)
             let same = Int(random.next() % 32)
             left.replaceSubrange(0..<same, with: right[0..<same])
             if random.next() % 8 == 0 { right = left }

@@ -60,7 +60,8 @@ struct FileTests {
         for file in try Self.files("application/edf") {
             let leads = try leads(file)
             for sample in 0..<5_000 {
-                let (one, two) = (leads[0][sample], leads[1][sample])
+                let one = leads[0][sample]
+                let two = leads[1][sample]
                 #expect(leads[2][sample] == two - one)
                 #expect(abs(2 * leads[3][sample] + one + two) <= 1)
                 #expect(abs(2 * leads[4][sample] - 2 * one + two) <= 1)

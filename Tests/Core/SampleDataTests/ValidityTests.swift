@@ -80,7 +80,8 @@ struct ValidityTests {
 
     /// Orders, samples, results and prescriptions, by their own times.
     @Test func ordersComeBeforeResultsAndResultsBeforePrescriptions() throws {
-        var (results, decisions) = (0, 0)
+        var results = 0
+        var decisions = 0
         for index in 0..<12 {
             for record in Self.patients[index].records {
                 let entries = record.uploads.flatMap(\.entries).filter { $0.version == 1 }

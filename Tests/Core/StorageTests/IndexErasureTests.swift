@@ -42,7 +42,8 @@ import Testing
     /// A copy of all files from before opens with the keys of before, and with those of after not.
     @Test func anOlderCopyOpensNoMore() throws {
         var random = TestSupport.SeededGenerator(announcing: #function)
-        let (folder, secrets) = (TestFolder(), TestFolder())
+        let folder = TestFolder()
+        let secrets = TestFolder()
         let index = try Self.open(folder, secrets)
         let subject = Identifier(using: &random)
         let versions = (0..<300).map { Self.version($0, subject: subject, &random) }
@@ -52,7 +53,8 @@ import Testing
             try index.apply(batch)
         }
         try index.flush()
-        let (copy, keys) = (TestFolder(), TestFolder())
+        let copy = TestFolder()
+        let keys = TestFolder()
         try folder.copy(to: copy)
         try secrets.copy(to: keys)
         func total(_ secrets: TestFolder) throws -> UInt64? {
@@ -84,7 +86,8 @@ import Testing
     @Test func noPageKeepsAnErasedValue() async throws {
         for await item in Soak.cases(usual: 1, long: 1_000) {
             var random = item.random
-            let (folder, secrets) = (TestFolder(), TestFolder())
+            let folder = TestFolder()
+            let secrets = TestFolder()
             let index = try Self.open(folder, secrets)
             var batch = IndexBatch(appliedHeight: 1)
             batch.versions = (0..<1_500).map { number in
@@ -117,7 +120,8 @@ import Testing
 
     /// Beyond SQLite's lock-byte page at 1 GiB, and beyond 32-bit offsets.
     @Test(.enabled(if: Soak.isOn)) func aLargeIndexGetsANewKeyToo() throws {
-        let (folder, secrets) = (TestFolder(), TestFolder())
+        let folder = TestFolder()
+        let secrets = TestFolder()
         let index = try Self.open(folder, secrets)
         try index.write { try $0.execute("CREATE TABLE filler (bytes)") }
         for _ in 0..<130 {
@@ -134,7 +138,8 @@ import Testing
     /// The process ended after the new key was noted, and before all was written under it.
     @Test func aChangeOfKeysThatWasCutOffIsGoneOnFrom() throws {
         var random = TestSupport.SeededGenerator(announcing: #function)
-        let (folder, secrets) = (TestFolder(), TestFolder())
+        let folder = TestFolder()
+        let secrets = TestFolder()
         let index = try Self.open(folder, secrets)
         var batch = IndexBatch(appliedHeight: 1)
         batch.versions = (0..<50).map {
@@ -157,14 +162,16 @@ import Testing
     /// The rewrite needs room for the log of one step.
     @Test func withoutRoomNothingIsWrittenAnew() throws {
         var random = TestSupport.SeededGenerator(seed: 3)
-        let (folder, secrets) = (TestFolder(), TestFolder())
+        let folder = TestFolder()
+        let secrets = TestFolder()
         let index = try Self.open(folder, secrets)
         var batch = IndexBatch(appliedHeight: 1)
         batch.versions = (0..<50).map {
             Self.version($0, subject: Identifier(using: &random), &random)
         }
         try index.apply(batch)
-        let (record, keys) = (batch.versions[0].record, try secrets.contents())
+        let record = batch.versions[0].record
+        let keys = try secrets.contents()
         #expect(throws: IndexError.full) {
             try index.erase([record], freeBytes: { _ in 1 << 20 })
         }
@@ -188,7 +195,8 @@ import Testing
                     """)
             }
         }
-        let (listed, known) = ("system FROM token_systems", "id FROM names")
+        let listed = "system FROM token_systems"
+        let known = "id FROM names"
         var height: UInt64 = 0
         func apply(_ changes: (IndexableVersion, [String])...) throws {
             height += 1
@@ -204,9 +212,8 @@ import Testing
             try index.apply(batch)
         }
         let subject = Identifier(using: &random)
-        let (first, second) = (
-            Self.version(1, subject: subject, &random), Self.version(2, subject: subject, &random)
-        )
+        let first = Self.version(1, subject: subject, &random)
+        let second = Self.version(2, subject: subject, &random)
         try apply((second, ["c"]), (first, ["a", "b", "c"]))
         #expect(try systems(listed) == ["a", "b", "c"])
         #expect(try index.entries(first.record).count == 3)
@@ -227,7 +234,8 @@ import Testing
 
     @Test func anEmptyIndexForgetsToo() throws {
         var random = TestSupport.SeededGenerator(seed: 1)
-        let (folder, secrets) = (TestFolder(), TestFolder())
+        let folder = TestFolder()
+        let secrets = TestFolder()
         try Self.open(folder, secrets).erase([Identifier(using: &random)])
     }
 }

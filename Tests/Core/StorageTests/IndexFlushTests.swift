@@ -82,7 +82,8 @@ import Testing
         var fixture = IndexFixture(seed: 1)
         try index.apply(fixture.batch(30))
         try index.flush()
-        let (files, flushed) = (try folder.contents(), fixture)
+        let files = try folder.contents()
+        let flushed = fixture
         let query = IndexQuery(type: "Patient", limit: 1_000)
         for _ in 0..<30 {
             try index.apply(fixture.batch(1))
@@ -115,7 +116,8 @@ import Testing
     @Test func aFlippedBitInALogThatIsNeededIsRefused() async throws {
         let flush = try Flush(SeededGenerator(seed: 2))
         for await item in Soak.cases(usual: 5, long: 10_000) {
-            var (random, log) = (item.random, flush.log)
+            var random = item.random
+            var log = flush.log
             log[Int.random(in: 0..<log.count, using: &random)] ^= 1 << (item.number % 8)
             let folder = try Self.folder([Index.fileName: flush.marked, Self.log: log])
             #expect(throws: IndexError.altered, "\(item)") { try Index.open(in: folder) }
@@ -169,7 +171,8 @@ import Testing
 
     @Test func readsWritesFlushesAndNewKeysRunTogether() async throws {
         for await item in Soak.cases(usual: 1, long: 1_000) {
-            let (folder, secrets) = (TestFolder(), TestFolder())
+            let folder = TestFolder()
+            let secrets = TestFolder()
             func open() throws -> Index {
                 try Index.open(
                     directory: folder.path, storageRootKey: Index.testKey,

@@ -15,12 +15,17 @@ import Testing
         let read = try index.rows(at: 1...index.lastPosition, types: nil, limit: 10).map(\.row)
         #expect(read.map(\.record) == batch.versions.map(\.record))
 
-        var (updated, deleted, relabelled) = (
-            batch.versions[1], batch.versions[2], batch.versions[3]
-        )
-        (updated.version, updated.method, updated.entries) = (2, .update, named("updated"))
-        (deleted.version, deleted.method, deleted.entries) = (2, .delete, [])
-        (relabelled.access, relabelled.entries) = ([9], named("relabelled"))
+        var updated = batch.versions[1]
+        var deleted = batch.versions[2]
+        var relabelled = batch.versions[3]
+        updated.version = 2
+        updated.method = .update
+        updated.entries = named("updated")
+        deleted.version = 2
+        deleted.method = .delete
+        deleted.entries = []
+        relabelled.access = [9]
+        relabelled.entries = named("relabelled")
         try index.add([updated, deleted, relabelled])
         try index.erase([read[4].record])
         try index.reindex(

@@ -35,7 +35,8 @@ import Testing
         var random = TestSupport.SeededGenerator(announcing: #function)
         let folder = TestFolder()
         let index = try Index.open(directory: folder.path, storageRootKey: Index.testKey)
-        let (subject, person) = (Identifier(using: &random), Identifier(using: &random))
+        let subject = Identifier(using: &random)
+        let person = Identifier(using: &random)
         var sourced = SourcedRules(
             from: .sha256([1]), about: subject,
             [

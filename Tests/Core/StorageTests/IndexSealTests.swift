@@ -124,7 +124,8 @@ import Testing
         let sound = try #require(try folder.contents()[IndexSealTests.file])
         let foreign = try #require(try other.contents()[IndexSealTests.file])
         let size = IndexSealTests.pageBytes
-        let (third, fourth) = (2 * size..<3 * size, 3 * size..<4 * size)
+        let third = 2 * size..<3 * size
+        let fourth = 3 * size..<4 * size
         for (place, page) in [(third, sound[fourth]), (third, foreign[third])] {
             var altered = sound
             altered.replaceSubrange(place, with: page)

@@ -17,7 +17,9 @@ import Testing
         var planning = IndexPlanning()
         if tightPlanning {
             // So that few resources are enough to take every way.
-            (planning.fewRows, planning.manyRows, planning.walkMax) = (3, 12, 15)
+            planning.fewRows = 3
+            planning.manyRows = 12
+            planning.walkMax = 15
             planning.collectMax = 40
         }
         let index = try Index.open(in: folder, planning: planning)
@@ -67,7 +69,8 @@ import Testing
         for _ in 0..<12 { try index.apply(fixture.batch(40)) }
         var query = IndexQuery(type: "Patient", limit: 1_000, wantsTotal: true)
         let expected = fixture.answer(query).filter(Self.isShown)
-        var (records, pages) = ([Identifier](), 0)
+        var records = [Identifier]()
+        var pages = 0
         repeat {
             let page = try index.find(query, in: Self.scope(index))
             #expect(page.total == nil)
@@ -86,7 +89,9 @@ import Testing
     @Test func whatMuchMatchesIsNotSorted() throws {
         let folder = TestFolder()
         var planning = IndexPlanning()
-        (planning.fewRows, planning.manyRows, planning.collectMax) = (3, 12, 30)
+        planning.fewRows = 3
+        planning.manyRows = 12
+        planning.collectMax = 30
         planning.judgesFor = .zero
         let index = try Index.open(in: folder, planning: planning)
         var fixture = IndexFixture(seed: 7)
@@ -98,7 +103,8 @@ import Testing
         let plan = try index.explain(query)
         #expect(!plan.isEmpty && !plan.contains { $0.contains("TEMP B-TREE") }, "\(plan)")
         let expected = fixture.answer(query)
-        var (records, pages) = ([Identifier](), 0)
+        var records = [Identifier]()
+        var pages = 0
         repeat {
             let page = try index.find(query)
             records += page.rows.map(\.record)

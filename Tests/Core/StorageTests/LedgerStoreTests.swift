@@ -128,9 +128,8 @@ struct CommitStream {
         #expect(rest == Array(keys[20..<30]))
         var heights = [UInt64]()
         try store.forEach(.block, from: LedgerEntry.blockKey(250)) { key, value in
-            let (height, place) = (
-                key.bigEndian(UInt64.self, at: 0), try LedgerEntry.blockPlace(value)
-            )
+            let height = key.bigEndian(UInt64.self, at: 0)
+            let place = try LedgerEntry.blockPlace(value)
             heights.append(height)
             #expect(place.position.offset == height * 100)
             return .continue
@@ -138,7 +137,8 @@ struct CommitStream {
         #expect(heights == Array(250..<300))
         var last: (UInt8, UInt64)?
         try store.forEach(.tile, from: []) { key, _ in
-            let (level, index) = (key[0], key.bigEndian(UInt64.self, at: 1))
+            let level = key[0]
+            let index = key.bigEndian(UInt64.self, at: 1)
             if let last { #expect(last < (level, index)) }
             last = (level, index)
             return .continue

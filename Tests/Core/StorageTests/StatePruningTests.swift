@@ -16,7 +16,8 @@ import Testing
         var random = SeededGenerator(seed: 11)
         var written: [[UInt8]: [UInt8]] = [:]
         let places = (0..<6).map { [UInt8(2), $0, 0xa0] } + [PageName.root]
-        let (heights, floor) = (UInt64(40), UInt64(29))
+        let heights = UInt64(40)
+        let floor = UInt64(29)
         for height in 0..<heights {
             var commit = LedgerCommit(
                 height: height, head: [],

@@ -80,7 +80,8 @@ struct CacheTests {
         let folder = try TestFolder()
         var random = SeededGenerator(announcing: #function)
         var cache = try PackCache(directory: folder.path, sizeMaxBytes: 120_000)
-        let (read, looked) = (Identifier(using: &random), Identifier(using: &random))
+        let read = Identifier(using: &random)
+        let looked = Identifier(using: &random)
         for pack in [read, looked] { cache.put(pack, random.bytes(9_000)) }
         for round in 0..<40 {
             #expect(cache.open(read) != nil, "\(round)")

@@ -13,7 +13,8 @@ import Testing
         var random = SeededGenerator(announcing: #function)
         let stage = try await ErasedStage(&random)
         defer { stage.remove() }
-        let (keystore, locator) = (stage.vault.keystore, stage.versions[1].locator)
+        let keystore = stage.vault.keystore
+        let locator = stage.versions[1].locator
         for _ in 0..<2 { try await stage.vault.expect(stage.versions[1]) }
         weak let cached = try keystore.runKeys(locator)
         #expect(cached != nil)
@@ -36,7 +37,8 @@ import Testing
         let stage = try await ErasedStage(&random)
         defer { stage.remove() }
         let keystore = stage.vault.keystore
-        let (kept, altered) = (stage.versions[0].locator, stage.versions[1].locator)
+        let kept = stage.versions[0].locator
+        let altered = stage.versions[1].locator
         let before = try #require(try keystore.runKeys(kept))
         try await stage.vault.expect(stage.versions[1])
         let other = try #require(try keystore.store.get(Keystore.slotKey(kept)))

@@ -80,7 +80,8 @@ import Testing
         var random = SeededGenerator(announcing: #function)
         let stage = try await ErasedStage(&random, size: 200_000)
         defer { stage.remove() }
-        let (vault, version) = (stage.vault, stage.versions[2])
+        let vault = stage.vault
+        let version = stage.versions[2]
         let located = try vault.locate(version.locator)
         let stream = try vault.openStream(version.locator, 70_000..<199_000)
         let erased = try vault.locate(stage.versions[1].locator).locations[0].content.range
@@ -131,7 +132,8 @@ import Testing
         let stage = try await ErasedStage(&random)
         defer { stage.remove() }
         stage.vault.close()
-        let (fault, signer) = (Fault(), stage.fixture.signer)
+        let fault = Fault()
+        let signer = stage.fixture.signer
         let vault = try Vault(
             stage.fixture.configuration, storageRootKey: stage.fixture.root,
             signer: CatalogueSigner(

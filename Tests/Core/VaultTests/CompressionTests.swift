@@ -58,7 +58,8 @@ struct CompressionTests {
 
         let vault = try fixture.open()
         defer { vault.close() }
-        let (locator, content) = (versions[0].locator, versions[0].content)
+        let locator = versions[0].locator
+        let content = versions[0].content
         let entry = try vault.locate(locator).locations[0].content
         #expect((entry.size < size + Limits.saltBytes + Limits.tagBytes) == isCompressed)
         #expect(try vault.contentSize(locator) == size)

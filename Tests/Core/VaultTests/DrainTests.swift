@@ -16,7 +16,8 @@ struct DrainTests {
         let compartment = try vault.own()
         let more = try (0..<30).map { _ in try random.version(compartment, size: 700) }
         stage.fixture.configuration.draining = ["3"]
-        let (configuration, scrubber) = (stage.fixture.configuration, Scrubber(vault))
+        let configuration = stage.fixture.configuration
+        let scrubber = Scrubber(vault)
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { for version in more { _ = try await vault.put([version]) } }
             group.addTask {

@@ -36,9 +36,8 @@ struct FragmentRaceTests {
     @Test func anyMayFailAsLongAsEnoughDoNot() {
         var random = SeededGenerator(announcing: #function)
         for _ in 0..<2_000 {
-            let (k, m) = (
-                Int.random(in: 1...8, using: &random), Int.random(in: 0...4, using: &random)
-            )
+            let k = Int.random(in: 1...8, using: &random)
+            let m = Int.random(in: 0...4, using: &random)
             let order = Array(0..<k + m).shuffled(using: &random)
             let bad = Set(order.shuffled(using: &random).prefix(m))
             let silent = bad.filter { _ in Bool.random(using: &random) }

@@ -82,7 +82,8 @@ struct IPFSTests {
     }
 
     @Test func aTokenOpensAProtectedAPI() async throws {
-        let (server, folder) = (try StorageServer("kubo"), try TestFolder())
+        let server = try StorageServer("kubo")
+        let folder = try TestFolder()
         let paths = ["add", "cat", "pin", "refs", "block/rm"].map { "\"/api/v0/\($0)\"" }
         try server.run(
             "kill",

@@ -46,7 +46,8 @@ struct InnerPackTests {
         let vault = try fixture.open()
         defer { vault.close() }
         let version = try await upload(vault, &random)
-        let (all, before) = (version.content.count, try fixture.files("providers"))
+        let all = version.content.count
+        let before = try fixture.files("providers")
         try await expect(0..<all, of: version, in: vault)
         for lost in [[], [1, 4], [3, 6]] {
             for provider in lost { try fixture.empty("providers/\(provider)") }

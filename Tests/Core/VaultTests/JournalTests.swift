@@ -66,7 +66,8 @@ struct JournalTests {
             var random = item.random
             var stage = try await JournalStage(&random)
             defer { stage.remove() }
-            let (image, acknowledged) = (stage.killed(), stage.versions)
+            let image = stage.killed()
+            let acknowledged = stage.versions
             defer { image.remove() }
             try await stage.write(&random)
             for segment in try image.segments() {
@@ -96,7 +97,8 @@ struct JournalTests {
             defer { image.remove() }
             #expect(try await vault.removeReplaced())
             for segment in try image.segments() {
-                let (old, new) = (try image.read(segment), try stage.fixture.read(segment))
+                let old = try image.read(segment)
+                let new = try stage.fixture.read(segment)
                 let cut = Int.random(in: 0...old.count, using: &random)
                 try image.write(segment, Array(new[..<cut] + old[cut...]))
             }
@@ -160,7 +162,8 @@ struct JournalTests {
             try stage.fixture.delete(lost)
             try stage.fixture.write(lost, [])
         }
-        let (vault, refused) = (stage.vault, try random.version(stage.vault.own(), size: 500))
+        let vault = stage.vault
+        let refused = try random.version(stage.vault.own(), size: 500)
         await #expect(throws: VaultError.self) { try await vault.put([refused]) }
         #expect(try vault.remains(of: [refused.locator]) == [])
         for lost in ["providers/1", "providers/2"] { try stage.fixture.empty(lost) }
@@ -228,10 +231,8 @@ struct JournalTests {
         defer { fixture.remove() }
         let path = fixture.directory + "/providers/1"
         try Posix.makeDirectories(path)
-        let (journal, other) = (
-            DirectoryProvider(name: "1", path: path).journal,
-            DirectoryProvider(name: "1", path: path)
-        )
+        let journal = DirectoryProvider(name: "1", path: path).journal
+        let other = DirectoryProvider(name: "1", path: path)
         var names: [LedgerCore.Digest] = []
         for number in 0...2 * FragmentJournal.segmentsMax {
             let bytes = [UInt8](repeating: UInt8(number), count: FragmentJournal.segmentBytes / 2)

@@ -54,7 +54,8 @@ import Threads
         var random = SeededGenerator(announcing: #function)
         let stage = try await ErasedStage(&random)
         defer { stage.remove() }
-        let (keystore, erased) = (stage.vault.keystore, stage.versions[1].locator)
+        let keystore = stage.vault.keystore
+        let erased = stage.versions[1].locator
         let keys = try #require(try keystore.slot(erased)).keys
         let slot = try #require(try keystore.store.get(Keystore.slotKey(erased)))
         let handle = stage.versions[1].compartment.handle
@@ -189,7 +190,8 @@ import Threads
         let fixture = Fixture()
         defer { fixture.remove() }
         let vault = try fixture.open()
-        let (keystore, own) = (vault.keystore, try vault.own())
+        let keystore = vault.keystore
+        let own = try vault.own()
         let isPrepared = DispatchSemaphore(value: 0)
         let mayGoOn = DispatchSemaphore(value: 0)
         let hasEnded = DispatchSemaphore(value: 0)
@@ -205,7 +207,8 @@ import Threads
         let row = [2] + own.handle.bytes
         let before = try keystore.store.get(row)
         let count = keystore.renewals.load(ordering: .acquiring)
-        let (locator, keys) = (Identifier.random(), VersionKeys(secret: .sha256([1])))
+        let locator = Identifier.random()
+        let keys = VersionKeys(secret: .sha256([1]))
         // While this is held, no key comes into use.
         let slot = try keystore.generation.withLock { _ in
             mayGoOn.signal()

@@ -24,7 +24,8 @@ import Threads
         var random = SeededGenerator(announcing: #function)
         let stage = try await ErasedStage(&random)
         defer { stage.remove() }
-        let (vault, fixture) = (stage.vault, stage.fixture)
+        let vault = stage.vault
+        let fixture = stage.fixture
         let patient = try vault.keystore.patient(named: "one") { nil }
         let slot = try #require(
             try vault.keystore.store.get(Keystore.slotKey(stage.versions[0].locator)))
@@ -88,7 +89,8 @@ import Threads
         let stage = try await ErasedStage(&random)
         defer { stage.remove() }
         let vault = stage.vault
-        let (patients, seed) = ((0..<20).map { _ in Identifier(using: &random) }, random.next())
+        let patients = (0..<20).map { _ in Identifier(using: &random) }
+        let seed = random.next()
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
                 try await BlockingPool.run {

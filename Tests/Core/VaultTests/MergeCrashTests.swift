@@ -104,7 +104,8 @@ struct MergeCrashTests {
         let compartment = try vault.own()
         let versions = try (0..<20).map { _ in try random.version(compartment, size: 2_000) }
         for version in versions { _ = try await vault.put([version]) }
-        let (erased, kept) = (versions[..<4], versions[4...])
+        let erased = versions[..<4]
+        let kept = versions[4...]
         let more = try (0..<10).map { _ in try random.version(compartment, size: 500) }
         let seeds = (0..<6).map { _ in random.next() }
         try await withThrowingTaskGroup(of: Void.self) { group in

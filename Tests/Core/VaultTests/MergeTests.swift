@@ -349,7 +349,9 @@ struct MergeTests {
     @Test func thereAreNeverManyAndLittleIsWrittenTwice() {
         var random = SeededGenerator(announcing: #function)
         var packs: [MergePlan.Candidate] = []
-        var (come, written, most) = (0, 0, 0)
+        var come = 0
+        var written = 0
+        var most = 0
         for _ in 0..<30_000 {
             let weight = Int.random(in: 512...3_000, using: &random)
             come += weight

@@ -35,7 +35,8 @@ import Testing
 
     @Test func allCarryTheSameLoadAndANewOneChangesOnlyWhatItGets() {
         var random = SeededGenerator(announcing: #function)
-        let (few, more) = (folders(1...7), folders(1...8))
+        let few = folders(1...7)
+        let more = folders(1...8)
         var load: [String: Int] = [:]
         var first: [String: Int] = [:]
         for _ in 0..<2_000 {
@@ -92,7 +93,8 @@ import Testing
             #expect(!chosen.map(\.name).contains(new[0].name))
         }
         // None is left.
-        let (all, pack) = (folders(1...6), Identifier(using: &random))
+        let all = folders(1...6)
+        let pack = Identifier(using: &random)
         #expect(Placement(providers: all, spare: 2).choose(1, for: pack, beside: all).isEmpty)
     }
 

@@ -15,7 +15,8 @@ import Testing
         let version = try random.version(vault.own(), size: 1000)
         _ = try await vault.put([version])
         for _ in 0..<9 { _ = try await vault.put([random.version(vault.own(), size: 1000)]) }
-        let (disks, away) = ("\(fixture.directory)/providers", "\(fixture.directory)/away")
+        let disks = "\(fixture.directory)/providers"
+        let away = "\(fixture.directory)/away"
         try Posix.rename(disks, to: away)
         #expect(try await !vault.isLost(version.locator))
         // The folders on which they are mounted take what is written meanwhile.

@@ -166,7 +166,8 @@ struct ProviderTests {
 
     /// Before it is noticed that a disk hangs, any number of reads may have asked it.
     @Test(.timeLimit(.minutes(5))) func aDiskThatHangsLeavesThreadsToOthers() async throws {
-        let (hung, other) = (AbandonableCalls(place: "hung"), AbandonableCalls(place: "other"))
+        let hung = AbandonableCalls(place: "hung")
+        let other = AbandonableCalls(place: "other")
         let awake = DispatchSemaphore(value: 0)
         let count = 2 * BlockingPool.threads
         await withTaskGroup(of: Void.self) { group in

@@ -89,7 +89,8 @@ struct PublishedPartsTests {
                 salt: Array("shamir".utf8) + identifier + right, using: .sha256,
                 outputByteCount: right.count, unsafeUncheckedRounds: 2_500 << vector.exponent)
             let mixed = key.withUnsafeBytes { bytes in zip(left, bytes).map { $0 ^ $1 } }
-            (left, right) = (right, mixed)
+            left = right
+            right = mixed
         }
         return right + left
     }

@@ -227,7 +227,8 @@ struct ResumableUploadTests {
             uploads.append(upload)
         }
         let folder = "uploads/\(versions[0].locator)"
-        let (rest, note) = ("\(folder)/rest-0", "\(folder)/note")
+        let rest = "\(folder)/rest-0"
+        let note = "\(folder)/note"
         let good = (try fixture.read(rest), try fixture.read(note))
         #expect(try await uploads[0].read("note") == [1, 2, 3])
         #expect(try await uploads[0].read("other") == nil)

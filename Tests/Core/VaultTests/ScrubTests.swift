@@ -16,9 +16,8 @@ struct ScrubTests {
         let records = try stage.records()
         try stage.fixture.delete(stage.path(records[0], 0))
         try stage.corrupt(records[1], 5)
-        let (right, wrong) = (
-            records[2].fragments[1].provider, records[2].fragments[3].provider
-        )
+        let right = records[2].fragments[1].provider
+        let wrong = records[2].fragments[3].provider
         try stage.misplace(records[2], 1, at: wrong)
 
         let vault = try stage.fixture.open()

@@ -46,7 +46,8 @@ import Testing
     @Test(arguments: [0, 5, 16, 32, 64]) func derivationIsHKDF(saltBytes: Int) {
         var random = SeededGenerator(announcing: #function)
         let key = SymmetricKey(data: random.bytes(32))
-        let (salt, info) = (random.bytes(saltBytes), random.bytes(2 * saltBytes))
+        let salt = random.bytes(saltBytes)
+        let info = random.bytes(2 * saltBytes)
         let expected = HKDF<SHA256>.deriveKey(
             inputKeyMaterial: key, salt: salt, info: info, outputByteCount: 32)
         #expect(StorageKeys.derive(key, salt: salt, info: info) == expected)
@@ -163,7 +164,8 @@ import Testing
         defer { fixture.remove() }
         let vault = try fixture.open()
         defer { vault.close() }
-        let (content, secret) = (random.bytes(4000), try random.digest())
+        let content = random.bytes(4000)
+        let secret = try random.digest()
         let versions = try (0..<50).map { _ in
             VersionToSeal(
                 locator: Identifier(using: &random), compartment: try vault.own(), secret: secret,

@@ -22,7 +22,8 @@ struct TamperingTests {
         var random = SeededGenerator(announcing: #function)
         let stage = try await ScrubStage(&random, packs: 2)
         defer { stage.remove() }
-        let (record, other) = (try stage.records()[0], try stage.records()[1])
+        let record = try stage.records()[0]
+        let other = try stage.records()[1]
         let store = try stage.fixture.inspector().fragments
         let path = stage.path(record, 1)
         let good = try stage.fixture.read(path)

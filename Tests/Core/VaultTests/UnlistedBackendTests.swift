@@ -38,7 +38,8 @@ struct UnlistedBackendTests {
         .enabled(if: S3Service.isThere, Comment(rawValue: S3Service.absence)),
         arguments: [("denied", 6), ("denied", 3), ("headers-only", 3)])
     func bucketsThatDenyAccessStopIt(_ mode: String, _ count: Int) async throws {
-        let (folder, service) = (try TestFolder(), try S3Service.shared.get())
+        let folder = try TestFolder()
+        let service = try S3Service.shared.get()
         var fixture = Fixture()
         defer { fixture.remove() }
         try fixture.mix(buckets: 1...count, in: folder)

@@ -13,7 +13,8 @@ enum BridgeEntry {
             let end = WireBridgeEnd(command: [UInt8](proof.entries[0].value))
         else { return false }
         var bridge = WireBridgeState()
-        (bridge.network, bridge.remote) = (proof.network, end)
+        bridge.network = proof.network
+        bridge.remote = end
         var state = StateOverlay.empty
         state.set(.bridge(bridge.id), bridge)
         let context = BlockContext(network: own, channel: Execution.main, height: 1, timeMs: 1)

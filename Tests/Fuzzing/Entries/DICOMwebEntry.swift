@@ -6,7 +6,8 @@ enum DICOMwebEntry {
     /// The parts do not depend on the pieces in which the body arrives.
     static func run(_ bytes: [UInt8]) throws -> Bool {
         let line = bytes.prefix { $0 != 0x0a }
-        let (field, body) = (String(decoding: line, as: UTF8.self), bytes.dropFirst(line.count + 1))
+        let field = String(decoding: line, as: UTF8.self)
+        let body = bytes.dropFirst(line.count + 1)
         for range in ParameterizedMediaType.accepted(field) {
             _ = range.includesParts(of: "image/jls")
         }

@@ -4,8 +4,10 @@ import FHIR
 /// SenML packs, filter policies, stored summaries and a broker's stream.
 enum DevicesEntry {
     static func run(_ bytes: [UInt8]) throws -> Bool {
-        var (whole, split) = (MQTTFramer(), MQTTFramer())
-        let (half, packets) = (bytes.count / 2, try? whole.take(bytes))
+        var whole = MQTTFramer()
+        var split = MQTTFramer()
+        let half = bytes.count / 2
+        let packets = try? whole.take(bytes)
         if let packets {
             try expectSame(
                 "a split stream",

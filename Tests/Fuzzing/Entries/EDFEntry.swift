@@ -22,9 +22,8 @@ enum EDFEntry {
         }
         for channel in header.channels {
             let span = 0..<max(end, 0.001)
-            var (trace, rate) = (
-                Trace(channel, span: span, points: 64), HeartRate(channel, span: span)
-            )
+            var trace = Trace(channel, span: span, points: 64)
+            var rate = HeartRate(channel, span: span)
             for record in records {
                 trace.add(record)
                 rate?.add(record)

@@ -7,7 +7,8 @@ enum HL7Entry {
 
     static func run(_ bytes: [UInt8]) throws -> Bool {
         guard let tables else { throw BrokenPromise("the standard tables do not load") }
-        var (whole, split) = (MLLPFramer(), MLLPFramer())
+        var whole = MLLPFramer()
+        var split = MLLPFramer()
         let half = bytes.count / 2
         try expectSame(
             "a split stream", split.take(Array(bytes[..<half])) + split.take(Array(bytes[half...])),

@@ -8,7 +8,8 @@ enum XDSEntry {
     /// Objects are written again as well-formed XML, and times as FHIR has them.
     static func run(_ bytes: [UInt8]) throws -> Bool {
         let line = bytes.prefix { $0 != 0x0a }
-        let (type, body) = (String(decoding: line, as: UTF8.self), bytes.dropFirst(line.count + 1))
+        let type = String(decoding: line, as: UTF8.self)
+        let body = bytes.dropFirst(line.count + 1)
         try values(in: type)
         guard SOAPMessage.takes(type),
             let message = try? SOAPMessage(Array(body), contentType: type),

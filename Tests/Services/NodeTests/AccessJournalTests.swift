@@ -159,7 +159,8 @@ import struct LedgerCore.Digest
             batches.append(batch)
             return true
         }
-        let (whole, parts) = (AccessMap(MemoryLedgerStore()), AccessMap(MemoryLedgerStore()))
+        let whole = AccessMap(MemoryLedgerStore())
+        let parts = AccessMap(MemoryLedgerStore())
         try whole.fold(batches)
         for batch in batches { try parts.fold([batch]) }
         let head = try whole.head
@@ -178,8 +179,10 @@ import struct LedgerCore.Digest
     }
 
     @Test func anEventIsFoundUnderTheKeyOfEarlierReleases() throws {
-        let (journal, store) = (try Self.open(SimulatedDisk()), MemoryLedgerStore())
-        let (map, key) = (AccessMap(store), [UInt8](repeating: 7, count: 16))
+        let journal = try Self.open(SimulatedDisk())
+        let store = MemoryLedgerStore()
+        let map = AccessMap(store)
+        let key = [UInt8](repeating: 7, count: 16)
         try journal.append(Self.receipts(3))
         let batches = try #require(journal.takeRecent(after: 0))
         try map.fold(batches)
@@ -196,7 +199,8 @@ import struct LedgerCore.Digest
     @Test func theMapHasTheRootsOfBeforeACrash() throws {
         let journal = try Self.open(SimulatedDisk())
         for _ in 0..<4 { try journal.append(Self.receipts(1)) }
-        let (former, map) = (AccessMap(MemoryLedgerStore()), AccessMap(MemoryLedgerStore()))
+        let former = AccessMap(MemoryLedgerStore())
+        let map = AccessMap(MemoryLedgerStore())
         var folding = AccessFolding(into: map, known: 1, begunAt: 4)
         var roots = [Digest]()
         try journal.forEach(from: nil) { batch in

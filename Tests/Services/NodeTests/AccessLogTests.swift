@@ -88,7 +88,9 @@ struct AccessLogTests {
     @Test func aListShowsThatNothingIsLeftOut() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node", configure: { $0.accessCommitMs = nil })
-        let (patient, other, unread) = (Self.subject(), Self.subject(), Self.subject())
+        let patient = Self.subject()
+        let other = Self.subject()
+        let unread = Self.subject()
         try await Self.read(patient, 4, at: node)
         try await Self.read(other, 2, at: node)
         let verifier = AccessListVerifier(trust: .genesis(node.node.identity.genesis.bytes))
@@ -157,7 +159,8 @@ struct AccessLogTests {
     @Test func whoReadsAtHomeLeavesNoPlace() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path, configure: { $0.accessCommitMs = nil })
-        let (patient, log) = (Self.subject(), node.node.access.log)
+        let patient = Self.subject()
+        let log = node.node.access.log
         let reads: [(roles: Set<Role>, step: AccessStep?, place: String)] = [
             ([.guardian], nil, ""), ([.guardian, .nurse], .own, ""),
             ([.guardian, .nurse], .ownCare, "192.0.2.1"),
@@ -178,7 +181,8 @@ struct AccessLogTests {
     @Test func aLookIsShort() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path, configure: { $0.accessCommitMs = nil })
-        let (patient, log) = (Self.subject(), node.node.access.log)
+        let patient = Self.subject()
+        let log = node.node.access.log
         try await Self.read(patient, 4, at: node)
         let page = try log.receipts(of: patient, newest: 9) { receipt in
             receipt.number <= 3 && (try? log.receipts(after: 3, limit: 1))?.count == 1
@@ -190,7 +194,8 @@ struct AccessLogTests {
     /// What a law demanded a patient sees later, where the member says so, and is told of it then;
     /// or, by that law, never. It counts all the same.
     @Test func whatALawDemandedShowsLater() async throws {
-        let (folder, clock) = (try TestFolder(), HandClock())
+        let folder = try TestFolder()
+        let clock = HandClock()
         let stage = try await ErasureStage(folder.path + "/data", clock: { clock.now() })
         var duty = WireBasisCommand()
         duty.open.kind = "duty"
@@ -272,7 +277,8 @@ struct AccessLogTests {
         let journal = test.directory.accessLog
         try FileManager.default.removeItem(atPath: journal)
         try Data("lost".utf8).write(to: URL(filePath: journal))
-        let (subject, caller) = (Self.subject(), test.caller)
+        let subject = Self.subject()
+        let caller = test.caller
         let request = AccessRequest(caller, purpose: .etreat, workstation: "")
         func read(_ step: AccessStep) -> [AccessNote] {
             var note = AccessNote(.opening, of: subject, nil)
@@ -316,7 +322,8 @@ struct AccessLogTests {
         try await Self.read(patient, 2, at: node)
         try await TwoNodes.eventually("the first root") { try root()?.receipts == 2 }
         try await node.stop()
-        let (journal, copy) = (path + "/access/log", folder.path + "/copy")
+        let journal = path + "/access/log"
+        let copy = folder.path + "/copy"
         try FileManager.default.copyItem(atPath: journal, toPath: copy)
 
         // A start goes on from what is there, also where the map is made anew.

@@ -6,7 +6,8 @@ import Testing
 @Suite struct AnswerStepTests {
     /// Whatever took less than a step leaves together, and what took longer with a later one.
     @Test func answersLeaveAtTheNextFullStep() {
-        let (start, step) = (ContinuousClock.now, ResponseTimeQuantizer.length)
+        let start = ContinuousClock.now
+        let step = ResponseTimeQuantizer.length
         let cases: [(took: Duration, steps: Int)] = [
             (.zero, 1), (step / 100, 1), (step * 9 / 10, 1), (step, 2), (step * 5 / 2, 3),
         ]

@@ -8,7 +8,8 @@ import Testing
     @Test func aRememberedSignatureCoversOnlyItsOwnBytes() throws {
         let keys = try NodeKeys.generate()
         let signer = CatalogueSigning.signer(keys)
-        let (first, second) = (try signer.sign([1]), try signer.sign([2]))
+        let first = try signer.sign([1])
+        let second = try signer.sign([2])
         // The second signer is that of a restarted node, which remembers nothing.
         for verify in [signer.verify, CatalogueSigning.signer(keys).verify] {
             let verdicts = [

@@ -143,7 +143,8 @@ struct CheatingTests {
         let cheat = nodes.first.node
         let own = try cheat.finality.newest()
         let key = SigningKey.ed25519(cheat.identity.keys.checkpoint)
-        let (logKey, memberKey) = (cheat.checkpoints.logKey, cheat.checkpoints.memberKey)
+        let logKey = cheat.checkpoints.logKey
+        let memberKey = cheat.checkpoints.memberKey
         var other = Checkpoint(origin: own.origin, size: own.size, root: .sha256([1]))
         other.signatures = [
             try logKey.sign(other, timeSeconds: 1, with: key),
@@ -186,7 +187,8 @@ struct CheatingTests {
     @Test func nobodysWordStopsTheNodeThatOrders() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
-        let (leader, member) = (nodes.first.node, nodes.node.identity.member)
+        let leader = nodes.first.node
+        let member = nodes.node.identity.member
         let peer = try required(leader.peers.nodes().first { $0.member == member })
         try leader.noteFollower(peer, from: 1 << 40)
         // That it has.
@@ -207,7 +209,8 @@ struct CheatingTests {
         try await nodes.connect()
         try await nodes.agree()
         try await cut(nodes)
-        let (leader, member) = (nodes.first.node, nodes.node)
+        let leader = nodes.first.node
+        let member = nodes.node
         _ = try await leader.records.create(
             type: "Patient", body: TestNode.patient("True"), nodes.first.request())
         let size = leader.engine.head.tip.log.size

@@ -6,7 +6,8 @@ import Testing
 /// When members ask each other for corrections.
 @Suite struct CorrectionQuestionTests {
     @Test func questionsThinOutAfterAWrite() {
-        var (schedule, nowMs) = (QuestionSchedule(), UInt64(1_800_000_000_000))
+        var schedule = QuestionSchedule()
+        var nowMs = UInt64(1_800_000_000_000)
         func seconds(_ count: Int) -> [UInt64] {
             (0..<count).map { _ in
                 schedule.noteAnswer(at: nowMs)
@@ -23,7 +24,8 @@ import Testing
 
     @Test func aReaderAtAnotherMemberIsTold() async throws {
         try await TestNetwork.with(["Hospital", "Clinic"]) { network in
-            let (doctor, clinic) = (network[0].administrator, network[1])
+            let doctor = network[0].administrator
+            let clinic = network[1]
             let result = #","code":{"text":"Potassium"},"subject":{"reference":"Patient/41"}"#
             try await clinic.put("Patient", "41")
             let record = try await clinic.put("Observation", "k", result + #","status":"final""#)

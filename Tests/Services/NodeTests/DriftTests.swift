@@ -84,7 +84,8 @@ struct DriftTests {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node")
         try await write(node, "Cosigned")
-        let (finality, signer) = (node.node.finality, node.node.checkpoints)
+        let finality = node.node.finality
+        let signer = node.node.checkpoints
         let size = node.node.engine.head.tip.log.size
         let root = try #require(try finality.root(size: size))
         let plain = Checkpoint(origin: signer.origin, size: size, root: root)

@@ -81,7 +81,8 @@ struct EtcdTests {
                 try await EtcdClient.probe(settings)
             }
             try await probe(settings)
-            var (anyAuthority, plain) = (settings, settings)
+            var anyAuthority = settings
+            var plain = settings
             anyAuthority.authority = nil
             plain.endpoints = settings.endpoints.map { $0.replacing("https:", with: "http:") }
             for proposed in [anyAuthority, plain] {
@@ -133,7 +134,8 @@ struct EtcdTests {
                 try await TestNode(
                     path + "/node",
                     configure: {
-                        ($0.etcd, $0.founding.etcd) = (settings, settings.endpoints)
+                        $0.etcd = settings
+                        $0.founding.etcd = settings.endpoints
                         $0.reserveBytes = reserveBytes
                     })
             }

@@ -25,7 +25,8 @@ struct FollowingTests {
         let there = try await nodes.node.records.create(
             type: "Patient", body: Self.patient("Clinic"), nodes.request())
         try await nodes.agree()
-        let (a, b) = (try #require(here.row), try #require(there.row))
+        let a = try #require(here.row)
+        let b = try #require(there.row)
         #expect(
             try await nodes.node.records.read(type: "Patient", id: b.fhirID).content
                 == Self.patient("Clinic"))

@@ -132,7 +132,8 @@ struct HearingTests {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         try await nodes.agree()
-        let (finality, hospital) = (nodes.node.finality, nodes.first.node)
+        let finality = nodes.node.finality
+        let hospital = nodes.first.node
         let old = try finality.newest()
         for name in ["third", "fourth"] { _ = try await nodes.third(name) }
         try await nodes.agree()

@@ -53,7 +53,8 @@ struct KnownKeysTests {
     @Test func bothGoOnAndWhoeverBeginsWithTheGenesisFollows() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
-        let (first, second) = (nodes.first.node, nodes.node)
+        let first = nodes.first.node
+        let second = nodes.node
         var records = (
             first: [try await write(first, nodes.first.request())],
             second: [try await write(second, nodes.request())]
@@ -135,7 +136,8 @@ struct KnownKeysTests {
     /// Somebody else's transport key, put on the ledger as one's own, keeps nobody out.
     @Test func aNodeIsNotKnownByItsKeyAlone() async throws {
         let nodes = try await TwoNodes()
-        let (first, second) = (nodes.first.node, nodes.node)
+        let first = nodes.first.node
+        let second = nodes.node
         var command = WireMembersCommand()
         command.replaceKey.node = first.identity.node.bytes.field
         command.replaceKey.key.transport = try SigningKey.p256(second.identity.keys.transport)
@@ -202,8 +204,10 @@ struct KnownKeysTests {
         let folder = try TestFolder()
         let stage = try await ErasureStage(folder.path + "/data")
         let node = stage.node
-        let (kept, erased) = (try await stage.create("Patient"), try await stage.create("Patient"))
-        let (copy, keys) = (folder.path + "/copy", folder.path + "/keys")
+        let kept = try await stage.create("Patient")
+        let erased = try await stage.create("Patient")
+        let copy = folder.path + "/copy"
+        let keys = folder.path + "/keys"
         _ = try BackupWriter(of: node.directory, to: copy, keys: keys, clock: TestNode.clock)
             .run(passphrase: "backup", cost: .minimum)
         let before = node.node.identity.keys.stampKeyId

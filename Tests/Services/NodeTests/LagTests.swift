@@ -161,7 +161,8 @@ struct LagTests {
         nodes.clocks.freeze()
         // 12 kB a second.
         nodes.link.onTheWay = { [clocks = nodes.clocks] in clocks.pass(Int64($0 / 12)) }
-        let (node, now) = (nodes.first.node, nodes.clocks.first())
+        let node = nodes.first.node
+        let now = nodes.clocks.first()
         var random = SystemRandomNumberGenerator()
         let intent = try ReceivedIntent(
             bytes: Intent(
@@ -190,7 +191,8 @@ struct LagTests {
         try await nodes.agree()
         nodes.clocks.freeze()
         nodes.link.passes = 0
-        let (leader, before) = (nodes.first.node, nodes.node.engine.head.tip.log.size)
+        let leader = nodes.first.node
+        let before = nodes.node.engine.head.tip.log.size
         func seen() throws -> UInt64 {
             try nodes.link.seen.map { try Checkpoint(note: $0).size } ?? 0
         }

@@ -57,7 +57,8 @@ struct MedicineTests {
         let folder = try TestFolder()
         let stage = try await ErasureStage(folder.path + "/data")
         try await Self.put("m", stage)
-        let (files, disks) = (FileManager.default, stage.node.directory.path + "/providers")
+        let files = FileManager.default
+        let disks = stage.node.directory.path + "/providers"
         try files.moveItem(atPath: disks, toPath: disks + ".away")
         try Data().write(to: URL(filePath: disks))
         let error = await #expect(throws: NodeError.self) {

@@ -21,12 +21,10 @@ struct NamedFileTests {
 
     @Test func anUpdateKeepsItsFilesAndAddsNoHiddenOne() async throws {
         try await ErasureStage.with { stage in
-            let (known, other) = (
-                try await stage.create("Patient"), try await stage.create("Patient")
-            )
-            let (own, hidden) = (
-                "Binary/\(try await stage.file())", "Binary/\(try await stage.file())"
-            )
+            let known = try await stage.create("Patient")
+            let other = try await stage.create("Patient")
+            let own = "Binary/\(try await stage.file())"
+            let hidden = "Binary/\(try await stage.file())"
             let id = try await stage.create("DocumentReference", Self.content(known, [own]))
             _ = try await stage.create("DocumentReference", Self.content(other, [hidden]))
             let nurse = Viewer(stage.node.node, [.nurse], person: stage.node.caller.person)
@@ -48,7 +46,8 @@ struct NamedFileTests {
     @Test(arguments: [3_000, 9 << 20])
     func aTransactionStoresItsFileOrNothing(_ size: Int) async throws {
         try await ErasureStage.with { stage in
-            let (records, patient) = (stage.records, try await stage.create("Patient"))
+            let records = stage.records
+            let patient = try await stage.create("Patient")
             let url = "urn:uuid:00000000-0000-4000-8000-000000000001"
             let bytes = Array(String(repeating: "0123456789", count: size / 10).utf8)
             func store(condition: String) async throws -> BundleOutcome {

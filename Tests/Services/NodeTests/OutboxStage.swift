@@ -47,7 +47,8 @@ struct OutboxStage {
 
     /// Restores the link, and waits until only held writes are left.
     func reconnect() async throws {
-        (nodes.link.passes, nodes.link.isUp) = (.max, true)
+        nodes.link.passes = .max
+        nodes.link.isUp = true
         try await TwoNodes.eventually("the outbox is sent", seconds: 90) {
             nodes.node.engine.ordering.isConnected && outbox.status.waiting == 0
         }
@@ -77,7 +78,8 @@ struct OutboxStage {
     func leaf(_ id: Digest) throws -> UInt64? { try nodes.first.node.reader.leaf(of: id) }
 
     func enrol(_ role: Role) async throws -> (caller: Caller, key: SigningKey) {
-        let (person, key) = (Identifier.random(), WalletKey.generate().signingKey)
+        let person = Identifier.random()
+        let key = WalletKey.generate().signingKey
         let member = nodes.node.identity.member
         let command = PeopleCommand.enrol(
             person: person, member: member, keys: [try key.publicKey()], roles: [role.rawValue])
@@ -91,7 +93,8 @@ struct OutboxStage {
     /// Has the hospital order the administrator's command, unknown to the clinic, as if the link
     /// had been cut just after it was sent.
     func orderUnseen(_ contract: String, _ command: [UInt8]) async throws {
-        let (engine, now) = (nodes.node.engine, nodes.clocks.first())
+        let engine = nodes.node.engine
+        let now = nodes.clocks.first()
         let wallet = try WalletFile.read(nodes.directory.administratorWallet).unlock(
             passphrase: nil)
         let intent = try StampedIntent(
@@ -100,7 +103,8 @@ struct OutboxStage {
         let transaction = try UnverifiedTransaction(
             intentBytes: intent.intentBytes, stamps: intent.stamps, attachment: Attachment())
         nodes.link.passes = 0
-        let (outbox, caller) = (outbox, nodes.request().caller)
+        let outbox = outbox
+        let caller = nodes.request().caller
         // Its answer comes only after reconnection, if at all.
         _ = Task { await outbox.submit([transaction], by: caller) }
         try await TwoNodes.eventually("it is ordered") { try leaf(intent.id) != nil }

@@ -108,7 +108,8 @@ struct OutboxTests {
             #expect(try await stage.damage() == [])
             try await stage.start()
             try await stage.reconnect()
-            let (outbox, pair) = (stage.outbox, ["policy-not-met", "depends-on-held"])
+            let outbox = stage.outbox
+            let pair = ["policy-not-met", "depends-on-held"]
             #expect(try outbox.held.map(\.reason) == pair + pair && stage.leaf(free) != nil)
 
             func release(_ key: SigningKey) async throws {
@@ -204,7 +205,8 @@ struct OutboxTests {
             try await stage.cut()
             for name in ["a", "b", "c"] { try await stage.put(name, name) }
             try await stage.nodes.stopSecond()
-            let (folder, network) = (stage.nodes.directory.outbox, stage.nodes.node.engine.network)
+            let folder = stage.nodes.directory.outbox
+            let network = stage.nodes.node.engine.network
             var intact = [[UInt8]]()
             _ = try ChainLog.inspect(directory: folder) { intact.append($0.payload) }
             func rewrite(_ payloads: [[UInt8]], from first: UInt64 = 1) throws {
@@ -237,7 +239,8 @@ struct OutboxTests {
 
     @Test func anOldBackupIsDetectedAndSendsNothingTwice() async throws {
         try await OutboxStage.with { stage in
-            let (nodes, copy) = (stage.nodes, stage.nodes.folder.path + "/copy")
+            let nodes = stage.nodes
+            let copy = stage.nodes.folder.path + "/copy"
             try await stage.cut()
             try await stage.put("a", "Saved")
             _ = try BackupWriter(
@@ -281,7 +284,8 @@ struct OutboxTests {
             let json = #"{"providers":[\#(backends.joined(separator: ","))]}"#
             try FileSystem.writePrivate(Array(json.utf8), to: $0.directory.providersFile)
         } _: { network in
-            let (outbox, person) = (network[0].node.outbox, network[0].administrator)
+            let outbox = network[0].node.outbox
+            let person = network[0].administrator
             try outbox.enable()
             try await network.eventually("online") { outbox.status.offlineSinceMs == nil }
             etcd.kill(0)

@@ -55,7 +55,8 @@ import Testing
 
     @Test func itIsKnownAfterARestart() throws {
         let folder = try TestFolder()
-        let (key, other) = (Digest.sha256([1]), Digest.sha256([2]))
+        let key = Digest.sha256([1])
+        let other = Digest.sha256([2])
         #expect(PasskeyTable(folder.path).take(Self.answer(7, to: "one"), of: key))
         let table = PasskeyTable(folder.path)
         #expect(table.take(Self.answer(7, to: "one"), of: key))

@@ -35,7 +35,8 @@ struct PeopleCacheTests {
 
     /// Strangers ask who lets keys in escrow go.
     @Test func whoLetsKeysGoIsLookedForOnce() throws {
-        let (owner, person) = (Identifier.random(), Identifier.random())
+        let owner = Identifier.random()
+        let person = Identifier.random()
         let cache = PeopleCache()
         _ = try cache.all(.releasing) { [] }
         let steps: [(attribute: String, found: Set<Identifier>)] = [

@@ -58,7 +58,8 @@ struct ReadsBesideTests {
         ]
         let finder = try await Self.finder(nodes, hospital.member, of: clinic)
 
-        let (now, beside) = (TestNode.clock(), nodes.directory.accessBeside)
+        let now = TestNode.clock()
+        let beside = nodes.directory.accessBeside
         #expect(FileManager.default.createFile(atPath: beside, contents: nil))
         await #expect(throws: NodeError.self) {
             _ = try await finder.find(identifier: "4711", nowMs: now)

@@ -19,7 +19,8 @@ import Testing
         let administrator = try node.wallet()
         var random = SystemRandomNumberGenerator()
         let nurse = Identifier(using: &random)
-        let (old, new) = (SigningKey.ed25519(.init()), SigningKey.ed25519(.init()))
+        let old = SigningKey.ed25519(.init())
+        let new = SigningKey.ed25519(.init())
         func act(
             _ command: WirePeopleCommand, by author: Identifier, _ key: SigningKey
         ) async throws {
@@ -64,7 +65,8 @@ import Testing
         try await act(command, by: nurse, old)
         // Nor does a token or a session from before let anybody in.
         let person = try #require(try people.person(nurse))
-        let (lost, key) = (try old.publicKey().id, try new.publicKey().id)
+        let lost = try old.publicKey().id
+        let key = try new.publicKey().id
         #expect(!person.canAct(atMs: clock.now(), by: lost))
         #expect(!person.canAct(atMs: clock.now(), by: key))
         #expect(person.canAct(atMs: clock.now() + 4_000_000, by: key))

@@ -29,7 +29,8 @@ struct RelabellingTests {
             ("Observation", finding), ("DiagnosticReport", report), ("Observation", other),
         ] { _ = try await clinic.wait(for: type, record) }
 
-        let (access, caller) = (hospital.node.access, hospital.caller)
+        let access = hospital.node.access
+        let caller = hospital.caller
         let changed = try await access.relabel(
             type: "Observation", id: "\(finding)", as: Choice([.hiv]), by: caller)
         #expect(

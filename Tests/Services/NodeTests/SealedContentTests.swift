@@ -135,7 +135,8 @@ import struct LedgerCore.Digest
     @Test func whatIsLargeAsksForRoomFirst() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)
-        let (access, records) = (node.node.access, node.node.records)
+        let access = node.node.access
+        let records = node.node.records
         let upload = try FileUpload(records, mediaType: "a/b", node.request())
         try await upload.append([1, 2, 3])
         let file = try required(try await upload.finish().row)

@@ -160,7 +160,8 @@ struct SecretsTests {
     }
 
     @Test func whoeverKnowsTheOldKeyAloneMeetsTheNewOne() {
-        let (old, new) = (SymmetricKey(size: .bits256), SymmetricKey(size: .bits256))
+        let old = SymmetricKey(size: .bits256)
+        let new = SymmetricKey(size: .bits256)
         let keys = ReservationKeys(key: old)
         let before = keys.name(type: "Patient", id: "7")
         #expect(before.count == 1)

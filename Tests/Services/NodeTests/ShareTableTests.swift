@@ -13,7 +13,8 @@ struct ShareTableTests {
     /// The block that has it came a moment before: its end is reported there as any other's.
     @Test func whatTheLedgerHasIsAwaitedNoMore() throws {
         var random = SystemRandomNumberGenerator()
-        let (member, id) = (Identifier(using: &random), Digest.sha256([1]))
+        let member = Identifier(using: &random)
+        let id = Digest.sha256([1])
         let store = MemoryLedgerStore()
         let ledger = LedgerState(store: store)
         let table = try ShareTable(ledger, member: member)
@@ -33,7 +34,8 @@ struct ShareTableTests {
     /// Where a message has no room for all, each has its turn, and an emergency waits for none.
     @Test func sharesTakeTurns() throws {
         var random = SystemRandomNumberGenerator()
-        let (member, custodian) = (Identifier(using: &random), Identifier(using: &random))
+        let member = Identifier(using: &random)
+        let custodian = Identifier(using: &random)
         let table = try ShareTable(LedgerState(store: MemoryLedgerStore()), member: member)
         var share = WireShareState()
         share.custodian = custodian.bytes.field

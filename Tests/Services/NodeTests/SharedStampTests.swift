@@ -12,7 +12,8 @@ struct SharedStampTests {
     @Test func intentsThatMeetShareASignatureAndNoOtherCanUseIt() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)
-        let (engine, batcher) = (node.node.engine, StampBatcher())
+        let engine = node.node.engine
+        let batcher = StampBatcher()
         let intents = try (0...StampBatcher.intentsMax + 1).map { _ in
             try ReceivedIntent(bytes: node.node.records.committer.intentBytes([], node.request()))
         }
@@ -57,7 +58,8 @@ struct SharedStampTests {
     @Test func concurrentCreatesAnswerWithWhatWasStored() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)
-        let (records, request) = (node.node.records, node.request())
+        let records = node.node.records
+        let request = node.request()
         try await withThrowingTaskGroup(of: Void.self) { group in
             for number in 0..<40 {
                 group.addTask {

@@ -182,7 +182,9 @@ struct SightTests {
             let (patient, observations) = try await stage.patient()
             let nurse = Viewer(stage.node.node, [.nurse], person: stage.node.caller.person)
             try await stage.forbid(nurse, patient)
-            let (records, request, hidden) = (stage.records, try nurse.writing(), observations[0])
+            let records = stage.records
+            let request = try nurse.writing()
+            let hidden = observations[0]
             let body = Array(
                 #"{"resourceType":"Observation","id":"\#(hidden)"\#(Self.about("1"))}"#.utf8)
             let taken = await #expect(throws: NodeError.self) {

@@ -215,10 +215,12 @@ struct SnapshotForgeryTests {
     @Test func chunksOutOfPlaceAreRefused() async throws {
         let stage = try await SnapshotStage.make()
         let parts = try SnapshotParts(stage.bytes)
-        var (blocks, entries) = (WireSnapshotBlocks(), WireSnapshotEntries())
+        var blocks = WireSnapshotBlocks()
+        var entries = WireSnapshotEntries()
         blocks.blocks = parts.blocks
         entries.entries = parts.entries
-        let (manifest, count) = (parts.manifest, UInt64(parts.entries.count))
+        let manifest = parts.manifest
+        let count = UInt64(parts.entries.count)
         let orders: [(String, SnapshotRefusal.Reason, [WireSnapshotChunk.OneOf_Part], UInt64)] = [
             ("no manifest", .outOfOrder, [.blocks(blocks), .entries(entries)], count),
             ("entries first", .outOfOrder, [.manifest(manifest), .entries(entries)], count),
@@ -247,7 +249,8 @@ struct SnapshotForgeryTests {
     /// Nothing in the file shows that ids of older transactions are theirs. One that is yet to come
     /// is taken all the same: where it is not, the node halts at the block that has it.
     @Test func aForgedIDKeepsNothingOut() async throws {
-        let (folder, clock) = (try TestFolder(), HandClock())
+        let folder = try TestFolder()
+        let clock = HandClock()
         let node = try await TestNode(folder.path + "/node", clock: { clock.now() })
         for number in 0..<4 {
             if number == 1 { clock.set(SnapshotStage.beyondWindowMs) }

@@ -38,7 +38,8 @@ struct SnapshotTests {
             running.node.engine.head.tip.hash == nodes.first.node.engine.head.tip.hash
         }
         // The same state, entry for entry, and the same tree and log.
-        let (here, there) = (running.node.engine.state.store, nodes.first.node.engine.state.store)
+        let here = running.node.engine.state.store
+        let there = nodes.first.node.engine.state.store
         for kind in [LedgerKind.state, .tile, .transaction, .membership] {
             #expect(try here.contentDigest(kind) == there.contentDigest(kind), "\(kind)")
         }

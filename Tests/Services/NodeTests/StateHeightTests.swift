@@ -148,7 +148,8 @@ struct StateHeightTests {
     /// there must be some.
     @Test func whatIsOlderThanTheSettingSaysGoes() async throws {
         let ward = try await Ward(records: 3, historyBlocks: 8)
-        let (node, old) = (ward.node.node, ward.heights[0])
+        let node = ward.node.node
+        let old = ward.heights[0]
         #expect(try await found(ward, ward.key(0), at: old))
         var answer = ""
         let end = ContinuousClock.now + .seconds(60)

@@ -8,7 +8,8 @@ import Testing
 @Suite struct ThreeMemberTests {
     @Test func aShareBetweenFollowersOutlastsRestartsAndDaysUntilItsErasure() async throws {
         try await TestNetwork.with(["Hospital", "Clinic", "Pharmacy"]) { network in
-            let (clinic, pharmacy) = (network[1], network[2])
+            let clinic = network[1]
+            let pharmacy = network[2]
             for member in network.members {
                 let others = network.members.filter { $0 !== member }
                 #expect(others.allSatisfy { member.node.memberCalls.isReachable($0.id) })

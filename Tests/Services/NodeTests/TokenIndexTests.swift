@@ -188,10 +188,12 @@ struct TokenIndexTests {
         let stage = try Stage()
         let node = try await stage.open()
         try await write(node, "Patient", "a", patient("4711"))
-        let (index, vault) = (node.node.records.index, node.node.vault)
+        let index = node.node.records.index
+        let vault = node.node.vault
         let own = try required(index.current(type: "Patient", fhirID: "a")).record
         var random = SystemRandomNumberGenerator()
-        let (record, locator) = (Identifier(using: &random), Identifier(using: &random))
+        let record = Identifier(using: &random)
+        let locator = Identifier(using: &random)
         var sidecar = Sidecar(
             record: record, version: 1, type: "Observation", fhirID: "\(record)",
             lastUpdatedMs: 1, form: .fhirJSON, author: record)
@@ -275,7 +277,8 @@ struct TokenIndexTests {
 
     /// The same term under other keys is another token, and a posting opens under its own alone.
     @Test func tokensSayNothingWithoutTheKeys() throws {
-        let (own, other) = (try keys(1), try keys(2))
+        let own = try keys(1)
+        let other = try keys(2)
         let token = own.token(.identifier("4711"))
         #expect(token == (try keys(1)).token(.identifier("4711")))
         #expect(token != other.token(.identifier("4711")))

@@ -109,7 +109,8 @@ import Testing
         try await hospital.put("Practitioner", "n", nurse.identifier)
         let patient = try await hospital.records.read(type: "Patient", id: "41").sidecar.patient
         let subject = try #require(patient)
-        let (index, now) = (hospital.records.index, Int64(TestNode.clock()))
+        let index = hospital.records.index
+        let now = Int64(TestNode.clock())
         for (end, isMeant) in [("2020-12-31", false), ("2099-12-31", true)] {
             let team = try await hospital.put(
                 "CareTeam", "t",
@@ -142,7 +143,8 @@ import Testing
                 + #"{"reference":"Patient/41"},"participant":[{"individual":\#(named)}]"#)
         let patient = try await hospital.records.read(type: "Patient", id: "41").sidecar.patient
         let subject = try #require(patient)
-        let (index, dayMs) = (hospital.records.index, Int64(24 * 3_600_000))
+        let index = hospital.records.index
+        let dayMs = Int64(24 * 3_600_000)
         for (more, isMeant) in [
             (#","active":true"#, true), (#","period":{"end":"2020-12-31"}"#, false),
             (#","period":{"end":"2099-12-31"}"#, true), (#","active":false"#, false),

@@ -112,12 +112,11 @@ struct VersionTests {
     @Test func bothMembersDecideAndBothNodesHalt() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
-        let (first, second) = (
-            try nodes.first.wallet(),
-            try WalletFile.read(nodes.directory.administratorWallet).unlock(passphrase: nil)
-        )
+        let first = try nodes.first.wallet()
+        let second = try WalletFile.read(nodes.directory.administratorWallet).unlock(passphrase: nil)
         let height = nodes.first.node.engine.head.tip.height + 8
-        let (node, caller) = (nodes.first.node, nodes.first.caller)
+        let node = nodes.first.node
+        let caller = nodes.first.caller
         #expect(
             try await Self.submit(Self.activate(at: height), [first], to: node, as: caller)
                 == "policy-not-met")

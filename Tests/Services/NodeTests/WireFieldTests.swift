@@ -18,13 +18,19 @@ struct WireFieldTests {
 
     private func full() -> Sidecar {
         var full = bare
-        (full.version, full.type, full.fhirID, full.mediaType) = (.max, "Patient", "a", "text/ä")
-        (full.lastUpdatedMs, full.contentBytes, full.judgedIn) = (.max, .max, 128)
+        full.version = .max
+        full.type = "Patient"
+        full.fhirID = "a"
+        full.mediaType = "text/ä"
+        full.lastUpdatedMs = .max
+        full.contentBytes = .max
+        full.judgedIn = 128
         full.edits = [
             Edit(offset: 0, deleted: 0, inserted: []),
             Edit(offset: 300, deleted: 2, inserted: Array(0...255)),
         ]
-        (full.patient, full.awaited) = (.random(), ["Encounter/1", ""])
+        full.patient = .random()
+        full.awaited = ["Encounter/1", ""]
         full.earlierAuthors = [.random(), .random()]
         full.claims = [.init(id: .sha256([1]), criteria: "identifier=1")]
         full.sensitivity.bits = 5
@@ -50,17 +56,27 @@ struct WireFieldTests {
             person: .random(), member: .random(), roles: [.nurse, .auditor], tier: .ownKey,
             key: nil, evidence: .sha256([1]))
         var note = AccessNote(.opening, of: .random(), nil)
-        (note.step, note.source) = (.emergency, .sha256([2]))
-        (note.records, note.custodian) = ([.random(), .random()], .random())
+        note.step = .emergency
+        note.source = .sha256([2])
+        note.records = [.random(), .random()]
+        note.custodian = .random()
         let request = AccessRequest(caller, purpose: .treat, workstation: "ward")
         let found = try EncodedEvent(NewEvent(note, of: request, atMs: 1 << 41), number: 300)
             .receipt
         var wanted = WireAccessReceipt()
-        (wanted.number, wanted.atMs, wanted.tier, wanted.salt) = (300, 1 << 41, 2, found.salt)
-        (wanted.person, wanted.member) = (caller.person.bytes.field, caller.member.bytes.field)
-        (wanted.roles, wanted.evidence) = (["auditor", "nurse"], caller.evidence.bytes.field)
-        (wanted.workstation, wanted.purpose, wanted.kind) = ("ward", "treat", "opening")
-        (wanted.rule, wanted.records) = ("emergency", note.records.map(\.bytes.field))
+        wanted.number = 300
+        wanted.atMs = 1 << 41
+        wanted.tier = 2
+        wanted.salt = found.salt
+        wanted.person = caller.person.bytes.field
+        wanted.member = caller.member.bytes.field
+        wanted.roles = ["auditor", "nurse"]
+        wanted.evidence = caller.evidence.bytes.field
+        wanted.workstation = "ward"
+        wanted.purpose = "treat"
+        wanted.kind = "opening"
+        wanted.rule = "emergency"
+        wanted.records = note.records.map(\.bytes.field)
         wanted.basis = try #require(note.source).bytes.field
         wanted.subject = try #require(note.subject).bytes.field
         wanted.custodian = try #require(note.custodian).bytes.field

@@ -56,7 +56,8 @@ struct AuditDiffCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (older, newer) = (try AuditPlace(from), try AuditPlace(to))
+        let older = try AuditPlace(from)
+        let newer = try AuditPlace(to)
         let work = AuditWork(
             known: AuditDiff.Known(
                 from: older.checkpoint, to: newer.checkpoint,
@@ -129,12 +130,15 @@ struct AuditPlace {
 
     init(_ text: String) throws {
         if text == "head" {
-            (place, checkpoint) = (.newest, nil)
+            place = .newest
+            checkpoint = nil
         } else if let height = UInt64(text), String(height) == text {
-            (place, checkpoint) = (.height(height), nil)
+            place = .height(height)
+            checkpoint = nil
         } else {
             let read = try SnapshotChecking.checkpoint(text)
-            (place, checkpoint) = (.size(read.size), read)
+            place = .size(read.size)
+            checkpoint = read
         }
     }
 

@@ -127,11 +127,9 @@ struct HolderFinding: Sendable {
                 do throws(ErasureRefusal) {
                     let unasked = try holder.check(bytes, nonce: answer.nonce)
                     if unasked == 0 {
-                        (standing, words) = (
-                            .absent,
-                            "\(answer.server) reports that nothing is left"
+                        standing = .absent
+                        words = "\(answer.server) reports that nothing is left"
                                 + (holder.keysOnly.isEmpty ? "" : " outside IPFS")
-                        )
                     } else {
                         standing = .undetermined
                         words =
@@ -141,7 +139,8 @@ struct HolderFinding: Sendable {
                     return
                 } catch {
                     if error.reason == .present {
-                        (standing, words) = (.present, error.message)
+                        standing = .present
+                        words = error.message
                         return
                     }
                 }

@@ -176,7 +176,8 @@ enum Admission {
             }
         }
         let status = try await client.contracts(channel: acting.channel.channel)
-        let (what, about) = ("admitted \(request.member)", [("member", "\(request.member)")])
+        let what = "admitted \(request.member)"
+        let about = [("member", "\(request.member)")]
         try await reserveBreakGlass(status, acting, client, wallet)
         guard !status.runs("members", 2) else {
             return try await acting.act(

@@ -28,7 +28,8 @@ struct NetworkStatusCommand: RouteCommand {
         let state = node.text("state")
         let age = node.figure("ageSeconds").flatMap { state == "silent" ? " for \($0) s" : nil }
         // A silent node's CPU and memory are no longer true; its ledger and disk probably are.
-        let (last, live) = (node["status"], state == "silent" ? nil : node["status"])
+        let last = node["status"]
+        let live = state == "silent" ? nil : node["status"]
         let figures = [
             last?.text("release"), last?.text("height"), last?.text("blocksBehind"),
             live.map { $0.text("cpuPercent") + "%" }, live?.size("memoryBytes"),

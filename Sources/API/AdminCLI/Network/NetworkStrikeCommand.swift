@@ -33,7 +33,8 @@ struct NetworkStrikeCommand: AsyncParsableCommand {
             let found = try await MemberLookup.find(member, client, channel)
             let leaves = found.id == wallet.member
             if !yes { try Self.ask(found, leaves: leaves) }
-            let (what, about) = ("removed \(found.id)", [("member", "\(found.id)")])
+            let what = "removed \(found.id)"
+            let about = [("member", "\(found.id)")]
             guard leaves else {
                 return try await acting.act(
                     Act.strike(found.id), of: ("members", 3), status, client, wallet, what,

@@ -32,7 +32,8 @@ struct NetworkAddNodeCommand: AsyncParsableCommand {
             try ReplicaDraft(of: keys.directory(data), at: DataDirectory(to))
         }
         defer { draft.discard() }
-        let (channel, member) = (channel.channel, draft.identity.member)
+        let channel = channel.channel
+        let member = draft.identity.member
         var command = WireMembersCommand()
         command.addNode.node = draft.description
         let id = try await server.withClient { [command] client, wallet in

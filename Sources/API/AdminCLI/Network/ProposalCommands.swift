@@ -52,7 +52,9 @@ struct NetworkApproveCommand: AsyncParsableCommand {
     @OptionGroup var check: EtcdCheck
 
     func run() async throws {
-        let (id, answer, check) = (try answer.digest(), answer, check)
+        let id = try answer.digest()
+        let answer = answer
+        let check = check
         try await answer.server.withClient { client, wallet in
             let proposal = try await client.proposal(id, channel: answer.channel.channel)
             if let intent = proposal.intent {
@@ -84,7 +86,9 @@ struct NetworkRefuseCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (id, answer, reason) = (try answer.digest(), answer, reason)
+        let id = try answer.digest()
+        let answer = answer
+        let reason = reason
         try await answer.server.withClient { client, wallet in
             try await answer.give(Act.refuse(id, reason: reason), client, wallet)
         }

@@ -25,7 +25,8 @@ struct ReplicaDraft {
 
     /// Checks the replica's prerequisites, generates its keys and creates the draft.
     init(of source: DataDirectory, at target: DataDirectory) throws {
-        (self.source, self.target) = (source, target)
+        self.source = source
+        self.target = target
         draft = DataDirectory("\(target.path).adding-\(node)")
         guard FileSystem.isAbsent(target.path) else {
             throw NodeError(

@@ -44,7 +44,9 @@ struct PersonEnrolCommand: AsyncParsableCommand {
 
     func run() async throws {
         let enrolled = try whom()
-        let (member, change, roles) = (member, change, role)
+        let member = member
+        let change = change
+        let roles = role
         try await change.server.withClient { client, wallet in
             guard enrolled.network ?? wallet.network == wallet.network else {
                 throw CommandFailure.usage(

@@ -55,7 +55,8 @@ struct PersonAddKeyCommand: AsyncParsableCommand {
 
     func run() async throws {
         guard let key = KeyText.parse(key, at: try party()) else { return }
-        let (change, person) = (change, try PeopleChange.person(person))
+        let change = change
+        let person = try PeopleChange.person(person)
         let command = PeopleCommand.addKey(person: person, key: key)
         try await change.server.withClient { client, wallet in
             do {
@@ -100,7 +101,8 @@ struct PersonRevokeKeyCommand: AsyncParsableCommand {
 
     func run() async throws {
         guard let key = Digest(hex: key) else { return }
-        let (change, person) = (change, try PeopleChange.person(person))
+        let change = change
+        let person = try PeopleChange.person(person)
         try await change.server.withClient { client, wallet in
             let command = PeopleCommand.revokeKey(person: person, key: key)
             // Before version 3, revoking even one's own key requires an administrator.

@@ -83,7 +83,9 @@ struct PersonPolicyCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (asked, channel, output) = (self, channel.channel, output)
+        let asked = self
+        let channel = channel.channel
+        let output = output
         try await server.withClient { client, wallet in
             let before = try await client.ownPolicy()
             var policy = before

@@ -56,7 +56,8 @@ struct PersonPlanRecoveryCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (change, trustees) = (change, try trustee.map(PeopleChange.person))
+        let change = change
+        let trustees = try trustee.map(PeopleChange.person)
         let members = try members()
         let count = trustees.count + members.count
         let needed = needed ?? UInt32(count)
@@ -94,7 +95,8 @@ struct PersonRecoverCommand: AsyncParsableCommand {
 
     func run() async throws {
         guard let key = KeyText.parse(key) else { return }
-        let (change, person) = (change, try PeopleChange.person(person))
+        let change = change
+        let person = try PeopleChange.person(person)
         try await change.server.withClient { client, wallet in
             try await change.propose(.recover(person: person, key: key), client, wallet)
         }

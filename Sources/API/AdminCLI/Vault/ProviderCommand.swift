@@ -119,7 +119,8 @@ struct ProviderDrainCommand: AsyncParsableCommand {
         let name = editing.name
         let progress = PercentDisplay(what: "of \(name) drained", isSilent: editing.output.json)
         var isDrained = false
-        let (data, output) = (editing.data, editing.output)
+        let data = editing.data
+        let output = editing.output
         let file = ProvidersEdit(DataDirectory(data))
         try await editing.edit(done: "fragments leave it, and no new ones go there") {
             try $0.drain(name)

@@ -41,12 +41,13 @@ struct VaultWhereCommand: RouteCommand {
         func law(_ view: JSONView?) -> String {
             view?["jurisdiction"]?.string.map { " (\($0))" } ?? ""
         }
-        let (records, versions, packs) = (
-            number(places["records"]), number(places["versions"]), number(places["packs"])
-        )
+        let records = number(places["records"])
+        let versions = number(places["versions"])
+        let packs = number(places["packs"])
         let member = places["keys"]
         let members = places.items("members").map { holder in
-            let (has, id) = (holder["has"]?.string ?? "", holder["member"]?.string ?? "")
+            let has = holder["has"]?.string ?? ""
+            let id = holder["member"]?.string ?? ""
             return "\(has): member \(id)\(law(holder))"
         }
         return [

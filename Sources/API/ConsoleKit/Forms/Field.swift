@@ -53,8 +53,12 @@ package struct Field: Sendable {
         _ name: String, _ label: String, _ kind: Kind = .text, isRequired: Bool = false,
         hint: String = "", initial: String = ""
     ) {
-        (self.name, self.label, self.kind) = (name, label, kind)
-        (self.isRequired, self.hint, self.initial) = (isRequired, hint, initial)
+        self.name = name
+        self.label = label
+        self.kind = kind
+        self.isRequired = isRequired
+        self.hint = hint
+        self.initial = initial
     }
 
     /// The same field in one of several rows.

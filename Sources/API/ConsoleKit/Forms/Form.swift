@@ -17,8 +17,12 @@ package struct Form {
         _ title: String, action: String, fields: [Field], button: String = translatable("Save"),
         cancel: String? = nil, introduction: PageSection? = nil
     ) {
-        (self.title, self.action, self.fields) = (title, action, fields)
-        (self.button, self.cancel, self.introduction) = (button, cancel, introduction)
+        self.title = title
+        self.action = action
+        self.fields = fields
+        self.button = button
+        self.cancel = cancel
+        self.introduction = introduction
     }
 
     /// Writes the form without its title: empty, or with a draft and its errors.

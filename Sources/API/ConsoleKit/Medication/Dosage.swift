@@ -137,7 +137,8 @@ package struct Dosage: Sendable {
 
     /// What this form did not write goes whole into the directions, so that no part is lost.
     private init(resource: JSONView) {
-        let (steps, whole) = (DosageText.steps(of: resource), DosageText.words(of: resource))
+        let steps = DosageText.steps(of: resource)
+        let whole = DosageText.words(of: resource)
         guard steps.count == 1, let step = steps.first, let whole else {
             directions = whole
             return
@@ -162,8 +163,12 @@ package struct Dosage: Sendable {
         } else if amount == nil, whole.hasSuffix("; " + text) {
             directions = String(whole.dropLast(text.count + 2))
         } else {
-            (amount, unit, route, frequency) = (nil, nil, nil, nil)
-            (isAsNeeded, directions) = (false, whole)
+            amount = nil
+            unit = nil
+            route = nil
+            frequency = nil
+            isAsNeeded = false
+            directions = whole
         }
     }
 
@@ -175,9 +180,8 @@ package struct Dosage: Sendable {
 
     /// The directions in the reader's language, if the coded parts give exactly the stored text.
     static func retold(_ resource: JSONView) -> String? {
-        let (dosage, whole) = (
-            inEnglish { Dosage(resource: resource) }, DosageText.words(of: resource)
-        )
+        let dosage = inEnglish { Dosage(resource: resource) }
+        let whole = DosageText.words(of: resource)
         return dosage.text == whole && dosage.directions != whole ? dosage.sentence : nil
     }
 

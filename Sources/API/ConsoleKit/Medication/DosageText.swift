@@ -66,7 +66,8 @@ package enum DosageText {
     }
 
     private static func coded(_ step: JSONView) -> String? {
-        let (amounts, rule) = (step["doseAndRate"]?.first, step["timing"]?["repeat"])
+        let amounts = step["doseAndRate"]?.first
+        let rule = step["timing"]?["repeat"]
         let times = ["dayOfWeek", "timeOfDay", "when"].flatMap { rule?.strings($0) ?? [] }
         let parts: [String?] = [
             amount(amounts?.choice("dose")?.value),
@@ -103,7 +104,8 @@ package enum DosageText {
     private static func amount(_ json: JSONView?) -> String? {
         guard let json else { return nil }
         guard let quantity = QuantityView(json), var digits = quantity.digits else {
-            let (top, bottom) = (amount(json["numerator"]), amount(json["denominator"]))
+            let top = amount(json["numerator"])
+            let bottom = amount(json["denominator"])
             if let top, let bottom { return localized("\(top) per \(bottom)") }
             return span(amount(json["low"]), amount(json["high"])) ?? top ?? bottom
         }

@@ -19,7 +19,8 @@ package struct MedicationEntry: Sendable {
     package let dispenses: [Dispense]
 
     package init(_ stored: StoredVersion, nowMs: Int64, dispenses: [Dispense] = []) throws {
-        (self.stored, self.dispenses) = (stored, dispenses)
+        self.stored = stored
+        self.dispenses = dispenses
         json = try stored.parsed()
         state = MedicationState(json, nowMs: nowMs, dispenses: dispenses.compactMap(\.handedOverMs))
     }

@@ -17,9 +17,11 @@ package struct MarkerVariant: Sendable {
         guard parts.count == 6, let older = Int(parts[2]), let newer = Int(parts[3]) else {
             return nil
         }
-        (id, chromosome, positions, reference, alternate) = (
-            parts[0], parts[1], [older, newer], parts[4], parts[5]
-        )
+        id = parts[0]
+        chromosome = parts[1]
+        positions = [older, newer]
+        reference = parts[4]
+        alternate = parts[5]
     }
 }
 

@@ -20,7 +20,8 @@ extension FHIRHandler {
         }
         guard outcome.kind == .batch, !refused.isEmpty else { return [:] }
         let entries = try JSONDocument(input: body).root.items("entry")
-        var (answers, bytes) = ([Int: BundleWriter.Entry](), 0)
+        var answers = [Int: BundleWriter.Entry]()
+        var bytes = 0
         for place in refused {
             let content = entries[place]["resource"].map { Array($0.rawBytes) } ?? []
             guard let head = head(of: entries[place], at: place, bodyBytes: content.count) else {
@@ -62,7 +63,8 @@ extension FHIRHandler {
         let escaped = below.unicodeScalars.map {
             (0x21...0x7e).contains($0.value) ? String($0) : SearchLinks.encoded(String($0))
         }
-        (head.method, head.path) = (method, "/fhir/" + escaped.joined())
+        head.method = method
+        head.path = "/fhir/" + escaped.joined()
         for name in [HTTPField.Name.accept, .cairnStamp, .expect, .prefer, .transferEncoding] {
             head.headerFields[name] = nil
         }
@@ -96,7 +98,8 @@ extension FHIRHandler {
         let (response, resource) = try await handlers.answer(
             head, body: content, to: route, arguments, inside: call)
         await call.accessContext.waitForStep(since: call.body.arrived)
-        let (status, json) = (response.status, resource.isEmpty ? nil : resource)
+        let status = response.status
+        let json = resource.isEmpty ? nil : resource
         return BundleWriter.Entry(
             resource: status.kind == .successful ? json : nil,
             response: .init(

@@ -54,7 +54,8 @@ extension FHIRHandler {
     }
 
     private func change(_ labels: MetaLabels, isAdding: Bool) async throws -> [UInt8] {
-        let (type, id) = (try call.resourceType(), try call.resourceID())
+        let type = try call.resourceType()
+        let id = try call.resourceID()
         guard !labels["security"].contains(where: { $0["code"]?.string == "DECLASSIFYLABEL" })
         else {
             throw NodeError(
@@ -91,7 +92,8 @@ extension FHIRHandler {
 
     private func change(_ stored: StoredVersion, _ labels: MetaLabels, isAdding: Bool) async throws
     {
-        let (row, former) = (stored.row, stored.sidecar.sensitivity)
+        let row = stored.row
+        let former = stored.sidecar.sensitivity
         let own = MetaLabels(try Self.meta(of: stored))
         let absent = labels.removing(own.adding(try MetaLabels(former)))
         let lowering =
@@ -132,7 +134,8 @@ extension FHIRHandler {
     ) async throws -> [UInt8] {
         let found = try node.access.labelled(type, id)
         try records.check(ifMatch: call.header(.ifMatch), found.row)
-        let (former, named) = (found.data.sensitivity, try classes(of: labels["security"]).bits)
+        let former = found.data.sensitivity
+        let named = try classes(of: labels["security"]).bits
         let next = Choice<Sensitivity>(bits: isAdding ? former.bits | named : former.bits & ~named)
         try await relabel(found, from: former, to: next)
         return Self.answer(JSONObject(["security": next.securityLabels]))

@@ -18,7 +18,9 @@ package struct ResponseEncoding: Sendable {
     package init(_ head: HTTPRequest, _ target: RequestTarget, format: String? = nil) {
         self.target = target
         guard target.isFHIR else {
-            (isXML, isPretty, acceptEncoding) = (false, false, nil)
+            isXML = false
+            isPretty = false
+            acceptEncoding = nil
             return
         }
         // One by one: an error about another parameter is in the requested format too.

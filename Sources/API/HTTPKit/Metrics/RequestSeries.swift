@@ -29,7 +29,8 @@ final class RequestSeries: Sendable {
     func instruments(_ kind: Kind) -> Instruments {
         if let found = known.withLock({ $0[kind] }) { return found }
         let route = [("route", kind.pattern), ("method", kind.method)]
-        var (method, end) = (JSONWriter(), JSONWriter())
+        var method = JSONWriter()
+        var end = JSONWriter()
         method.member("method", kind.method)
         end.member("route", kind.pattern)
         end.key("status")

@@ -20,8 +20,12 @@ package struct Call: Sendable {
             _ endpoint: Endpoint, _ path: String, _ caller: Caller?, _ session: Session?,
             _ accessContext: RequestAccessContext, _ address: PublicURL
         ) {
-            (self.endpoint, self.path, self.caller) = (endpoint, path, caller)
-            (self.session, self.accessContext, self.address) = (session, accessContext, address)
+            self.endpoint = endpoint
+            self.path = path
+            self.caller = caller
+            self.session = session
+            self.accessContext = accessContext
+            self.address = address
         }
     }
 

@@ -18,7 +18,8 @@ package final class OpenConnections: Sendable {
         var holder: Identifier?
 
         mutating func set(idleSince: UInt64?, holder: Identifier?) {
-            (self.idleSince, self.holder) = (idleSince, holder)
+            self.idleSince = idleSince
+            self.holder = holder
         }
     }
 

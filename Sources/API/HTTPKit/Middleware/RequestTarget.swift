@@ -9,7 +9,8 @@ package struct RequestTarget: Sendable, Equatable {
         guard target.withUTF8({ $0.contains(UInt8(ascii: "?")) }),
             let mark = target.utf8.firstIndex(of: UInt8(ascii: "?"))
         else {
-            (path, query) = (target, nil)
+            path = target
+            query = nil
             return
         }
         path = String(target[..<mark])

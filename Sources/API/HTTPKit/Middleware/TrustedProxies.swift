@@ -15,7 +15,8 @@ package struct TrustedProxies: Sendable {
 
     /// - Parameter contains: whether an IP address is a trusted proxy's.
     package init(hopsMax: Int = .max, _ contains: @escaping @Sendable (String) -> Bool) {
-        (self.hopsMax, self.contains) = (hopsMax, contains)
+        self.hopsMax = hopsMax
+        self.contains = contains
     }
 
     /// The client's IP address: the nearest hop that is not a trusted proxy. Entries to its left

@@ -32,7 +32,9 @@ final class ConnectionHandler: ChannelDuplexHandler {
         _ requests: RequestQueue, _ connections: OpenConnections, isSecure: Bool,
         encoder: ChannelHandlerContext
     ) {
-        (self.requests, self.connections, self.isSecure) = (requests, connections, isSecure)
+        self.requests = requests
+        self.connections = connections
+        self.isSecure = isSecure
         wire = encoder
     }
 
@@ -43,7 +45,8 @@ final class ConnectionHandler: ChannelDuplexHandler {
 
     func handlerRemoved(context: ChannelHandlerContext) {
         timer?.cancel()
-        (timer, wire) = (nil, nil)
+        timer = nil
+        wire = nil
         connections.closed(context.channel)
         requests.close()
     }
@@ -119,7 +122,8 @@ final class ConnectionHandler: ChannelDuplexHandler {
             request.path = head.uri
             return request
         }
-        var (authority, fields): (String?, HTTPFields) = (nil, [:])
+        var authority: String? = nil
+        var fields: HTTPFields = [:]
         fields.reserveCapacity(head.headers.count)
         for (place, (name, value)) in head.headers.enumerated() {
             let field = try field(name, value, at: place)

@@ -21,7 +21,8 @@ final class HTTPConnection: ServerChildChannelValue {
         limits.maxHeaderFieldSize = GatewayLimits.headerBytesMax
         limits.maxHeaderListSize = GatewayLimits.headerBytesMax
         limits.maxHeaderFieldCount = GatewayLimits.headerFieldsMax
-        let (pipeline, encoder) = (channel.pipeline.syncOperations, HTTPResponseEncoder())
+        let pipeline = channel.pipeline.syncOperations
+        let encoder = HTTPResponseEncoder()
         try pipeline.addHandlers(
             encoder, ByteToMessageHandler(HTTPRequestDecoder(limitConfiguration: limits)))
         self.channel = channel

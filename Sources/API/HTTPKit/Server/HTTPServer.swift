@@ -28,8 +28,11 @@ package final class HTTPServer: Sendable {
         _ connections: OpenConnections, tls: (@Sendable () -> any ChannelHandler)?, isSecure: Bool,
         clock: @escaping @Sendable () -> UInt64, respond: @escaping Responder
     ) {
-        (self.connections, self.tls, self.isSecure) = (connections, tls, isSecure)
-        (self.clock, self.respond) = (clock, respond)
+        self.connections = connections
+        self.tls = tls
+        self.isSecure = isSecure
+        self.clock = clock
+        self.respond = respond
     }
 
     /// Serves until a graceful shutdown or cancellation.

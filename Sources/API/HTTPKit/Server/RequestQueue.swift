@@ -45,7 +45,9 @@ final class RequestQueue: Sendable {
     /// Ends the input after the queued parts.
     func close(isMalformed: Bool = false) {
         state.withLock { state in
-            if !state.isClosed { (state.isClosed, state.isMalformed) = (true, isMalformed) }
+            if !state.isClosed { 
+                                 state.isClosed = true
+                                 state.isMalformed = isMalformed }
             state.wake()
         }
     }

@@ -152,9 +152,13 @@ package struct BlockSummary: Codable, APIDescribed {
     package init(_ height: UInt64, _ reader: LedgerReader) throws {
         let bytes = try reader.requireHeaderBytes(height)
         let header = try Header(bytes: bytes)
-        (self.height, timeMs, logSize) = (header.height, header.timeMs, header.logSize + 1)
-        (accepted, refused) = (header.acceptedCount, header.refusedCount)
-        (hash, previous) = (BlockHash.of(header: bytes), header.previous)
+        self.height = header.height
+        timeMs = header.timeMs
+        logSize = header.logSize + 1
+        accepted = header.acceptedCount
+        refused = header.refusedCount
+        hash = BlockHash.of(header: bytes)
+        previous = header.previous
     }
 }
 

@@ -45,7 +45,8 @@ extension LedgerHandler {
         _ person: PeopleDirectory.Person, _ names: [Identifier: String],
         _ policy: WireAccessPolicy? = nil
     ) -> PersonReport {
-        let (entry, nowMs) = (person.entry, clock())
+        let entry = person.entry
+        let nowMs = clock()
         let isChanging = entry.nextRecoveryMs > nowMs
         return PersonReport(
             id: person.id, member: person.member,
@@ -101,7 +102,8 @@ struct PersonReport: Codable, APIDescribed {
         init(_ plan: WirePlanRecovery) {
             trustees = plan.trustees.map { Hex.encode([UInt8]($0)) }
             members = plan.members.map { Hex.encode([UInt8]($0)) }
-            (needed, delayMs) = (Int(plan.threshold), Int(clamping: plan.delayMs))
+            needed = Int(plan.threshold)
+            delayMs = Int(clamping: plan.delayMs)
         }
     }
 }

@@ -27,7 +27,8 @@ extension LedgerHandler {
     }
 
     func proofOfResource() async throws -> Response {
-        let (type, id) = (try call.resourceType(), try call.resourceID())
+        let type = try call.resourceType()
+        let id = try call.resourceID()
         return try await proof(of: try reader.lookup.record(type: type, id: id))
     }
 

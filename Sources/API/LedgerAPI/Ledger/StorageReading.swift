@@ -97,10 +97,17 @@ struct ScrubStatus: Codable, APIDescribed {
 
     init(_ round: ScrubReport.Round) {
         func count(_ name: String) -> Int { round.counts.first { $0.name == name }?.count ?? 0 }
-        (beganMs, endedMs, percent) = (round.beganMs, round.endedMs, round.percent)
-        (asked, whole) = (round.isAsked, round.isWhole)
-        (fragments, missing, rotten) = (count("fragments"), count("missing"), count("rotten"))
-        (misplaced, mended, unseen) = (count("misplaced"), count("mended"), count("unseen"))
+        beganMs = round.beganMs
+        endedMs = round.endedMs
+        percent = round.percent
+        asked = round.isAsked
+        whole = round.isWhole
+        fragments = count("fragments")
+        missing = count("missing")
+        rotten = count("rotten")
+        misplaced = count("misplaced")
+        mended = count("mended")
+        unseen = count("unseen")
         findings = round.findings.map {
             Finding(
                 kind: $0.kind, provider: $0.provider, fragment: $0.fragment, mended: $0.isMended)

@@ -53,10 +53,16 @@ package struct TransactionReport: Codable, APIDescribed {
     }
 
     package init(_ found: AcceptedTransaction, _ reader: LedgerReader) throws {
-        let (transaction, intent) = (found.transaction, found.transaction.intent)
-        (id, contract, author) = (transaction.id, intent.contract, intent.author)
-        (height, timeMs) = (found.header.height, found.header.timeMs)
-        (index, leaf, node) = (found.index, found.leaf, found.node)
+        let transaction = found.transaction
+        let intent = found.transaction.intent
+        id = transaction.id
+        contract = intent.contract
+        author = intent.author
+        height = found.header.height
+        timeMs = found.header.timeMs
+        index = found.index
+        leaf = found.leaf
+        node = found.node
         claimedMs = transaction.deferral?.claimedMs
         stamps = transaction.stamps.map {
             Signature(

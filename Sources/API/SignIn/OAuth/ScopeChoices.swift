@@ -52,9 +52,8 @@ struct ScopeChoices {
                     }
                     if let query = grant.query { return kept.contains(query) ? [word] : [] }
                     // Changing or deleting cannot be filtered, and would reach unticked records.
-                    let (stem, reading) = (
-                        "\(grant.context)/\(type).", grant.interactions.intersection(.reading)
-                    )
+                    let stem = "\(grant.context)/\(type)."
+                    let reading = grant.interactions.intersection(.reading)
                     return (reading.isEmpty ? [] : kept.map { "\(stem)\(reading.text)?\($0)" })
                         + (grant.interactions.contains(.create) ? [stem + "c"] : [])
                 }

@@ -22,7 +22,8 @@ struct BlockStreamReader {
     /// Adds bytes as they come, and gives the messages that are whole.
     mutating func add(_ bytes: [UInt8]) throws -> [[UInt8]] {
         buffer += bytes
-        var (whole, start) = ([[UInt8]](), 0)
+        var whole = [[UInt8]]()
+        var start = 0
         while let (count, body) = frame(at: start) {
             guard count <= BlockMessage.bytesMax else { throw MalformedBytes("frame", .oversize) }
             guard body.count == count else { break }

@@ -53,7 +53,8 @@ struct LeaderClients: Sendable {
 extension PeerWiring {
     /// What the node does over that client.
     static func transport(_ leader: LeaderClients) -> PeerTransport {
-        let (client, link) = (leader.known, LedgerLink(isSlow: leader.isSlow))
+        let client = leader.known
+        let link = LedgerLink(isSlow: leader.isSlow)
         var transport = PeerTransport(
             follow: { height, take in
                 do {

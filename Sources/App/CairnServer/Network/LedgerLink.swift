@@ -32,7 +32,8 @@ final class LedgerLink: Sendable {
     private static let partTimeout = Duration.seconds(12)
 
     init(isSlow: Bool, channel: String = NodeIdentity.channel) {
-        (isDeclaredSlow, base) = (isSlow, PeerAddress.path("/peer/v1", on: channel))
+        isDeclaredSlow = isSlow
+        base = PeerAddress.path("/peer/v1", on: channel)
     }
 
     // MARK: Blocks
@@ -58,7 +59,9 @@ final class LedgerLink: Sendable {
             }
             isSlow = start + Self.slowGreeting < .now
         }
-        state.withLock { ($0.seemsSlow, $0.isPeerOld) = (isSlow, false) }
+        state.withLock { 
+                         $0.seemsSlow = isSlow
+                         $0.isPeerOld = false }
         if isSlow {
             let tail = partial.map { "&tail=\($0.missingBytes)" } ?? ""
             let target = "\(base)/compressed-blocks?from=\(height)\(tail)&proxy=\(isProxied)"
@@ -144,7 +147,8 @@ final class LedgerLink: Sendable {
     private func send(
         _ part: SubmissionPart, of bytes: [UInt8], to client: PeerClient
     ) async throws -> Int? {
-        let (size, start) = (state.withLock { $0.partBytes }, ContinuousClock.now)
+        let size = state.withLock { $0.partBytes }
+        let start = ContinuousClock.now
         let body = Array(bytes[part.offset...].prefix(size))
         let answer = try await withTimeout(Self.partTimeout) { [base] in
             try await client.post("\(base)/submission-parts?\(part.query)", body)

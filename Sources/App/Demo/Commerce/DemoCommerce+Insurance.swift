@@ -112,7 +112,8 @@ extension DemoCommerce {
     /// Records the visit, and returns the claim's id once the insurer has answered.
     private func submit(_ claim: DemoClaim) async throws -> String {
         let doctor = try layout.client(try .named("doctor"))
-        let (date, patient) = (day(-claim.daysAgo), JSONObject.reference(claim.patient))
+        let date = day(-claim.daysAgo)
+        let patient = JSONObject.reference(claim.patient)
         let visit = claim.id == DemoClaim.duplicate.id ? DemoClaim.paid.id : claim.id
         if visit == claim.id, claim.citesVisit {
             let encounter = JSONObject([
@@ -164,7 +165,8 @@ extension DemoCommerce {
 
     /// The insurer pays, and the hospital confirms it.
     private func settle(_ id: String, by officer: DemoUser) async throws {
-        let (payer, payee) = (try layout.client(officer), try layout.client(try .named("clerk")))
+        let payer = try layout.client(officer)
+        let payee = try layout.client(try .named("clerk"))
         if try await status(of: id, at: payer) == "approved" {
             try await payer.post("claims/\(id)/payment", ["reference": "Transfer 4471"])
         }

@@ -28,7 +28,8 @@ extension DemoCommerce {
     }
 
     private func overrideAnInteraction() async throws {
-        let (id, doctor) = ("demo-fluconazole", try layout.client(try .named("doctor")))
+        let id = "demo-fluconazole"
+        let doctor = try layout.client(try .named("doctor"))
         let tobias = SampleStory.patientID(.correction, at: .hospital)
         // In a demo that an earlier version began, he may have been erased.
         guard try await !doctor.list("entry", at: "/fhir/Patient?_id=\(tobias)").isEmpty else {

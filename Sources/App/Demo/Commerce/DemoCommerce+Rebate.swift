@@ -7,7 +7,8 @@ extension DemoCommerce {
     /// the last quarter's terms, deliveries and rebate.
     func setUpRebate(channel: String) async throws {
         try await layout.step("rebate") {
-            let (seller, buyer) = (try layout.client(.manufacturer), try layout.client(.pharmacy))
+            let seller = try layout.client(.manufacturer)
+            let buyer = try layout.client(.pharmacy)
             let code = Array(UnsafeBufferPointer(start: cairn_rebate, count: cairn_rebate_count))
             try await submit(.upload(code: code), on: channel, by: seller)
             try await submit(

@@ -13,7 +13,8 @@ struct DemoCommerce: DemoSetup {
     static let maren = "Patient/\(SampleStory.patientID(.main, at: .hospital))"
 
     init(layout: DemoLayout) throws {
-        (self.layout, start) = (layout, try layout.start())
+        self.layout = layout
+        start = try layout.start()
     }
 
     func setUp() async throws {

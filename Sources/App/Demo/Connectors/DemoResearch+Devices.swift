@@ -11,7 +11,8 @@ extension DemoResearch {
         "window_seconds":10,"below":45,"above":130}]}
         """
     /// Between two packs while somebody watches the chart, and while nobody does.
-    private static let (watchedMs, idleMs): (UInt64, UInt64) = (2_000, 1_800_000)
+    private static let watchedMs: UInt64 = 2_000
+    private static let idleMs: UInt64 = 1_800_000
     /// What a pack holds at most, in seconds before it is sent.
     private static let bufferSeconds: UInt64 = 60
 
@@ -25,7 +26,8 @@ extension DemoResearch {
 
     /// Has her doctor enrol it, and sends three minutes that begin with a racing heart.
     func setUpDevices() async throws {
-        let (key, doctor) = (try wearableKey(), try layout.client(try DemoUser.named("doctor")))
+        let key = try wearableKey()
+        let doctor = try layout.client(try DemoUser.named("doctor"))
         guard try await doctor.get("/fhir/Device/\(DeviceKey.deviceID(key.publicKey))") == nil
         else { return }
         let device = JSONObject([
@@ -44,8 +46,10 @@ extension DemoResearch {
     /// while the hospital's metrics show that a chart is open.
     func runWearable() async throws {
         guard FileManager.default.fileExists(atPath: wearableKeyPath) else { return }
-        let (key, hospital) = (try wearableKey(), try layout.client(.hospital))
-        var (requests, sentMs) = ([Substring](), WallClock.nowMs())
+        let key = try wearableKey()
+        let hospital = try layout.client(.hospital)
+        var requests = [Substring]()
+        var sentMs = WallClock.nowMs()
         while true {
             try await Task.sleep(for: .milliseconds(Self.watchedMs))
             // The node may be restarting, or the device revoked.
@@ -61,7 +65,8 @@ extension DemoResearch {
             let now = nowMs / 1_000
             let first = min(now, max(sentMs / 1_000 + 1, now - Self.bufferSeconds))
             try? await send(first...now, with: key, Self.pulse)
-            (requests, sentMs) = (seen, nowMs)
+            requests = seen
+            sentMs = nowMs
         }
     }
 

@@ -27,9 +27,8 @@ extension DemoResearch {
               <text>The blood cultures from the day of admission showed no growth.</text>
             </section></component></structuredBody></component></ClinicalDocument>
             """
-        let (mhd, uuid) = (
-            "https://profiles.ihe.net/ITI/MHD", "urn:uuid:6f1c0a52-7d3e-4b89-9c41-00000000000"
-        )
+        let mhd = "https://profiles.ihe.net/ITI/MHD"
+        let uuid = "urn:uuid:6f1c0a52-7d3e-4b89-9c41-00000000000"
         let subject = #""subject":{"reference":"Patient/\#(patient)"},"status":"current""#
         let list = """
             {"resourceType":"List",\(subject),"mode":"working",
@@ -74,10 +73,10 @@ extension DemoResearch {
     }
 
     private func dischargeSummary(born: String) -> String {
-        let (admitted, discharged) = (day(-41).filter(\.isNumber), day(-38).filter(\.isNumber))
-        let (loinc, snomed) = (
-            #"codeSystem="2.16.840.1.113883.6.1""#, #"codeSystem="2.16.840.1.113883.6.96""#
-        )
+        let admitted = day(-41).filter(\.isNumber)
+        let discharged = day(-38).filter(\.isNumber)
+        let loinc = #"codeSystem="2.16.840.1.113883.6.1""#
+        let snomed = #"codeSystem="2.16.840.1.113883.6.96""#
         let template = #"templateId root="2.16.840.1.113883.10.20.22"#
         return """
             <ClinicalDocument xmlns="urn:hl7-org:v3"

@@ -11,7 +11,8 @@ extension DemoResearch {
             let client = try layout.client(.hospital)
             let id = SampleStory.patientID(.main, at: .hospital)
             let patient = try await client.get("/fhir/Patient/\(id)")
-            let (number, name) = (patient?.items("identifier").first, patient?.items("name").first)
+            let number = patient?.items("identifier").first
+            let name = patient?.items("name").first
             func text(_ value: JSONView?) -> String { value?.string ?? "" }
             func stamp(_ time: String) -> String { time.filter(\.isNumber) }
             let identity =
@@ -35,7 +36,8 @@ extension DemoResearch {
                 ]
                 try await send(segments, to: port)
             }
-            let (reported, culture) = (stamp(time(hours: -1)) + "+0000", "630-4^Urine culture^LN")
+            let reported = stamp(time(hours: -1)) + "+0000"
+            let culture = "630-4^Urine culture^LN"
             try await send(
                 [
                     "MSH|^~\\&|LIS|Laboratory|CAIRN||\(reported)||ORU^R01^ORU_R01|70413|P|2.5.1",

@@ -17,7 +17,9 @@ extension DemoResearch {
 /// A calculated EDF+ file: an irregular rhythm without P waves, and an EEG whose alpha rhythm
 /// appears while the eyes are closed.
 enum DemoRecording {
-    private static let (seconds, rateHz, noteBytes) = (300, 250, 64)
+    private static let seconds = 300
+    private static let rateHz = 250
+    private static let noteBytes = 64
     private static let notes = [
         20: "Eyes closed", 80: "Eyes open", 150: "Palpitations", 210: "Palpitations ease",
     ]

@@ -3,7 +3,8 @@ import CairnKit
 extension DemoResearch {
     /// Fits a risk model, which doctors can ask about a patient, and compares two drugs.
     func setUpModels() async throws {
-        let (researcher, age) = (try layout.client(.researcher), "age@35..75")
+        let researcher = try layout.client(.researcher)
+        let age = "age@35..75"
         try await layout.step("risk-model") {
             try await researcher.post(
                 "models",

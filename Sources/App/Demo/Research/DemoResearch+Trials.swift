@@ -51,7 +51,8 @@ extension DemoResearch {
 
     private func publishTrial() async throws {
         try await DemoPeople(layout: layout).enrol(.investigator)
-        let (client, file) = (try layout.client(.investigator), Array(Self.protocolText.utf8))
+        let client = try layout.client(.investigator)
+        let file = Array(Self.protocolText.utf8)
         if try await trialStudy(client) == nil {
             let proposal = try await client.post(
                 "studies",
@@ -86,7 +87,8 @@ extension DemoResearch {
     }
 
     private func registerPeer() async throws {
-        let (peer, doctor) = (DemoUser.peer, try layout.client(try .named("clinic-doctor")))
+        let peer = DemoUser.peer
+        let doctor = try layout.client(try .named("clinic-doctor"))
         try await DemoPeople(layout: layout).enrol(peer)
         try await doctor.put(
             "Patient", peer.label,

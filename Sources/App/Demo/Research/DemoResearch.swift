@@ -12,7 +12,9 @@ struct DemoResearch: DemoSetup {
     /// The members that approve it.
     static let sites = [DemoMember.hospital, .clinic, .institute]
 
-    init(layout: DemoLayout) throws { (self.layout, start) = (layout, try layout.start()) }
+    init(layout: DemoLayout) throws { 
+                                      self.layout = layout
+                                      start = try layout.start() }
 
     /// Must precede the officer's enrolment.
     func defineRole() async throws {
@@ -90,7 +92,8 @@ struct DemoResearch: DemoSetup {
     }
 
     private func loadRegistry() async throws {
-        let (client, batch) = (try layout.client(.institute), 200)
+        let client = try layout.client(.institute)
+        let batch = 200
         for first in stride(from: 0, to: DemoVolunteer.count, by: batch) {
             let entries = (first..<first + batch).flatMap { DemoVolunteer($0, self).entries }
             let bundle = JSONObject.transaction(entries)

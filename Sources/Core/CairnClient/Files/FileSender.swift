@@ -55,7 +55,8 @@ package struct FileSender: Sendable {
         } else {
             sending = try await begin(file, opened.sizeBytes)
         }
-        var (size, failures) = (PartSize(), 0)
+        var size = PartSize()
+        var failures = 0
         while true {
             report(
                 Progress(

@@ -51,7 +51,8 @@ package struct PreparedRequests: Sendable {
         }
         var fields = HTTPHeaders([("Host", server.authority)])
         for (name, value) in headers { fields.add(name: name, value: value) }
-        let (shared, prefix) = (fields, server.prefix)
+        let shared = fields
+        let prefix = server.prefix
         try await withThrowingTaskGroup(of: Void.self) { group in
             for number in 0..<connections {
                 group.addTask {

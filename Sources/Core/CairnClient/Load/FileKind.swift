@@ -40,7 +40,8 @@ package enum FileKind: Hashable, Sendable {
     /// Whether the first line ends with `}` and the next begins with `{`, as in no JSON text.
     private static func hasSeveralObjects(_ path: String) throws(ClientError) -> Bool {
         let file = try OpenFile(path)
-        var (last, hasLineEnded) = (UInt8?.none, false)
+        var last = UInt8?.none
+        var hasLineEnded = false
         for start in stride(from: 0, to: min(file.sizeBytes, Loader.jsonBytesMax), by: peekBytes) {
             for byte in try file.read(at: start, max: peekBytes) {
                 if JSONPeek.isSpace(byte) {

@@ -17,7 +17,8 @@ struct HeldComparison {
     private(set) var conditional: Set<Conditional> = []
 
     init(sent: JSONView, held: JSONView) {
-        var (own, other) = (HeldComparison.members(sent), HeldComparison.members(held))
+        var own = HeldComparison.members(sent)
+        var other = HeldComparison.members(held)
         own["id"] = nil
         other["id"] = nil
         isEqual = sameMeta(own.removeValue(forKey: "meta"), other.removeValue(forKey: "meta"))
@@ -32,9 +33,8 @@ struct HeldComparison {
     }
 
     private mutating func sameMeta(_ sent: JSONView?, _ held: JSONView?) -> Bool {
-        var (own, other) = (
-            sent.map(HeldComparison.members) ?? [:], held.map(HeldComparison.members) ?? [:]
-        )
+        var own = sent.map(HeldComparison.members) ?? [:]
+        var other = held.map(HeldComparison.members) ?? [:]
         for name in ["versionId", "lastUpdated"] {
             own[name] = nil
             other[name] = nil
@@ -55,7 +55,8 @@ struct HeldComparison {
         switch sent.kind {
         case .object: return same(HeldComparison.members(sent), HeldComparison.members(held))
         case .array:
-            let (own, other) = (Array(sent.elements), Array(held.elements))
+            let own = Array(sent.elements)
+            let other = Array(held.elements)
             guard own.count == other.count else { return false }
             for (left, right) in zip(own, other)
             where !same(left, right, name: name) { return false }

@@ -45,7 +45,8 @@ package struct LoadPlan: Sendable {
     ///
     /// - Parameter asDocuments: treats every file as a document, whatever it contains.
     package init(paths: [String], asDocuments: Bool = false, xml: (any XMLConverter.Type)? = nil) {
-        (self.asDocuments, self.xml) = (asDocuments, xml)
+        self.asDocuments = asDocuments
+        self.xml = xml
         for path in paths { add(path, isNamed: true) }
         for phase in Phase.allCases {
             phases[phase]?.sort { LoadPlan.precedes($0, $1) }

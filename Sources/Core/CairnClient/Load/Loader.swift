@@ -65,7 +65,8 @@ package struct Loader: Sendable {
         _ plan: LoadPlan, since stored: Int, into run: inout Run,
         report: @Sendable (LoadProgress) -> Void
     ) async throws {
-        var (loader, stored) = (self, stored)
+        var loader = self
+        var stored = stored
         while !run.deferred.isEmpty, run.stored > stored, run.summary.stopped == nil {
             stored = run.stored
             loader.due = Set(run.deferred.map(\.place))

@@ -16,7 +16,9 @@ package final class MailOAuth: Sendable {
         tokenURL: String, clientID: String, scope: String?,
         secret: @escaping @Sendable () throws -> String
     ) {
-        (self.tokenURL, self.clientID, self.secret) = (tokenURL, clientID, secret)
+        self.tokenURL = tokenURL
+        self.clientID = clientID
+        self.secret = secret
         self.scope = scope ?? "https://outlook.office365.com/.default"
     }
 
@@ -36,7 +38,8 @@ package final class MailOAuth: Sendable {
             let answer = try await http.post(
                 tokenURL, mediaType: "application/x-www-form-urlencoded", Array(form.utf8),
                 limitBytes: Self.answerBytesMax)
-            (status, body) = (answer.status, try JSONDocument(parsing: answer.body).root)
+            status = answer.status
+            body = try JSONDocument(parsing: answer.body).root
             await http.shutdown()
         } catch {
             await http.shutdown()

@@ -96,7 +96,10 @@ package struct MailServer: Sendable {
     }
 
     private func hand(over text: [String], to receiver: MailAddress) async throws {
-        let (tls, host, domain, startTLS) = (tls, host, sender.domain, startTLS)
+        let tls = tls
+        let host = host
+        let domain = sender.domain
+        let startTLS = startTLS
         // SNI takes no IP address (RFC 6066 section 3). Without a name, NIOSSL requires the address
         // it connected to among the certificate's subject alternative names.
         let name = (try? SocketAddress(ipAddress: host, port: port)) == nil ? host : nil

@@ -24,7 +24,8 @@ extension ProofVerifier {
         report.steps.removeLast()
         report.add("anchor", "channel \(anchor.channel), on main by block \(shown.height)")
         report.add("state", entry.words)
-        (report.channel, report.state) = (anchor.channel, entry)
+        report.channel = anchor.channel
+        report.state = entry
         return report
     }
 }

@@ -60,7 +60,8 @@ package struct ProofVerifier: Sendable {
             genesis, channel: channel, log, activations: activations)
         let subject = try replay.run(proof, seal)
         report.add("membership", "\(proof.membership.count) transactions replayed")
-        (report.stampKeys, report.checkpointKeys) = (replay.stampKeys, replay.everyMemberKey)
+        report.stampKeys = replay.stampKeys
+        report.checkpointKeys = replay.everyMemberKey
         report.nodeMembers = replay.nodeMembers
         try Quorum.check(
             checkpoint, members: replay.memberKeys, quorum: replay.quorum, report: &report)

@@ -44,7 +44,8 @@ package struct ProvenEntry: Hashable, Sendable {
         }
         self.key = key
         value = wire.present ? [UInt8](wire.value) : nil
-        (self.height, self.sealedMs) = (height, sealedMs)
+        self.height = height
+        self.sealedMs = sealedMs
         let what = StateEntryText.name(key)
         let found =
             value.map { StateEntryText.value($0, key: key, atMs: sealedMs) } ?? "none existed"

@@ -27,7 +27,8 @@ extension AccessRule {
     /// custodian has already selected the records, and files accompany them.
     package var ofWhatCame: AccessRule {
         var rule = self
-        (rule.records, rule.contexts) = ([], [])
+        rule.records = []
+        rule.contexts = []
         rule.exceptions.removeAll { !$0.contexts.isEmpty }
         return rule
     }
@@ -79,7 +80,8 @@ extension AccessRule.Provision {
 
     fileprivate var ofAllTime: AccessRule.Provision {
         var provision = self
-        (provision.dataFromMs, provision.dataUntilMs) = (.min, .max)
+        provision.dataFromMs = .min
+        provision.dataUntilMs = .max
         return provision
     }
 

@@ -67,9 +67,8 @@ package struct MedicationCourse {
 
     /// Of a MedicationRequest or MedicationStatement.
     package init(_ resource: JSONView) {
-        (self.resource, steps) = (
-            resource, resource.items("dosageInstruction") + resource.items("dosage")
-        )
+        self.resource = resource
+        steps = resource.items("dosageInstruction") + resource.items("dosage")
     }
 
     /// When it began, or else was prescribed or recorded.

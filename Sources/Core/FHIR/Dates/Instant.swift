@@ -41,7 +41,8 @@ struct DateTemplate {
 
     /// Writes a number's last four digits at most, without leading zeros.
     func set(_ number: Int, before end: Int) {
-        var (rest, place) = (number.magnitude % 10_000, end)
+        var rest = number.magnitude % 10_000
+        var place = end
         while rest > 0 {
             place -= 1
             bytes[place] = UInt8(ascii: "0") + UInt8(rest % 10)

@@ -55,7 +55,8 @@ package struct JSONView: Sendable {
 
     /// Whether this is a string of exactly this text.
     package func isString(_ text: StaticString) -> Bool {
-        let (node, length) = (self.node, text.utf8CodeUnitCount)
+        let node = self.node
+        let length = text.utf8CodeUnitCount
         return node.mayHave(length) && node.kind == .string
             && hasText(UnsafeBufferPointer(start: text.utf8Start, count: length))
     }

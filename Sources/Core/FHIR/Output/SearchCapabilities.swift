@@ -11,8 +11,10 @@ package struct SearchCapabilities: Sendable {
         ///   - definition: the canonical URL of its SearchParameter.
         ///   - targets: the types that a reference may name; empty for any.
         package init(name: String, kind: SearchKind, definition: String?, targets: [String] = []) {
-            (self.name, self.kind) = (name, kind)
-            (self.definition, self.targets) = (definition, targets)
+            self.name = name
+            self.kind = kind
+            self.definition = definition
+            self.targets = targets
         }
 
         fileprivate var json: JSONObject {
@@ -35,7 +37,8 @@ package struct SearchCapabilities: Sendable {
     ///   - parameters: by the resource types that can be searched.
     ///   - hasFullText: whether `_text` and `_content` work.
     package init(parameters: [String: [Parameter]] = [:], hasFullText: Bool = false) {
-        (self.parameters, self.hasFullText) = (parameters, hasFullText)
+        self.parameters = parameters
+        self.hasFullText = hasFullText
         for (source, list) in parameters.sorted(by: { $0.key < $1.key }) {
             for parameter in list where parameter.kind == .reference {
                 let name = "\(source):\(parameter.name)"

@@ -24,7 +24,9 @@ final class EditableJSON {
     func becomeEmptyObject() {
         kind = .object
         source = nil
-        (elements, members, names) = ([], [:], [])
+        elements = []
+        members = [:]
+        names = []
     }
 
     /// The member or element that a reference token names.

@@ -6,7 +6,8 @@ extension Evaluator {
         func project(_ syntax: Syntax?, _ items: Items) throws -> [Items] {
             try items.enumerated().map { index, item in
                 var inner = scope
-                (inner.this, inner.index) = ([item], index)
+                inner.this = [item]
+                inner.index = index
                 return try evaluate(syntax, in: inner)
             }
         }
@@ -20,7 +21,8 @@ extension Evaluator {
         case .select: return try project(arguments[0], input).flatMap { $0 }
         case .repeat:
             var seen: Set<Key> = []
-            var (result, frontier) = (Items(), input)
+            var result = Items()
+            var frontier = input
             while !frontier.isEmpty {
                 frontier = try project(arguments[0], frontier).joined().filter {
                     seen.insert(try key($0)).inserted
@@ -32,7 +34,8 @@ extension Evaluator {
             var inner = scope
             inner.total = arguments.count > 1 ? try evaluate(arguments[1], in: scope) : []
             for (index, item) in input.enumerated() {
-                (inner.this, inner.index) = ([item], index)
+                inner.this = [item]
+                inner.index = index
                 inner.total = try evaluate(arguments[0], in: inner)
             }
             return inner.total

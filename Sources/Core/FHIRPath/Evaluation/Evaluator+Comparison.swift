@@ -96,7 +96,8 @@ extension Evaluator {
 
     private func equivalent(_ left: FHIRPathValue, _ right: FHIRPathValue) throws -> Bool {
         try charge(1)
-        let (left, right) = (try operand(of: left) ?? left, try operand(of: right) ?? right)
+        let left = try operand(of: left) ?? left
+        let right = try operand(of: right) ?? right
         if let one = left.measure, let other = right.measure {
             try charge(Self.quantitySteps)
             return one.isEquivalent(to: other)
@@ -115,7 +116,8 @@ extension Evaluator {
 
     /// FHIR ignores ids, and compares concepts by system and code alone.
     private func equivalent(elements left: FHIRPathNode, _ right: FHIRPathNode) throws -> Bool {
-        let (one, other) = (groups(left), groups(right))
+        let one = groups(left)
+        let other = groups(right)
         if left.type.name == "CodeableConcept", let codings = one["coding"] {
             return try codings.contains { coding in
                 try other["coding", default: []].contains { try equivalent(coding, $0) }

@@ -9,7 +9,8 @@ extension Evaluator {
         switch function {
         case .children: return try children(of: input)
         case .descendants:
-            var (result, level) = (Items(), input)
+            var result = Items()
+            var level = input
             while !level.isEmpty {
                 level = try children(of: level)
                 result += level
@@ -137,7 +138,9 @@ extension Evaluator {
             url = base.map { $0.root + "/" + text } ?? "\(type)/\(id)"
             version = named
         }
-        if let restful = RESTfulURL(url) { (url, version) = (restful.unversioned, restful.version) }
+        if let restful = RESTfulURL(url) { 
+                                           url = restful.unversioned
+                                           version = restful.version }
         let candidates = try resources(in: bundle)[url] ?? []
         try charge(candidates.count)
         return candidates.first {

@@ -24,7 +24,8 @@ extension Evaluator {
             while rest.last?.isBlank == true { rest.removeLast() }
             return [.string(String(utf8: rest))]
         case .contains, .indexOf, .lastIndexOf, .substring:
-            let (whole, part) = (Scalars(text.unicodeScalars), Scalars(argument.unicodeScalars))
+            let whole = Scalars(text.unicodeScalars)
+            let part = Scalars(argument.unicodeScalars)
             let index =
                 function == .lastIndexOf
                 ? try find(part.reversed(), in: Scalars(whole.reversed())[...])

@@ -53,7 +53,8 @@ enum TextCodec {
         _ values: some Sequence<UInt8>, from source: Int, to target: Int, keepsRest: Bool
     ) -> [UInt8] {
         var result: [UInt8] = []
-        var (buffer, count) = (0, 0)
+        var buffer = 0
+        var count = 0
         for value in values {
             buffer = buffer << source | Int(value)
             count += source

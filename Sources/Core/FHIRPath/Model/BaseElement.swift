@@ -15,7 +15,8 @@ package struct BaseElement: Sendable {
             let element = type.elements[type.properties[name]?.elementName ?? name]
         else { return nil }
         let properties = type.properties[name].map { [$0] } ?? element.properties
-        (types, isList) = (properties.map(\.type.name), element.isList)
+        types = properties.map(\.type.name)
+        isList = element.isList
         rules = (properties.first { $0.type.name == "Reference" } ?? properties.first).flatMap {
             FHIRDefinitions.shared.rules(of: $0.key, in: typeName)
         }

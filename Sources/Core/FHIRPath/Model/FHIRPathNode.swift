@@ -124,7 +124,8 @@ package final class FHIRPathNode: Sendable {
         var values = member?.elementsOrSelf
         var allExtras = extrasMember?.elementsOrSelf
         for index in 0... {
-            var (value, extras) = (values?.next(), allExtras?.next())
+            var value = values?.next()
+            var extras = allExtras?.next()
             if value == nil, extras == nil { return }
             if value?.kind == .null { value = nil }
             if extras?.kind != .object { extras = nil }

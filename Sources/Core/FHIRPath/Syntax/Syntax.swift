@@ -112,7 +112,8 @@ struct TypeSpecifier: Sendable {
 
     /// Nil for a name that no namespace has.
     init?(namespace: String?, name: String) {
-        let (fhir, system) = (TypeModel.shared[name], SystemType(rawValue: name))
+        let fhir = TypeModel.shared[name]
+        let system = SystemType(rawValue: name)
         isAny = name == "Any"
         guard fhir != nil || system != nil || isAny, [nil, "FHIR", "System"].contains(namespace)
         else { return nil }

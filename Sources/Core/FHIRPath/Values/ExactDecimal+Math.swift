@@ -8,7 +8,9 @@ extension ExactDecimal {
 
     /// Nil for a result out of range.
     func power(_ exponent: Int) -> Self? {
-        var (result, square, rest) = (Self(1), self, exponent.magnitude)
+        var result = Self(1)
+        var square = self
+        var rest = exponent.magnitude
         while rest > 0 {
             if rest & 1 == 1 { result = result * square }
             rest >>= 1
@@ -34,7 +36,8 @@ extension ExactDecimal {
         guard magnitude < Self.expArgumentMax, let small = divided(by: Self(4096)) else {
             return nil
         }
-        var (sum, term) = (Self(1), Self(1))
+        var sum = Self(1)
+        var term = Self(1)
         for count in 1...30 {
             term = (term * small).divided(by: Self(count)) ?? term
             sum = sum + term

@@ -114,7 +114,8 @@ package struct ExactDecimal: Sendable, Comparable, CustomStringConvertible {
     package static func + (left: Self, right: Self) -> Self {
         let finest = max(left.scale, right.scale)
         let scale = min(left.rescaled(to: finest).scale, right.rescaled(to: finest).scale)
-        var (large, small) = (left.rescaled(to: scale), right.rescaled(to: scale))
+        var large = left.rescaled(to: scale)
+        var small = right.rescaled(to: scale)
         if large.coefficient < small.coefficient { swap(&large, &small) }
         let sum =
             large.isNegative == small.isNegative

@@ -4,7 +4,12 @@ import FHIR
 /// A Date, DateTime or Time, known to the precision at which it was written.
 package struct FHIRPathTemporal: Sendable, CustomStringConvertible {
     /// Positions in `fields`.
-    static let (year, month, day, hour, minute, second) = (0, 1, 2, 3, 4, 5)
+    static let year = 0
+    static let month = 1
+    static let day = 2
+    static let hour = 3
+    static let minute = 4
+    static let second = 5
     /// Digits of a second that are kept: nanoseconds.
     private static let fractionDigitsMax = 9
     private static let separators = ["", "-", "-", "T", ":", ":"]

@@ -130,7 +130,8 @@ extension Evaluator {
         guard case .node(let node) = item, node.type === path.input, let json = node.json else {
             return nil
         }
-        var (items, visited) = (Items(), 1)
+        var items = Items()
+        var visited = 1
         let isUsual = path.collect(
             from: json, step: 0, below: node, into: &items, visited: &visited)
         try charge(visited)

@@ -42,8 +42,11 @@ package struct ViewKeys: Sendable {
                 return String(
                     decoding: UnsafeBufferPointer(rebasing: bytes[start..<end]), as: UTF8.self)
             }
-            var (id, type) = (lastSegment(), lastSegment())
-            if type == "_history" { (id, type) = (lastSegment(), lastSegment()) }
+            var id = lastSegment()
+            var type = lastSegment()
+            if type == "_history" { 
+                                    id = lastSegment()
+                                    type = lastSegment() }
             return !id.isEmpty && TypeModel.shared[type]?.kind == .resource ? (type, id) : nil
         }
     }

@@ -9,7 +9,8 @@ package struct ViewPath: Sendable {
     package init(_ text: String, dialect: ViewDialect, inputType: String?) throws(FHIRPathError) {
         let parsed = try Parser.parse(text, dialect: dialect)
         guard let input = inputType.flatMap({ TypeModel.shared[$0] }) else {
-            (syntax, resultType) = (parsed, nil)
+            syntax = parsed
+            resultType = nil
             return
         }
         syntax = try Self.shortened(parsed, input)

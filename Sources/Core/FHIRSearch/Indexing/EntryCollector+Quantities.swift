@@ -53,10 +53,13 @@ private struct Amount {
     init?(_ view: JSONView, datatype: String) {
         switch datatype {
         case "Range":
-            let (start, end) = (view["low"]?["value"]?.double, view["high"]?["value"]?.double)
+            let start = view["low"]?["value"]?.double
+            let end = view["high"]?["value"]?.double
             guard start != nil || end != nil else { return nil }
-            (low, high) = (start ?? low, end ?? high)
-            (unit, upperUnit) = (view[start == nil ? "high" : "low"], view["high"])
+            low = start ?? low
+            high = end ?? high
+            unit = view[start == nil ? "high" : "low"]
+            upperUnit = view["high"]
         case "SampledData":
             guard let origin = view["origin"]?["value"]?.double else { return nil }
             let factor = view["factor"]?.double ?? 1
@@ -64,7 +67,9 @@ private struct Amount {
                 Double(text).flatMap { $0.isFinite ? origin + factor * $0 : nil }
             }
             guard let least = points.min(), let most = points.max() else { return nil }
-            (low, high, unit) = (least, most, view["origin"])
+            low = least
+            high = most
+            unit = view["origin"]
         default:
             guard let value = view.double ?? view["value"]?.double else { return nil }
             unit = view
@@ -73,7 +78,9 @@ private struct Amount {
             case "<=": high = value
             case ">": low = value.nextUp
             case ">=": low = value
-            default: (low, high) = (value, value)
+            default: 
+                     low = value
+                     high = value
             }
         }
         guard low <= high else { return nil }

@@ -241,7 +241,8 @@ private struct DateRange {
 
     private init?(point view: JSONView) {
         guard view.kind == .string, let span = FHIRTime.span(view.utf8) else { return nil }
-        (lowMs, highMs) = (span.lowMs, span.highMs)
+        lowMs = span.lowMs
+        highMs = span.highMs
         offsets = UTCOffsets(low: span.offsetMinutes, high: span.offsetMinutes)
     }
 
@@ -250,8 +251,12 @@ private struct DateRange {
         let start = view["start"].flatMap { DateRange(point: $0) }
         let end = view["end"].flatMap { DateRange(point: $0) }
         guard start != nil || end != nil else { return nil }
-        if let start { (lowMs, offsets.low) = (start.lowMs, start.offsets.low) }
-        if let end { (highMs, offsets.high) = (end.highMs, end.offsets.high) }
+        if let start { 
+                       lowMs = start.lowMs
+                       offsets.low = start.offsets.low }
+        if let end { 
+                     highMs = end.highMs
+                     offsets.high = end.offsets.high }
     }
 
     /// The outer limits of its events and bounds.
@@ -263,7 +268,8 @@ private struct DateRange {
         guard let first = parts.min(by: { $0.lowMs < $1.lowMs }),
             let last = parts.max(by: { $0.highMs < $1.highMs })
         else { return nil }
-        (lowMs, highMs) = (first.lowMs, last.highMs)
+        lowMs = first.lowMs
+        highMs = last.highMs
         offsets = UTCOffsets(low: first.offsets.low, high: last.offsets.high)
     }
 }

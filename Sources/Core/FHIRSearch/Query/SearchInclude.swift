@@ -77,7 +77,8 @@ package struct SearchInclude: Sendable, Hashable {
             throw SearchError(
                 .malformedValue, name, "expected Type:parameter, Type:parameter:Type, Type:* or *")
         }
-        let (code, target) = (value == "*" ? "*" : parts[1], parts.dropFirst(2).first)
+        let code = value == "*" ? "*" : parts[1]
+        let target = parts.dropFirst(2).first
         var links: [Link] = []
         for source in value == "*" ? FHIRDefinitions.shared.resourceTypes : [parts[0]] {
             for parameter in known.parameters(of: source)

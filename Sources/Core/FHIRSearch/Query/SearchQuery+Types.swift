@@ -15,7 +15,9 @@ extension SearchQuery {
         package init?(type: String, id: String) {
             guard var members = SearchTables.shared.compartments[type] else { return nil }
             members[type, default: []].append("{def}")
-            (self.type, self.id, self.members) = (type, id, members)
+            self.type = type
+            self.id = id
+            self.members = members
         }
     }
 
@@ -28,7 +30,8 @@ extension SearchQuery {
     ) throws(SearchError) -> [SearchQuery] {
         let all =
             compartment?.members.keys.sorted() ?? FHIRDefinitions.shared.resourceTypes
-        var (types, rest) = (type.map { [$0] } ?? [], Pairs())
+        var types = type.map { [$0] } ?? []
+        var rest = Pairs()
         for pair in parameters {
             guard type == nil, pair.name == "_type" else {
                 rest.append(pair)

@@ -72,7 +72,8 @@ extension Terms {
             let written = number.match { $0 }
             var sought = IndexClause.date(parameter: entry, anyOf: [written])
             guard parts.count == 3, parts[1] + parts[2] != "" else { return sought }
-            let (system, code) = (parts[1], parts[2])
+            let system = parts[1]
+            let code = parts[2]
             var within: IndexClause
             if system == UCUM.system, let scale = UnitScale(code) {
                 let canonical = [number.match(scale.canonical)]
@@ -126,7 +127,8 @@ extension Terms {
             DateMatch(.equal, lowMs: low.ordinal, highMs: high.ordinal)
         }
         let bands = (-32..<32).map { band in
-            let (south, north) = (radius * Double(band) / 32, radius * Double(band + 1) / 32)
+            let south = radius * Double(band) / 32
+            let north = radius * Double(band + 1) / 32
             let rest = haversine(radius) - min(haversine(south), haversine(north))
             let scale = cosine(latitude) * min(cosine(latitude + south), cosine(latitude + north))
             let east = asin(min(1, max(0, rest / scale)).squareRoot()) * 360 / .pi
@@ -175,7 +177,8 @@ private struct NumberRange {
     var isOpen = false
 
     func match(_ convert: (Double) -> Double) -> DateMatch {
-        let (low, high) = (convert(low).ordinal, convert(high).ordinal)
+        let low = convert(low).ordinal
+        let high = convert(high).ordinal
         return switch comparison {
         // Shift by one, so that an interval that only touches the number matches.
         case .greaterOrEqual: DateMatch(.greater, lowMs: low - 1, highMs: high - 1)

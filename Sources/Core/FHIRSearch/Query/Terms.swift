@@ -13,7 +13,8 @@ struct Terms {
     }
 
     init(_ escaped: [[UInt8]], name: String) throws(SearchError) {
-        (self.name, self.escaped) = (name, escaped)
+        self.name = name
+        self.escaped = escaped
         guard escaped.count <= SearchCriterion.termsMax else {
             throw SearchError(.tooMany, name, "more than \(SearchCriterion.termsMax) alternatives")
         }
@@ -131,7 +132,8 @@ struct Terms {
             guard parts.count == components.count else {
                 throw malformed("expected " + components.map(\.code).joined(separator: "$"))
             }
-            var (sought, within) = ([IndexClause](), [IndexClause]())
+            var sought = [IndexClause]()
+            var within = [IndexClause]()
             for (position, component) in components.enumerated() {
                 let part = try Terms([parts[position]], name: name)
                 sought.append(try part.clause(component.kind, component.code))

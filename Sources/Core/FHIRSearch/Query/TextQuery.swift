@@ -30,7 +30,8 @@ struct TextQuery {
     /// A phrase keeps its opening quote, so that it is never taken for an operator.
     private static func tokens(of value: String) -> [String] {
         var tokens = [""]
-        var (isQuoted, isEscaped) = (false, false)
+        var isQuoted = false
+        var isEscaped = false
         for character in value {
             if isEscaped || isQuoted && character != "\"" {
                 tokens[tokens.count - 1].append(character)

@@ -9,7 +9,9 @@ extension NodeKeys {
     package func forAnotherNode() throws -> NodeKeys {
         let fresh = try NodeKeys.generate()
         var keys = self
-        (keys.stamp, keys.transport, keys.sealing) = (fresh.stamp, fresh.transport, fresh.sealing)
+        keys.stamp = fresh.stamp
+        keys.transport = fresh.transport
+        keys.sealing = fresh.sealing
         keys.next = []
         keys.earlier.removeAll { NodeKeys.ofOneNode.contains($0.kind) }
         return keys
@@ -34,7 +36,8 @@ extension NodeKeys {
     }
 
     private mutating func takeRotated(from other: NodeKeys) {
-        (token, claim) = (other.token, other.claim)
+        token = other.token
+        claim = other.claim
         earlier.removeAll { NodeKeys.rotatedByPrimary.contains($0.kind) }
         earlier += other.earlier.filter { NodeKeys.rotatedByPrimary.contains($0.kind) }
     }

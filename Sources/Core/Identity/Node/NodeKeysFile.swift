@@ -141,7 +141,8 @@ package struct NodeKeysFile: Sendable {
     /// plaintext keys.
     private func replace(by bytes: [UInt8]) throws {
         let slash = path.lastIndex(of: "/") ?? path.startIndex
-        let (folder, name) = (String(path[..<slash]), path[slash...].dropFirst())
+        let folder = String(path[..<slash])
+        let name = path[slash...].dropFirst()
         for draft in try FileManager.default.contentsOfDirectory(atPath: folder)
         where draft.hasPrefix("\(name).") && draft.hasSuffix(SecretFile.draftSuffix) {
             SecretFile.wipe("\(folder)/\(draft)") { unlink("\(folder)/\(draft)") }

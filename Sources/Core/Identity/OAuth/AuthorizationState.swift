@@ -20,7 +20,8 @@ struct AuthorizationState {
         var accessGrant: ApplicationGrant {
             guard let narrowed else { return grant }
             var grant = grant
-            (grant.scope, grant.words) = (narrowed.scope, narrowed.words)
+            grant.scope = narrowed.scope
+            grant.words = narrowed.words
             return grant
         }
 

@@ -157,7 +157,9 @@ struct SessionState {
     /// would expire until the clock caught up.
     private mutating func pass(_ nowMs: UInt64) {
         if latestMs > nowMs + Sessions.linkLifetimeMs {
-            (links, sessions, latestMs) = ([:], [:], 0)
+            links = [:]
+            sessions = [:]
+            latestMs = 0
         }
         latestMs = max(latestMs, nowMs)
     }

@@ -7,7 +7,8 @@ enum Elementary {
         guard value > -700 else { return 0 }
         let power = (min(value, 700) / naturalLogarithmOf2).rounded()
         let rest = min(value, 700) - power * naturalLogarithmOf2
-        var (term, sum) = (1.0, 1.0)
+        var term = 1.0
+        var sum = 1.0
         for step in 1...14 {
             term *= rest / Double(step)
             sum += term
@@ -18,7 +19,8 @@ enum Elementary {
     /// The natural logarithm; `value` must be positive.
     static func logarithm(_ value: Double) -> Double {
         let ratio = (value.significand - 1) / (value.significand + 1)
-        var (power, sum) = (ratio, 0.0)
+        var power = ratio
+        var sum = 0.0
         for step in stride(from: 1, through: 31, by: 2) {
             sum += power / Double(step)
             power *= ratio * ratio
@@ -34,7 +36,8 @@ enum Elementary {
     /// The sine of an angle in turns (1 is 2π).
     static func sine(turns: Double) -> Double {
         let angle = (turns - turns.rounded()) * 2 * Double.pi
-        var (term, sum) = (angle, angle)
+        var term = angle
+        var sum = angle
         for step in 1...11 {
             term *= -angle * angle / Double(2 * step * (2 * step + 1))
             sum += term

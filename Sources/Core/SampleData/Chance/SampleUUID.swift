@@ -24,12 +24,14 @@ struct SampleUUID: Sendable, Hashable {
 
     /// The OID: `2.25.` and the UUID as a decimal number (ITU-T X.667).
     var objectIdentifier: String {
-        var (high, low) = (self.high, self.low)
+        var high = self.high
+        var low = self.low
         var digits: [Character] = []
         repeat {
             let upper = high.quotientAndRemainder(dividingBy: 10)
             let lower = UInt64(10).dividingFullWidth((upper.remainder, low))
-            (high, low) = (upper.quotient, lower.quotient)
+            high = upper.quotient
+            low = lower.quotient
             digits.append(Character("\(lower.remainder)"))
         } while high != 0 || low != 0
         return "2.25." + String(digits.reversed())

@@ -77,7 +77,8 @@ package struct SampleUpload: Sendable {
             guard !open.isEmpty else { return }
             uploads.append(
                 SampleUpload(member: member, name: name(uploads.count + 1), entries: open))
-            (open, size) = ([], 0)
+            open = []
+            size = 0
         }
         for entry in entries {
             // Only a Binary is large; estimate other resources at 2 kB.

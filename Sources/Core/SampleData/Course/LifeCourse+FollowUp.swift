@@ -36,7 +36,8 @@ extension LifeCourse {
     private mutating func stepUp(_ scene: inout Scene, _ results: [LaboratoryResult]) {
         for disease in Disease.allCases
         where memory.known.contains(disease) && disease.medicines.count > disease.firstMedicines {
-            let (first, second) = (disease.medicines[0], disease.medicines[1])
+            let first = disease.medicines[0]
+            let second = disease.medicines[1]
             guard let began = body.treatments.first(where: { $0.medicine == first })?.began,
                 scene.day > began + 120, began >= person.recordsBegin,
                 !body.treatments.contains(where: { $0.medicine == second }),

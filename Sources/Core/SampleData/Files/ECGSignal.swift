@@ -62,7 +62,8 @@ struct ECGSignal: Sendable {
         _ count: Int, _ dice: inout Dice
     ) -> [Int16] {
         let scale = Wave.allCases.map { _ in dice.normal(1, 0.07) }
-        let (drift, phase) = (dice.between(10.0...26.0), dice.unit())
+        let drift = dice.between(10.0...26.0)
+        let phase = dice.unit()
         let speed = dice.between(5.2...6.6)
         var values = (0..<count).map { sample -> Double in
             let time = Double(sample) / Double(samplesPerSecond)

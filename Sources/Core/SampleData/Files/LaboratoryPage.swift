@@ -55,7 +55,8 @@ struct LaboratoryPage {
     }
 
     private mutating func drawLetterhead() {
-        let (left, right) = (LaboratoryPage.left, LaboratoryPage.right)
+        let left = LaboratoryPage.left
+        let right = LaboratoryPage.right
         page.text(chart.member.name, left, 778, .serif, size: 22)
         page.text("Laboratory", left, 763, size: 9, ink: .quiet)
         page.text(endingAt: right, "Port Amaro", 784, size: 9, ink: .quiet)
@@ -89,7 +90,8 @@ struct LaboratoryPage {
     }
 
     private mutating func draw(_ result: LaboratoryResult) {
-        let (left, right) = (LaboratoryPage.left, LaboratoryPage.right)
+        let left = LaboratoryPage.left
+        let right = LaboratoryPage.right
         let columns = LaboratoryPage.columns
         page.text(result.panel.name, left, y, .bold, size: 10.5, ink: .accent)
         page.text(endingAt: columns.result, "Result", y, size: 7.5, ink: .quiet)
@@ -127,7 +129,8 @@ struct LaboratoryPage {
 
     /// The range as a band, the value as a mark on it.
     private mutating func drawBar(_ value: Double, _ range: ReferenceRange, isUsual: Bool) {
-        let (width, x) = (56.0, LaboratoryPage.columns.bar)
+        let width = 56.0
+        let x = LaboratoryPage.columns.bar
         let high = range.high ?? (range.low ?? 0) * 2
         let low = range.low ?? 0
         let margin = (high - low) * 0.5
@@ -139,7 +142,8 @@ struct LaboratoryPage {
     }
 
     private mutating func drawFoot() {
-        let (left, right) = (LaboratoryPage.left, LaboratoryPage.right)
+        let left = LaboratoryPage.left
+        let right = LaboratoryPage.right
         page.line(left, 70, to: right, width: 0.8)
         let technician = Staff.of(chart.member, .laboratory).name
         page.text("Measured and released by \(technician).", left, 57, size: 8, ink: .quiet)

@@ -39,7 +39,9 @@ package struct SampleRegistrations: Sendable {
         if dice.chance(0.06) { person.birth = Self.mistyped(day: person.birth, &dice) }
         if dice.chance(0.03) { person.birth = String(person.birth.prefix(dice.pick([4, 7]))) }
         if dice.chance(0.3) { Self.move(&person, &dice) }
-        if dice.chance(0.1) { (person.street, person.postcode) = (nil, nil) }
+        if dice.chance(0.1) { 
+                              person.street = nil
+                              person.postcode = nil }
         if dice.chance(0.3) { person.phone = nil }
         if dice.chance(0.03) { person.number = person.number.map { "\($0.dropLast())X" } }
         if dice.chance(0.35) {
@@ -57,11 +59,15 @@ package struct SampleRegistrations: Sendable {
         person.isMarkedTwin = areTwins && home.chance(0.3)
         guard index % 2 == 1 else { return person }
         var other = Self.member(of: person.family, number: index, &home)
-        (other.street, other.postcode, other.phone) = (person.street, person.postcode, person.phone)
+        other.street = person.street
+        other.postcode = person.postcode
+        other.phone = person.phone
         guard areTwins else { return other }
-        (other.birth, other.isMarkedTwin) = (person.birth, person.isMarkedTwin)
+        other.birth = person.birth
+        other.isMarkedTwin = person.isMarkedTwin
         if other.given == person.given || home.chance(0.3) {
-            (other.given, other.gender) = (person.given + "na", person.gender)
+            other.given = person.given + "na"
+            other.gender = person.gender
         }
         // The desk copied the sibling's number.
         if home.chance(0.2) { other.number = person.number }
@@ -94,7 +100,8 @@ package struct SampleRegistrations: Sendable {
 
     private static func mistyped(_ word: String, _ dice: inout Dice) -> String {
         var letters = Array(word)
-        let (place, letter) = (dice.below(letters.count - 1), dice.pick(Array("aeioubdklmnrst")))
+        let place = dice.below(letters.count - 1)
+        let letter = dice.pick(Array("aeioubdklmnrst"))
         switch dice.below(4) {
         case 0: letters.remove(at: place)
         case 1: letters.insert(letter, at: place)

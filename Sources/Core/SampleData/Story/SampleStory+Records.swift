@@ -21,7 +21,9 @@ extension SampleStory {
 
     /// Three for the review queue: a misspelt name, swapped names, and a twin.
     var registrations: [SampleEntry] {
-        let (misspelt, swapped, twin) = (Self.person(1), Self.person(5), Self.person(4))
+        let misspelt = Self.person(1)
+        let swapped = Self.person(5)
+        let twin = Self.person(4)
         return [
             registration(1, like: misspelt, given: misspelt.given, family: "Sotto"),
             registration(2, like: swapped, given: swapped.family, family: swapped.given),
@@ -124,7 +126,8 @@ extension SampleStory {
 
     /// Recent enough that ordering the test again shows it first.
     private var recentResult: SampleEntry {
-        let (measure, chart) = (Measure.glycatedHaemoglobin, Self.chart(.main, at: .clinic))
+        let measure = Measure.glycatedHaemoglobin
+        let chart = Self.chart(.main, at: .clinic)
         let value = measure.rounded(7.3)
         let range = measure.range(sex: chart.person.sex, age: chart.person.age)
         return entry(
@@ -147,7 +150,8 @@ extension SampleStory {
         let minutes = 30
         let current = Snapshot(seconds: now.seconds - now.seconds % (minutes * 60))
         let start = (current + minutes).day == now.day ? current + minutes : current
-        let (patient, doctor) = (Self.chart(role, at: member).patient, Self.doctor(at: member).json)
+        let patient = Self.chart(role, at: member).patient
+        let doctor = Self.doctor(at: member).json
         let actors = [patient, doctor]
         return entry(
             "Appointment", "today", at: member,

@@ -47,7 +47,8 @@ struct Page: Sendable {
         case 10, 13: headerSize = 8
         default: return
         }
-        let (pointersEnd, cells) = (header + headerSize + 2 * short(3), short(5))
+        let pointersEnd = header + headerSize + 2 * short(3)
+        let cells = short(5)
         guard pointersEnd < cells, cells <= Page.usableSize else { return }
         memset(start + pointersEnd, 0, cells - pointersEnd)
     }

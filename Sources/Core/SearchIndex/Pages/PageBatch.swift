@@ -77,13 +77,16 @@ private struct LogChecksum {
     var value: UInt64 { UInt64(first) << 32 | UInt64(second) }
 
     mutating func add(_ bytes: UnsafeRawBufferPointer) {
-        var (first, second, place) = (first, second, 0)
+        var first = first
+        var second = second
+        var place = 0
         while place < bytes.count {
             let pair = bytes.loadUnaligned(fromByteOffset: place, as: UInt64.self).littleEndian
             first &+= UInt32(truncatingIfNeeded: pair) &+ second
             second &+= UInt32(truncatingIfNeeded: pair >> 32) &+ first
             place += 8
         }
-        (self.first, self.second) = (first, second)
+        self.first = first
+        self.second = second
     }
 }

@@ -55,7 +55,9 @@ final class PageStore: Sendable {
             defer { sqlite3_db_release_memory(handle) }
             return Int(try db.integer("PRAGMA page_count") ?? 0)
         }
-        (self.disk, self.seal, self.directory) = (disk, seal, directory)
+        self.disk = disk
+        self.seal = seal
+        self.directory = directory
         table = Mutex(PageTable(count: count))
         state = Mutex(State(storedCount: count, freeBytes: Index.freeBytes(at: directory)))
     }

@@ -57,7 +57,8 @@ struct PageTable {
     mutating func cache(_ page: Page, _ number: Int) {
         guard dirty[number] == nil, flushing[number] == nil else { return }
         if recent.count >= IndexLimits.sharedCacheBytes / Page.size / 2 {
-            (older, recent) = (recent, [:])
+            older = recent
+            recent = [:]
         }
         recent[number] = page
     }
@@ -90,7 +91,8 @@ struct PageTable {
     /// The pages to write: all dirty ones, and those of `stored` that are not dirty.
     mutating func beginFlush(with stored: [Int: Page]) -> [Int: Page] {
         dirty.merge(stored) { newer, _ in newer }
-        (flushing, dirty) = (dirty, [:])
+        flushing = dirty
+        dirty = [:]
         return flushing
     }
 

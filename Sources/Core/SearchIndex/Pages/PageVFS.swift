@@ -93,13 +93,15 @@ private final class PageFile {
     private func begin() -> Int {
         if let snapshot { return snapshot }
         let begun = store.table.withLock { $0.begin() }
-        (snapshot, count) = (begun.id, begun.count)
+        snapshot = begun.id
+        count = begun.count
         return begun.id
     }
 
     private func end() {
         guard let ended = snapshot else { return }
-        (snapshot, written) = (nil, [:])
+        snapshot = nil
+        written = [:]
         _ = store.table.withLock { $0.end(ended) }
     }
 

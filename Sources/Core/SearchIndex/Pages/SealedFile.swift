@@ -28,7 +28,8 @@ final class SealedFile {
         var found: UnsafeMutablePointer<sqlite3_file>?
         sqlite3_file_control(try db.handle, "main", control, &found)
         guard let found, found.pointee.pMethods != nil else { throw IndexError.unsealable }
-        (handle, isOwned) = (found, false)
+        handle = found
+        isOwned = false
     }
 
     deinit {

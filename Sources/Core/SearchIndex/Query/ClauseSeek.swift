@@ -87,7 +87,8 @@ struct ClauseSeek {
     }
 
     private init(selects: [Condition], tables: [Condition] = []) {
-        (self.selects, self.tables) = (selects, tables)
+        self.selects = selects
+        self.tables = tables
     }
 
     private init?(_ test: CompiledClause.Test, _ type: Int64, _ parameter: Int64) {
@@ -155,7 +156,8 @@ struct ClauseSeek {
             arguments: inner.selects.flatMap(\.arguments))
         self.init(selects: [Condition(sql: sql, arguments: [])], tables: inner.tables + [named])
         if link.isReverse { work = [Condition(sql: "SELECT id FROM \(table)", arguments: [])] }
-        (isExact, looksAtAll) = (inner.isExact, inner.looksAtAll)
+        isExact = inner.isExact
+        looksAtAll = inner.looksAtAll
     }
 
     private init(_ table: String, _ type: Int64, _ parameter: Int64, _ conditions: [Condition]) {
@@ -267,8 +269,10 @@ extension DateMatch {
         func one(_ sql: String, _ arguments: Int64...) -> ClauseSeek.Condition {
             ClauseSeek.Condition(sql: sql, arguments: arguments.map(SQLValue.integer))
         }
-        let (afterLow, beforeLow) = (lowMs - slack, lowMs + slack)
-        let (afterHigh, beforeHigh) = (highMs - slack, highMs + slack)
+        let afterLow = lowMs - slack
+        let beforeLow = lowMs + slack
+        let afterHigh = highMs - slack
+        let beforeHigh = highMs + slack
         return switch comparison {
         case .equal:
             [one("\(low) BETWEEN ? AND ? AND +\(high) <= ?", afterLow, beforeHigh, beforeHigh)]

@@ -32,8 +32,11 @@ final class CompiledLink {
         else { return nil }
         self.inner = try CompiledClause(inner, type: farType, names, db)
         guard !self.inner.isNever else { return nil }
-        (self.nearType, self.farType, farName) = (nearType, farType, link.type)
-        (self.parameter, self.isReverse) = (parameter, isReverse)
+        self.nearType = nearType
+        self.farType = farType
+        farName = link.type
+        self.parameter = parameter
+        self.isReverse = isReverse
         urlParameter =
             link.hasCanonicals ? try names.number(.parameter, IndexLink.urlParameter, db) : nil
     }
@@ -76,7 +79,8 @@ final class CompiledLink {
     /// `targets(entries, parameter, type)`: the ids that a resource refers to, as a JSON array. The
     /// table of references leads only the other way.
     @Sendable static func targets(_ arguments: Database.Arguments) -> String {
-        let (parameter, wanted) = (arguments.integer(1), arguments.integer(2))
+        let parameter = arguments.integer(1)
+        let wanted = arguments.integer(2)
         var ids = [String]()
         _ = PackedView.forEach(arguments.buffer(0)) { bytes in
             if let entry = PackedView(bytes), entry.parameter == parameter,

@@ -79,7 +79,9 @@ package struct IndexLink: Sendable, Hashable {
     package let hasCanonicals: Bool
 
     package init(parameter: String, type: String, hasCanonicals: Bool = false) {
-        (self.parameter, self.type, self.hasCanonicals) = (parameter, type, hasCanonicals)
+        self.parameter = parameter
+        self.type = type
+        self.hasCanonicals = hasCanonicals
     }
 }
 

@@ -60,9 +60,9 @@ package struct SortKey: Sendable, Hashable {
     let isSingleValued: Bool
 
     package init(_ values: Values, isDescending: Bool = false, isSingleValued: Bool = false) {
-        (self.values, self.isDescending, self.isSingleValued) = (
-            values, isDescending, isSingleValued
-        )
+        self.values = values
+        self.isDescending = isDescending
+        self.isSingleValued = isSingleValued
     }
 }
 

@@ -41,7 +41,9 @@ final class Matcher {
     private var followedRows = 0
 
     init(_ db: Database, _ scope: IndexScope, for duration: Duration) {
-        (self.db, self.scope, self.duration) = (db, scope, duration)
+        self.db = db
+        self.scope = scope
+        self.duration = duration
     }
 
     /// Resets the deadline for the next scan. It counts from the first candidate, because finding

@@ -61,7 +61,10 @@ struct QueryPlanner {
         guard let type = try index.names.number(.type, query.type, db) else { return nil }
         let whole = try CompiledClause(.all(query.clauses), type: type, index.names, db)
         guard !whole.isNever else { return nil }
-        (self.query, self.type, planning, self.db) = (query, type, index.planning, db)
+        self.query = query
+        self.type = type
+        planning = index.planning
+        self.db = db
         // Chains cost most, and so are tested last.
         clauses =
             whole.conjuncts.filter { !$0.followsReferences }

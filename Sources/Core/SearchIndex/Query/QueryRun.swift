@@ -70,7 +70,8 @@ struct QueryRun {
     private func first(
         _ count: Int, _ planner: QueryPlanner, _ plan: QueryPlan
     ) throws -> (matches: [Match], brokenOff: IndexCursor?)? {
-        let (order, whole) = (planner.order, CompiledClause.all(planner.clauses))
+        let order = planner.order
+        let whole = CompiledClause.all(planner.clauses)
         let followsReferences = whole.followsReferences
         var matches = [Match]()
         var last: (id: Int64, lastUpdatedMs: Int64)?
@@ -132,7 +133,8 @@ struct QueryRun {
 extension Array {
     /// The index of the first element of the second partition, by binary search.
     fileprivate func partitioningIndex(where isInSecondPart: (Element) -> Bool) -> Int {
-        var (low, high) = (0, count)
+        var low = 0
+        var high = count
         while low < high {
             let middle = (low + high) / 2
             if isInSecondPart(self[middle]) { high = middle } else { low = middle + 1 }

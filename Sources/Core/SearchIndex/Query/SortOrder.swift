@@ -72,19 +72,18 @@ struct SortOrder {
             "CROSS JOIN resources r ON r.id = k.resource WHERE k.type = \(type) AND k.parameter ="
         switch (key.values, parameters.count) {
         case (.fhirId, _):
-            (source, column) = (
-                "resources r WHERE r.type = \(type) AND +r.deleted = 0", "r.fhir_id"
-            )
+            source = "resources r WHERE r.type = \(type) AND +r.deleted = 0"
+            column = "r.fhir_id"
         case (.lastUpdated, _):
-            (source, column) = (
-                "resources r WHERE r.type = \(type) AND r.deleted = 0", "r.last_updated"
-            )
-        case (.strings, 1): (source, column) = ("strings k \(joined) \(parameters[0])", "k.folded")
+            source = "resources r WHERE r.type = \(type) AND r.deleted = 0"
+            column = "r.last_updated"
+        case (.strings, 1): 
+                            source = "strings k \(joined) \(parameters[0])"
+                            column = "k.folded"
         case (.ranges, 1):
             let table = key.isDescending ? "dates k INDEXED BY dates_by_high" : "dates k"
-            (source, column) = (
-                "\(table) \(joined) \(parameters[0])", key.isDescending ? "k.high" : "k.low"
-            )
+            source = "\(table) \(joined) \(parameters[0])"
+            column = key.isDescending ? "k.high" : "k.low"
             for case .entry(parameters[0], .date(let dates)) in clauses where key.isSingleValued {
                 // The unary `+` keeps SQLite from choosing the other index and losing the order.
                 let conditions = dates.flatMap {
@@ -111,7 +110,8 @@ struct SortOrder {
 
     /// Whether a row of `walk`, and so every unseen row after it, sorts after `place`.
     func isBehind(_ row: Row, _ place: IndexCursor) -> Bool {
-        let (key, column) = (keys[0].key, IndexRow.entriesColumn + 1)
+        let key = keys[0].key
+        let column = IndexRow.entriesColumn + 1
         let bytes =
             key.isNumber ? key.bytes(row.integer(column)) : key.bytes(row.text(column).utf8)
         return place.key.prefix(bytes.count).lexicographicallyPrecedes(bytes)

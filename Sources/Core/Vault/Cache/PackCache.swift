@@ -31,7 +31,8 @@ final class PackCache: Sendable {
         mutating func write(_ bytes: Int, of sizeMaxBytes: Int) {
             writtenBytes += bytes
             guard writtenBytes >= sizeMaxBytes / 10 else { return }
-            (writtenBytes, noted) = (0, [])
+            writtenBytes = 0
+            noted = []
         }
 
         /// A strictly increasing timestamp.

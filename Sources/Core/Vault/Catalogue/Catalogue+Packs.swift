@@ -155,7 +155,8 @@ struct SmallPacks: Sendable {
     /// The oldest first.
     var inOrder: [MergePlan.Candidate] {
         entries.sorted {
-            let (left, right) = ($0.value.place, $1.value.place)
+            let left = $0.value.place
+            let right = $1.value.place
             return (left.file, left.offset) < (right.file, right.offset)
         }.map { MergePlan.Candidate(pack: $0.key, weight: $0.value.weight) }
     }

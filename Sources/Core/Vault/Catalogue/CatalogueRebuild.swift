@@ -64,7 +64,8 @@ package enum CatalogueRebuild {
         var lost: [VaultError] = []
         var known = KnownParts()
         let found = packs.sorted {
-            let (left, right) = ($0.value[0].header.packSize, $1.value[0].header.packSize)
+            let left = $0.value[0].header.packSize
+            let right = $1.value[0].header.packSize
             return (right, $0.key) < (left, $1.key)
         }
         for (id, fragments) in found {

@@ -68,7 +68,8 @@ struct Fragment: Sendable {
 extension PackRecord {
     /// Why bytes are not the fragment that the catalogue names; `nil` where they are.
     func fault(in bytes: ArraySlice<UInt8>, _ index: Int) -> String? {
-        let (found, expected) = (FragmentHeader(bytes), header(index))
+        let found = FragmentHeader(bytes)
+        let expected = header(index)
         if found == expected, Fragment.digest(of: bytes) == fragments[index].digest { return nil }
         if let found, found != expected {
             return "its header identifies it as fragment \(found.index) of pack \(found.pack)"

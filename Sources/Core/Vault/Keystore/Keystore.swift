@@ -96,7 +96,8 @@ package final class Keystore: Sendable {
 
     /// The versions whose keys are in any of a patient's key scopes.
     package func locators(ofPatient patient: Identifier) throws -> Set<Identifier> {
-        var (handles, all) = ([Identifier](), Set<Identifier>())
+        var handles = [Identifier]()
+        var all = Set<Identifier>()
         try vaultErrors {
             try store.scan(prefix: [1] + Self.patientKey(patient)) { _, value in
                 if let handle = Identifier(value) { handles.append(handle) }

@@ -41,7 +41,8 @@ extension Keystore {
 extension Vault {
     /// Throws `olderCatalogue` if the catalogue has fewer records than it once had.
     package func requireNewestCatalogue() throws {
-        let (found, known) = (catalogue.log.count, try keystore.catalogueRecords)
+        let found = catalogue.log.count
+        let known = try keystore.catalogueRecords
         guard found >= known else { throw VaultError.olderCatalogue(records: found, known: known) }
     }
 

@@ -43,7 +43,8 @@ extension Vault {
     /// Writes a joined pack and replaces its sources with it.
     private func put(_ joined: consuming Joined, into tier: FragmentStore) async throws -> Bool {
         var joined = joined
-        let (packs, used) = (joined.packs, joined.usedNanoseconds)
+        let packs = joined.packs
+        let used = joined.usedNanoseconds
         let pack = try joined.builder.finish(keys)
         let record = try await spread(pack, into: tier)
         // Cache it before the old copies go, so that reads work even with all backends down.

@@ -15,7 +15,8 @@ extension Vault {
     /// - Parameter limit: the most packs per backend; `hasReplaced` tells whether more remain.
     package func removeReplaced(limit: Int = .max) async throws -> Bool {
         catalogue.hasReplaced.store(false, ordering: .releasing)
-        var (isMore, left) = (true, limit)
+        var isMore = true
+        var left = limit
         defer { if isMore { catalogue.hasReplaced.store(true, ordering: .releasing) } }
         var late: Set<String> = []
         while left > 0 {

@@ -70,7 +70,8 @@ extension FragmentStore {
     func writeOwn(_ shards: [Fragment.Shard], to places: [any StorageBackend]) async -> Written? {
         guard let folders = ownFolders(places) else { return nil }
         let results = await BlockingPool.map(shards.count) { index -> (Digest, (any Error)?) in
-            let (fragment, folder) = (Fragment(shards[index]), folders[index])
+            let fragment = Fragment(shards[index])
+            let folder = folders[index]
             let name = Fragment.name(fragment.digest)
             return (fragment.digest, attempt(at: folder) { try folder.write(name, fragment.bytes) })
         }

@@ -62,7 +62,8 @@ struct PackScrub {
 
     private mutating func look(at indices: [Int]) async {
         let new = indices.filter { looks[$0] == nil }
-        let (store, record) = (store, record)
+        let store = store
+        let record = record
         let found = await withTaskGroup(of: (Int, FragmentLook).self) { group in
             for index in new { group.addTask { (index, await store.look(record, index)) } }
             return await group.reduce(into: [Int: FragmentLook]()) { $0[$1.0] = $1.1 }

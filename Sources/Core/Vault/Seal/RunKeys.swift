@@ -18,7 +18,8 @@ final class RunKeys: Sendable {
     /// The key of one of the version's runs, which begins with its salt.
     func key(of entry: PackEntry, _ sealed: ArraySlice<UInt8>) -> SymmetricKey {
         let bytes = sealed.prefix(Limits.saltBytes)
-        let (salt, isContent) = (LedgerCore.Digest(bytes), entry.kind == .content)
+        let salt = LedgerCore.Digest(bytes)
+        let isContent = entry.kind == .content
         if let known = derived.withLock({ isContent ? $0.content : $0.sidecar }),
             known.salt == salt, known.segment == entry.segment
         {

@@ -77,7 +77,8 @@ package struct ResumableUpload: Sendable {
             try await content?.storeFull(in: vault, isFollowed: isFollowed)
             try await record()
             let segment = content?.segment ?? 0
-            let (rest, before) = (try content?.rest() ?? [], kept.segment)
+            let rest = try content?.rest() ?? []
+            let before = kept.segment
             try await BlockingPool.run { [parts] in
                 try parts.write(Self.rest(segment), rest)
                 if before != segment { try parts.remove(Self.rest(before)) }

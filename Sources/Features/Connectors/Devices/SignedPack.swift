@@ -38,7 +38,8 @@ package struct SignedPack: Sendable {
             let header = Base64.decodeURL(parts[0]).flatMap({ try? JSONDocument(parsing: $0) }),
             let pack = Base64.decodeURL(parts[1])
         else { return nil }
-        (self.pack, digest) = (pack, Digest.sha256(signed))
+        self.pack = pack
+        digest = Digest.sha256(signed)
         issuedMs = header.root["iat"]?.double.flatMap {
             (0...Self.secondsMax).contains($0) ? Int64(($0 * 1_000).rounded()) : nil
         }

@@ -23,9 +23,15 @@ struct QueueEntry: Codable {
 
     init(_ item: QueueItem) {
         func filled(_ text: String) -> String? { text.isEmpty ? nil : text }
-        (id, format, record, patient) = (item.id, item.format, item.reference, item.patient)
-        (title, source, reason) = (filled(item.title), filled(item.origin), filled(item.reason))
-        (received, corrected) = (Instant.format(item.receivedMs), item.corrected != nil)
+        id = item.id
+        format = item.format
+        record = item.reference
+        patient = item.patient
+        title = filled(item.title)
+        source = filled(item.origin)
+        reason = filled(item.reason)
+        received = Instant.format(item.receivedMs)
+        corrected = item.corrected != nil
         status = item.state == .waiting ? .waiting : item.state == .stored ? .stored : .discarded
     }
 }
@@ -66,8 +72,10 @@ struct ImportResult: Codable {
         case .failure(let error): reason = error.sentence
         case .success(let outcome):
             status = Status(rawValue: outcome.status.rawValue) ?? .failed
-            (patient, provenance) = (outcome.patient, outcome.provenance)
-            (queueID, reason) = (outcome.queued?.id, outcome.queued?.reason)
+            patient = outcome.patient
+            provenance = outcome.provenance
+            queueID = outcome.queued?.id
+            reason = outcome.queued?.reason
             createdPatient = outcome.createdPatient ? true : nil
             warnings = outcome.warnings.isEmpty ? nil : outcome.warnings
         }
@@ -95,9 +103,13 @@ struct FileReport: Codable {
     init(_ parts: [ImportedPart], _ format: ImportFormat, isDryRun: Bool) {
         let items = parts.map { ImportResult($0.result, place: $0.place) }
         func count(_ status: ImportResult.Status) -> Int { items.count { $0.status == status } }
-        (self.format, dryRun, self.items) = (format.name, isDryRun, items)
-        (stored, duplicates) = (count(.stored), count(.duplicate))
-        (queued, failed) = (count(.queued), count(.failed))
+        self.format = format.name
+        dryRun = isDryRun
+        self.items = items
+        stored = count(.stored)
+        duplicates = count(.duplicate)
+        queued = count(.queued)
+        failed = count(.failed)
         for case (_, .success(let outcome)) in parts {
             created += outcome.created
             updated += outcome.updated

@@ -12,7 +12,8 @@ enum Charset {
     /// The same in Western and Central European sets, and unlikely to stand alone in others.
     private static let shared = Set(
         "äöüÄÖÜßéÉáÁíÍóÓúÚµ°²±\u{a0}".unicodeScalars.map { UInt8($0.value) })
-    private static let (apostrophe, dash): (UInt8, UInt8) = (0x92, 0x96)
+    private static let apostrophe: UInt8 = 0x92
+    private static let dash: UInt8 = 0x96
     private static let sampleBytes = 20
 
     /// - Parameter name: as iconv knows it. It does not apply to a Unicode file.
@@ -60,8 +61,10 @@ enum Charset {
             Int(bitPattern: converter) != -1
         else { return nil }
         defer { iconv_close(converter) }
-        var (input, output) = (bytes, [UInt8](repeating: 0, count: 3 * bytes.count))
-        var (left, room) = (input.count, output.count)
+        var input = bytes
+        var output = [UInt8](repeating: 0, count: 3 * bytes.count)
+        var left = input.count
+        var room = output.count
         input.withUnsafeMutableBytes { input in
             output.withUnsafeMutableBytes { output in
                 var source = input.baseAddress?.assumingMemoryBound(to: CChar.self)

@@ -19,7 +19,9 @@ struct RegisterFile {
     private(set) var notes: [String] = []
 
     init(_ file: ImportInput, _ layouts: Layouts) async throws {
-        (input, self.layouts, settings) = (file, layouts, try RegisterSettings(file.options))
+        input = file
+        self.layouts = layouts
+        settings = try RegisterSettings(file.options)
         var settings = settings
         do {
             if let workbook = try await Workbook(file.bytes, settings) {
@@ -53,7 +55,8 @@ struct RegisterFile {
                 option: "hidden-rows")
         }
         input.bytes = Array(sheet.csv.utf8)
-        (options.separator, options.isFrom1904) = (UInt8(ascii: ","), sheet.isFrom1904)
+        options.separator = UInt8(ascii: ",")
+        options.isFrom1904 = sheet.isFrom1904
     }
 
     /// Keeps the corrections for files with the same header, if the options ask for that.

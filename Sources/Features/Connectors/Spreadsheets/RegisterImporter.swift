@@ -51,7 +51,8 @@ struct RegisterImporter: PreparingImporter {
         let today = today
         let parts = register.rows.map { row -> (status: ResultStatus, input: ImportInput) in
             var status = ResultStatus.final
-            (settings.row, settings.repeats) = (row.number, 0)
+            settings.row = row.number
+            settings.repeats = 0
             if let entry = try? register.entry(row, today: today) {
                 status = entry.status
                 let key = key(of: entry.normalised, settings, file)

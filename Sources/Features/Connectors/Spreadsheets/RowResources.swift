@@ -47,16 +47,19 @@ struct RowResources: Sendable {
 
     /// A whole name is split only at a comma: which word is the family name differs by country.
     private var name: JSONObject {
-        var (family, given, text) = (
-            entry.patient[.family], entry.patient[.given], entry.patient[.name]
-        )
+        var family = entry.patient[.family]
+        var given = entry.patient[.given]
+        var text = entry.patient[.name]
         if family != nil {
             text = nil
         } else if given != nil {
             // Beside a column of first names, "Name" is the family name.
-            (family, text) = (text, nil)
+            family = text
+            text = nil
         } else if let parts = text?.split(separator: ","), parts.count == 2 {
-            (family, given, text) = (String(parts[0]), String(parts[1]), nil)
+            family = String(parts[0])
+            given = String(parts[1])
+            text = nil
         }
         return JSONObject([
             "text": text, "family": family, "given": given?.split(separator: " ").map(String.init),
@@ -92,7 +95,8 @@ struct RowResources: Sendable {
         func bound(_ value: String?) -> JSONObject? {
             guard let value, result.isNumber else { return nil }
             var bound = result
-            (bound.value, bound.comparator) = (value, nil)
+            bound.value = value
+            bound.comparator = nil
             return quantity(bound)
         }
         return JSONObject(["low": bound(range.low), "high": bound(range.high), "text": range.text])
@@ -126,8 +130,12 @@ struct RowResources: Sendable {
     private static func localZone(_ date: String, _ time: ClockTime) -> String {
         let day = date.split(separator: "-").map { Int32($0) ?? 1 } + [1, 1]
         var local = tm()
-        (local.tm_year, local.tm_mon, local.tm_mday) = (day[0] - 1900, day[1] - 1, day[2])
-        (local.tm_hour, local.tm_min, local.tm_isdst) = (Int32(time.hour), Int32(time.minute), -1)
+        local.tm_year = day[0] - 1900
+        local.tm_mon = day[1] - 1
+        local.tm_mday = day[2]
+        local.tm_hour = Int32(time.hour)
+        local.tm_min = Int32(time.minute)
+        local.tm_isdst = -1
         _ = mktime(&local)
         let minutes = abs(local.tm_gmtoff) / 60
         let digits = "\(10_000 + minutes / 60 * 100 + minutes % 60)".dropFirst()

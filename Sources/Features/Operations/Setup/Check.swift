@@ -26,7 +26,10 @@ struct Check: Codable, Sendable {
     let command: String?
 
     init(_ status: Status, _ finding: String, remedy: String? = nil, command: String? = nil) {
-        (self.status, self.finding, self.remedy, self.command) = (status, finding, remedy, command)
+        self.status = status
+        self.finding = finding
+        self.remedy = remedy
+        self.command = command
     }
 
     var needsAttention: Bool { status == .failed || status == .unknown }

@@ -12,7 +12,8 @@ package enum SurveysFeature: NodeFeature, StoreOwner {
     package static let stores = [SurveyService.declaration]
 
     package static func open(_ context: NodeContext) throws {
-        let (service, directory) = (try SurveyService(context), context.configuration.directory)
+        let service = try SurveyService(context)
+        let directory = context.configuration.directory
         context.services.add(service, as: (any ErasureParticipant).self)
         // A replica has its primary's surveys instead.
         let isMarked = FileSystem.exists(marker(directory))

@@ -16,7 +16,8 @@ package enum TrialsFeature: NodeFeature, StoreOwner, NoticeKindProvider {
     package static let noticeKinds: [Notice.Kind] = [.trialInvitation]
 
     package static func open(_ context: NodeContext) throws {
-        let (registry, invitations) = try (TrialRegistry(context), Invitations(context))
+        let registry = try TrialRegistry(context)
+        let invitations = try Invitations(context)
         context.services.add(
             registry, as: (any BackgroundWorker).self, (any MemberCallHandler).self)
         context.services.add(invitations, as: (any RecordNoticeSource).self)

@@ -19,9 +19,8 @@ extension CairnNode {
             let contracts = try channel.engine.state.contracts().contracts.map(\.name)
                 .filter { $0 != Contracts.Name.members.rawValue }
             let validators = services.all((any ChannelValidator).self)
-            var (transactions, failures) = (
-                [UnverifiedTransaction](), [Int: Result<SubmittedOutcome, NodeError>]()
-            )
+            var transactions = [UnverifiedTransaction]()
+            var failures = [Int: Result<SubmittedOutcome, NodeError>]()
             for (place, item) in items.enumerated() {
                 do {
                     let transaction = try Self.transaction(item, among: contracts)

@@ -55,8 +55,11 @@ package final class ChannelLedger: Sendable {
         head: (tip: LedgerTip, headerBytes: [UInt8]), name: String, passkeys: PasskeyTable,
         parent: ChannelParent?, clock: @escaping @Sendable () -> UInt64
     ) throws {
-        let (state, creator) = (reader.state, parent?.creator)
-        (directory, self.reader, self.clock) = (configuration.directory, reader, clock)
+        let state = reader.state
+        let creator = parent?.creator
+        directory = configuration.directory
+        self.reader = reader
+        self.clock = clock
         restored = try RestoredLedger(
             directory, identity, reader.directory, creator: creator,
             mayHaveGrown: configuration.listensToPeers)

@@ -35,9 +35,10 @@ struct Filing {
         _ input: ImportInput, _ importer: any Importer, _ reader: RecordReader,
         _ intake: IntakeService
     ) {
-        (self.input, self.importer, self.reader, self.intake) = (
-            input, importer, reader.forQueue, intake
-        )
+        self.input = input
+        self.importer = importer
+        self.reader = reader.forQueue
+        self.intake = intake
     }
 
     private func ownKey() async throws -> String {

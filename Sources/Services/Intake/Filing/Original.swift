@@ -27,13 +27,15 @@ package struct Original: Equatable, Sendable {
             waits || input.large != nil
             ? "\(Self.prefix)import-\(Filing.name(hash() + author.bytes))"
             : ImportTransaction.fullURL(0)
-        (mediaType, sizeBytes) = (format.mediaType, input.sizeBytes)
+        mediaType = format.mediaType
+        sizeBytes = input.sizeBytes
     }
 
     /// One with an id of its own.
     init(name: String, mediaType: String, sizeBytes: Int) {
         reference = Self.prefix + Records.importPrefix + name
-        (self.mediaType, self.sizeBytes) = (mediaType, sizeBytes)
+        self.mediaType = mediaType
+        self.sizeBytes = sizeBytes
     }
 
     init?(attachment: JSONView?) {

@@ -72,7 +72,8 @@ extension ImportWorker {
         else { return nil }
         let file = try await records.file(id: original.id)
         var input = try await ImportInput(file, key: item.id, records)
-        (input.source, input.options) = (item.source, item.options)
+        input.source = item.source
+        input.options = item.options
         return input
     }
 

@@ -13,7 +13,9 @@ package struct Correction: Sendable {
     package var content: [UInt8]?
 
     package init(patient: String? = nil, createsPatient: Bool = false, content: [UInt8]? = nil) {
-        (self.patient, self.createsPatient, self.content) = (patient, createsPatient, content)
+        self.patient = patient
+        self.createsPatient = createsPatient
+        self.content = content
     }
 }
 
@@ -123,10 +125,13 @@ extension IntakeService {
         }
         var input = try await input(of: item, reader)
         let changed = correction.content.flatMap { $0 == input.bytes ? nil : $0 }
-        if let changed { (input.bytes, input.large) = (changed, nil) }
+        if let changed { 
+                         input.bytes = changed
+                         input.large = nil }
         input.patient = correction.patient
         var filing = Filing(input, importer, reader, self)
-        (filing.waiting, filing.createsPatient) = (item, correction.createsPatient)
+        filing.waiting = item
+        filing.createsPatient = correction.createsPatient
         if changed == nil { filing.file = item.content }
         let outcome = try await filing.run()
         return (filing, outcome)

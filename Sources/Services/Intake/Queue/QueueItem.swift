@@ -58,8 +58,13 @@ package struct QueueItem: Equatable, Sendable {
     package var origin: String { [source, place].compactMap { $0 }.joined(separator: ", ") }
 
     init(id: String, _ input: ImportInput, format: String, original: Original, receivedMs: Int64) {
-        (self.id, self.format, self.original, self.receivedMs) = (id, format, original, receivedMs)
-        (source, place, options) = (input.source, input.place, input.options)
+        self.id = id
+        self.format = format
+        self.original = original
+        self.receivedMs = receivedMs
+        source = input.source
+        place = input.place
+        options = input.options
     }
 
     /// `nil` for a Task that is no queue item.
@@ -74,8 +79,11 @@ package struct QueueItem: Equatable, Sendable {
             let state = task["status"]?.string.flatMap(State.init)
         else { return nil }
         id = String(stored.row.fhirID.dropFirst(Self.prefix.count))
-        (self.format, self.original, self.state) = (format, original, state)
-        (source, place) = (texts["source"] ?? "", texts["place"])
+        self.format = format
+        self.original = original
+        self.state = state
+        source = texts["source"] ?? ""
+        place = texts["place"]
         receivedMs = task["authoredOn"]?.string.flatMap(Instant.parse) ?? stored.row.lastUpdatedMs
         corrected = Original(attachment: inputs["corrected"]?["valueAttachment"])
         options = [:]
@@ -89,7 +97,9 @@ package struct QueueItem: Equatable, Sendable {
         func target(_ name: String) -> String? {
             task.reference(name)?.literal?.split(separator: "/").last.map(String.init)
         }
-        (patient, provenance, version) = (target("for"), target("focus"), stored.row.etag)
+        patient = target("for")
+        provenance = target("focus")
+        version = stored.row.etag
     }
 
     /// The item of an input, for the intake's own use: nothing of it is shown.
@@ -125,7 +135,9 @@ package struct QueueItem: Equatable, Sendable {
 
     /// A correction that names nobody leaves the item with the patient whom its original names.
     mutating func wait(because reason: String, patient: String?) {
-        (state, self.reason, provenance) = (.waiting, reason, nil)
+        state = .waiting
+        self.reason = reason
+        provenance = nil
         self.patient = (isContested ? nil : patient) ?? self.patient
     }
 
@@ -133,11 +145,16 @@ package struct QueueItem: Equatable, Sendable {
 
     mutating func discard(because reason: String, patient: String?) {
         let doubt = isContested && patient == nil ? " (Part of it \(Unmappable.contested).)" : ""
-        (state, self.reason, self.patient) = (.discarded, reason + doubt, patient)
+        state = .discarded
+        self.reason = reason + doubt
+        self.patient = patient
     }
 
     mutating func complete(patient: String, provenance: String) {
-        (state, reason, self.patient, self.provenance) = (.stored, "", patient, provenance)
+        state = .stored
+        reason = ""
+        self.patient = patient
+        self.provenance = provenance
     }
 
     /// The transaction entry that writes it. Once it is restricted, it stays so.

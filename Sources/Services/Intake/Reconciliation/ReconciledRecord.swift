@@ -18,7 +18,8 @@ package final class ReconciledRecord {
     package var content: JSONValue
     package private(set) var withdrawal: Withdrawal?
     /// Whether the input is about it, and whether it came after a newer one.
-    var (isNamed, hasNewer) = (false, false)
+    var isNamed = false
+    var hasNewer = false
     let stored: JSONValue?
     /// By `Slot.key`, with `*` for all others. After `#` stands an event's latest time, and after
     /// `?` the earliest time of an event or a default.
@@ -30,15 +31,21 @@ package final class ReconciledRecord {
     private static let aheadMax = Duration.days(1)
 
     init(type: String, reference: String, content: JSONValue) {
-        (self.type, self.reference, self.content) = (type, reference, content)
-        (row, stored) = (nil, nil)
+        self.type = type
+        self.reference = reference
+        self.content = content
+        row = nil
+        stored = nil
     }
 
     /// A stored version.
     package init(_ version: StoredVersion) throws {
         let resource = JSONValue(copying: try version.parsed())
-        (type, reference, row) = (version.row.type, version.row.reference, version.row)
-        (stored, content) = (resource, resource)
+        type = version.row.type
+        reference = version.row.reference
+        row = version.row
+        stored = resource
+        content = resource
         func text(_ name: String) -> String? {
             resource["meta"]?["extension"]?.items
                 .first { $0["url"]?.string == Self.prefix + name }?["valueString"]?.string
@@ -59,7 +66,9 @@ package final class ReconciledRecord {
             stated[name] = before[name].map(JSONValue.init(copying:))
         }
         // Otherwise staff have changed the status since.
-        if reason.applied(to: stated) == resource { (content, withdrawal) = (stated, reason) }
+        if reason.applied(to: stated) == resource { 
+                                                    content = stated
+                                                    withdrawal = reason }
     }
 
     /// The resource as readers get it.
@@ -83,7 +92,8 @@ package final class ReconciledRecord {
             for name in Withdrawal.elements { before[name] = content[name] }
             return String(decoding: before.sorted.bytes, as: UTF8.self)
         }
-        var (resource, meta) = (resource, content["meta"] ?? [:])
+        var resource = resource
+        var meta = content["meta"] ?? [:]
         var extensions = meta["extension"]?.items ?? []
         extensions.removeAll { $0["url"]?.string?.hasPrefix(Self.prefix) == true }
         let texts: [(String, String?)] = [
@@ -190,7 +200,8 @@ package final class ReconciledRecord {
     /// Dates a record that was stored without times. That alone writes no version.
     package func backdate(to source: Source) {
         for key in current.keys where times[key] == nil { times[key] = source.time }
-        (sender, times["#stated"]) = (source.sender, source.time)
+        sender = source.sender
+        times["#stated"] = source.time
         storedTimes = times
     }
 
@@ -204,11 +215,14 @@ package final class ReconciledRecord {
     }
 
     /// Undoes its withdrawal.
-    package func reinstate() { (withdrawal, times["#withdrawn"]) = (nil, nil) }
+    package func reinstate() { 
+                               withdrawal = nil
+                               times["#withdrawn"] = nil }
 
     /// Takes over what was stated of a record that turned out to be the same one.
     package func absorb(_ other: ReconciledRecord) {
-        let (old, new) = (current, other.current)
+        let old = current
+        let new = other.current
         for (key, slot) in old.mapValues(\.emptied).merging(new, uniquingKeysWith: { $1 }) {
             if let time = other.time(of: key) {
                 set(slot, over: old[key], at: time, isWhole: other.times["*"] != nil)
@@ -243,7 +257,8 @@ package final class ReconciledRecord {
 
     private func restate(at time: SourceTime) {
         let isEnded = withdrawal != nil && time.isOlder(than: times["#withdrawn"])
-        (isNamed, hasNewer) = (true, isEnded || time.isOlder(than: statedAt))
+        isNamed = true
+        hasNewer = isEnded || time.isOlder(than: statedAt)
         if !isEnded { reinstate() }
         self[latest: "stated"] = time
     }

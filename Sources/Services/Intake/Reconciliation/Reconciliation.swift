@@ -22,7 +22,8 @@ package final class Reconciliation {
     private static let firstName = 1_000_000
 
     package init(_ reader: RecordReader, subjects: [Identifier]) {
-        (self.reader, self.subjects) = (reader, subjects)
+        self.reader = reader
+        self.subjects = subjects
     }
 
     /// The step for one attempt at an input's entries.
@@ -59,7 +60,8 @@ package final class Reconciliation {
     }
 
     private static func subjects(of first: VersionRow?, _ records: Records) throws -> [Identifier] {
-        var (patients, next) = ([first].compactMap { $0 }, 0)
+        var patients = [first].compactMap { $0 }
+        var next = 0
         while next < patients.count {
             let patient = patients[next]
             next += 1
@@ -209,7 +211,8 @@ package final class Reconciliation {
         }
         let nowMs = Int64(clamping: reader.records.clock())
         return order.compactMap { record in
-            let (name, etag) = (record.reference, record.row?.etag)
+            let name = record.reference
+            let etag = record.row?.etag
             if deleted.contains(name) { return .entry("DELETE", name, ifMatch: etag) }
             let resource = record.written(nowMs: nowMs)
             guard record.isNamed ? resource != record.stored : record.isChanged else {

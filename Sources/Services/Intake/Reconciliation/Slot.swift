@@ -24,7 +24,8 @@ struct Slot {
                     .sorted { $0.key < $1.key }
                     .map { Slot(key: $0, element: name, member: $0, value: .array($1)) }
             }
-            let (element, key) = (layout?.element(named: name), key(of: name, layout))
+            let element = layout?.element(named: name)
+            let key = key(of: name, layout)
             guard let element, key == name, !element.isList, value != .null,
                 element.type.name == "Period" || element.type.name.contains(".")
             else { return [Slot(key: key, element: name, value: withoutNulls(value))] }
@@ -83,9 +84,8 @@ struct Slot {
         let new = lists[isOlder ? 0 : 1]
         let reassigned = Set(new.compactMap(\.studyNumberKind))
         old.removeAll { $0.studyNumberKind.map(reassigned.contains) == true && !new.contains($0) }
-        let (known, replacements) = (
-            Set(old.map(identity)), Dictionary(grouping: new, by: identity)
-        )
+        let known = Set(old.map(identity))
+        let replacements = Dictionary(grouping: new, by: identity)
         let items =
             old.map { replacements[identity($0)]?.first ?? $0 }
             + new.filter { !known.contains(identity($0)) }

@@ -8,7 +8,8 @@ package struct Source: Sendable {
 
     /// - Parameter time: without one, the order of arrival counts.
     package init(sender: String, time: SourceTime?) {
-        (self.sender, self.time) = (sender, time ?? .unknown)
+        self.sender = sender
+        self.time = time ?? .unknown
     }
 }
 
@@ -23,7 +24,9 @@ package struct SourceTime: Hashable, Sendable {
     static let unknown = SourceTime(0...Int64.max)
 
     package init(_ rangeMs: ClosedRange<Int64>, revisedMs: Int64? = nil) {
-        (lowMs, highMs, self.revisedMs) = (rangeMs.lowerBound, rangeMs.upperBound, revisedMs)
+        lowMs = rangeMs.lowerBound
+        highMs = rangeMs.upperBound
+        self.revisedMs = revisedMs
     }
 
     /// From a FHIR date, dateTime or instant.

@@ -19,7 +19,9 @@ package final class ClockGuard: Sendable {
                 whereSeparator: \.isWhitespace
             )
             .compactMap { UInt64($0) }
-            if numbers.count == 2 { (trustedMs, ledgerUntilMs) = (numbers[0], numbers[1]) }
+            if numbers.count == 2 { 
+                                    trustedMs = numbers[0]
+                                    ledgerUntilMs = numbers[1] }
         }
 
         /// Replaces the file.
@@ -44,8 +46,10 @@ package final class ClockGuard: Sendable {
 
     /// Trusts the clock if there is no file, as after an upgrade or a restore.
     package init(_ directory: DataDirectory, clock: @escaping @Sendable () -> UInt64) throws {
-        (self.directory, self.clock) = (directory, clock)
-        let (saved, now) = (try Saved(directory), clock())
+        self.directory = directory
+        self.clock = clock
+        let saved = try Saved(directory)
+        let now = clock()
         let isPlausible =
             saved.trustedMs == 0
             || now >= saved.trustedMs && now - saved.trustedMs <= Self.downMsMax
@@ -58,7 +62,8 @@ package final class ClockGuard: Sendable {
 
     /// Why the clock is not trusted; `nil` if it is.
     package var problem: NodeError? {
-        let (now, expected) = (clock(), trusted.withLock { $0.ms &+ (.now - $0.at).ms })
+        let now = clock()
+        let expected = trusted.withLock { $0.ms &+ (.now - $0.at).ms }
         guard case let jumpMs = Self.distance(now, expected), jumpMs > Self.jumpMsMax else {
             return nil
         }
@@ -71,7 +76,8 @@ package final class ClockGuard: Sendable {
 
     /// Takes up an operator's confirmation, and saves the time now and then. Blocking.
     package func refresh() throws {
-        var (file, now) = (try Saved(directory), clock())
+        var file = try Saved(directory)
+        var now = clock()
         let before = saved.withLock { exchange(&$0, with: file) }
         let age = Self.distance(now, file.trustedMs)
         if file.trustedMs != before.trustedMs, age < Self.savedEveryMs {

@@ -91,7 +91,8 @@ package final class LedgerEngine: Sendable {
             hasSpace: hasSpace)
         self.network = network
         self.channel = channel
-        (self.node, self.creator) = (node, creator)
+        self.node = node
+        self.creator = creator
         self.state = state
         self.chain = chain
         self.ordering = ordering

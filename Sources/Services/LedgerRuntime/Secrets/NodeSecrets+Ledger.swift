@@ -135,7 +135,8 @@ extension NodeSecrets {
     }
 
     private func unnamed(_ node: WireNodeState, _ member: WireMemberState) -> NodeError? {
-        let (keys, known) = (self.keys, member.description_p)
+        let keys = self.keys
+        let known = member.description_p
         let transport = try? SigningKey.p256(keys.transport).publicKey().wire
         let sealing = keys.sealing.publicKey.rawRepresentation
         let isNamed: [(kind: NodeKeys.Kind, Bool)] = [

@@ -195,7 +195,8 @@ package enum FileSystem {
 
     /// Whether two names lead to the same folder.
     static func isSame(_ first: String, _ second: String) -> Bool {
-        var (one, other) = (stat(), stat())
+        var one = stat()
+        var other = stat()
         guard stat(first, &one) == 0, stat(second, &other) == 0 else { return false }
         return one.st_dev == other.st_dev && one.st_ino == other.st_ino
     }

@@ -26,8 +26,10 @@ struct Replay {
         identity: NodeIdentity, directory: DataDirectory, channel: String = NodeIdentity.channel,
         founding: WireChannelFounding? = nil
     ) {
-        (self.identity, self.directory) = (identity, directory)
-        (self.channel, self.founding) = (channel, founding)
+        self.identity = identity
+        self.directory = directory
+        self.channel = channel
+        self.founding = founding
     }
 
     /// The replayed state.

@@ -195,7 +195,8 @@ struct BundlePlan {
         _ records: Records, condition: String? = nil
     ) async throws -> Step? {
         guard let request = entry.request else { return nil }
-        let (type, ifMatch) = (request.interaction.type, request.ifMatch)
+        let type = request.interaction.type
+        let ifMatch = request.ifMatch
         let target: Planner.Target?
         let selector = condition.map(ResourceSelector.criteria) ?? request.interaction.selector
         switch (request.method, selector, entry.resource) {

@@ -40,7 +40,8 @@ package struct BundleProcessor: Sendable {
     let request: WriteRequest
 
     package init(_ records: Records, _ request: WriteRequest) {
-        (self.records, self.request) = (records, request)
+        self.records = records
+        self.request = request
     }
 
     /// Carries out a batch or transaction.

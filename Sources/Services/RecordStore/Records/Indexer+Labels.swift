@@ -7,7 +7,8 @@ extension Indexer {
     /// Moves earlier versions' keys to the matching key scope when a new version changes the
     /// record's sensitivity. Repeated after a crash.
     func moveKeys(before version: IndexedVersion) throws {
-        let (row, label) = (version.row, version.access)
+        let row = version.row
+        let label = version.access
         // A pending version was indexed before its block, and may have been superseded since.
         guard row.version > 1, let found = try index.found(record: row.record),
             found.row.version <= row.version

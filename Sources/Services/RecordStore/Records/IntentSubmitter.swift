@@ -29,8 +29,10 @@ package struct IntentSubmitter: Sendable {
         _ records: Records, caller: Caller, reader: (any WriteAuthorizer)?,
         validate: @escaping Validation
     ) {
-        (self.records, self.caller) = (records, caller)
-        (self.reader, self.validate) = (reader, validate)
+        self.records = records
+        self.caller = caller
+        self.reader = reader
+        self.validate = validate
     }
 
     /// Commits the items, which are stored, signed and ordered in groups.

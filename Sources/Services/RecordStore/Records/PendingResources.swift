@@ -205,7 +205,8 @@ private enum CandidateKey: Hashable {
     }
 
     private static func keys(_ date: DateMatch) -> [CandidateKey]? {
-        let (first, last) = (date.lowMs / hourMs, date.highMs / hourMs)
+        let first = date.lowMs / hourMs
+        let last = date.highMs / hourMs
         guard date.comparison == .equal, (0...24).contains(last - first) else { return nil }
         let zoneHours: Int64 = date.isWallClock ? 15 : 0
         return (first - zoneHours...last + zoneHours).map { .hour($0) }

@@ -185,7 +185,8 @@ extension Records {
 extension [Edit] {
     /// Makes these edits also insert bytes at an offset of their result.
     fileprivate mutating func splice(_ bytes: [UInt8], atServed offset: Int) {
-        var (place, growth) = (0, 0)
+        var place = 0
+        var growth = 0
         while place < count, self[place].offset + growth <= offset {
             let edit = self[place]
             let inside = offset - edit.offset - growth

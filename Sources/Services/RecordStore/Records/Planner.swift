@@ -239,7 +239,8 @@ package struct Planner {
             record: target.record, version: target.previous + 1, type: "Binary",
             fhirID: target.fhirID, lastUpdatedMs: target.lastUpdatedMs,
             form: .init(mediaType: mediaType), author: request.caller.person)
-        (sidecar.mediaType, sidecar.contentBytes) = (mediaType, UInt64(bytes.count))
+        sidecar.mediaType = mediaType
+        sidecar.contentBytes = UInt64(bytes.count)
         return plan(target, content: bytes, nil, sidecar: sidecar)
     }
 

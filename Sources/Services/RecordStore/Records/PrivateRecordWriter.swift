@@ -48,7 +48,8 @@ package struct PrivateRecordWriter: Sendable {
         var write = try records.planner(request, isCommitted: true).write(
             target, resource: try JSONDocument(parsing: json.bytes).root, references: [])
         write.sidecar.author = committer.node
-        (write.sidecar.patient, write.sidecar.sensitivity) = (subject, sensitivity)
+        write.sidecar.patient = subject
+        write.sidecar.sensitivity = sensitivity
         let intent = committer.intentBytes([write], request)
         let stamp = try EStamp(
             intent: try ReceivedIntent(bytes: intent).id, purpose: .author,

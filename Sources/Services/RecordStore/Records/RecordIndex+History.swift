@@ -28,7 +28,9 @@ extension Records {
     package func history(
         type: String, id: String, _ asked: HistoryQuery, as reader: (any WriteAuthorizer)?
     ) async throws -> HistoryPage {
-        var (before, sinceMs, total) = (try asked.before(), asked.sinceMs, Int?.none)
+        var before = try asked.before()
+        var sinceMs = asked.sinceMs
+        var total = Int?.none
         let period = asked.currentMs
         if period != Int64.min...Int64.max, let row = try index.current(type: type, fhirID: id) {
             let rows = try index.history(record: row.record)
@@ -36,7 +38,8 @@ extension Records {
             let first = rows.first { $0.lastUpdatedMs <= period.lowerBound }
             let oldestMs = max(sinceMs ?? .min, first?.lastUpdatedMs ?? .min)
             before = min(before ?? .max, (rows.first?.version ?? 0) + 1)
-            (sinceMs, total) = (oldestMs, rows.count { $0.lastUpdatedMs >= oldestMs })
+            sinceMs = oldestMs
+            total = rows.count { $0.lastUpdatedMs >= oldestMs }
         }
         let page =
             if let reader {

@@ -10,7 +10,8 @@ extension Records {
     package func planUpdate(type: String, id: String, body: [UInt8], _ request: WriteRequest)
         async throws -> PlannedWrite
     {
-        let (resource, planner) = (try parse(body), try planner(request))
+        let resource = try parse(body)
+        let planner = try planner(request)
         try planner.validate(resource, type: type)
         let target = try planner.updateTarget(type: type, id: id, ifMatch: nil, position: 0)
         return try await plan(target, resource, planner)

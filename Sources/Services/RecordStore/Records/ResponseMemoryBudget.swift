@@ -52,7 +52,8 @@ extension Records {
         guard rows.count > 1 || room?.isShared == true else { return rows.count }
         // Prefetch: `sizeBytes` reads each Binary's sidecar, one at a time.
         if rows.first?.type == "Binary" { await bring(rows.filter { !$0.deleted }) }
-        var (count, bytes) = (0, 0)
+        var count = 0
+        var bytes = 0
         for row in rows {
             let size = await sizeBytes(row)
             if count > 0, bytes + size > ResponseMemoryBudget.bytesMax { break }

@@ -14,9 +14,14 @@ extension Sidecar {
     }
 
     private init(message: UnsafeRawBufferPointer) throws {
-        var (record, author, form): (Identifier?, Identifier?, Form?) = (nil, nil, nil)
+        var record: Identifier? = nil
+        var author: Identifier? = nil
+        var form: Form? = nil
         var rest = message
-        (version, type, fhirID, lastUpdatedMs) = (0, "", "", 0)
+        version = 0
+        type = ""
+        fhirID = ""
+        lastUpdatedMs = 0
         while let field = try WireField(popping: &rest) {
             switch field.number {
             case 1: record = try field.identifier()
@@ -40,13 +45,18 @@ extension Sidecar {
             }
         }
         guard let record, let author, let form else { throw WireField.invalid }
-        (self.record, self.author, self.form) = (record, author, form)
+        self.record = record
+        self.author = author
+        self.form = form
     }
 }
 
 extension WireField {
     fileprivate func edit() throws -> Edit {
-        var (offset, deleted, inserted, rest) = (0, 0, [UInt8](), bytes)
+        var offset = 0
+        var deleted = 0
+        var inserted = [UInt8]()
+        var rest = bytes
         while let field = try WireField(popping: &rest) {
             switch field.number {
             case 1: offset = Int(field.uint32)

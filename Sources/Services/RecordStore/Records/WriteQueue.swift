@@ -72,7 +72,8 @@ extension Indexer {
     /// Durably takes pending transactions' versions out of records. MUST NOT overlap with
     /// `publish`.
     package func withdraw(_ transactions: Set<Digest>, from records: Set<Identifier>) async throws {
-        var (kept, patients) = ([PublishedBlock](), Set<Identifier>())
+        var kept = [PublishedBlock]()
+        var patients = Set<Identifier>()
         for record in records.sorted() {
             if let patient = try index.subject(of: record) { patients.insert(patient) }
             for (row, place) in try index.places(of: record).reversed()

@@ -24,7 +24,8 @@ package struct CustomParameter: Codable, Equatable, Sendable {
             Set(resource[name]?.elements.compactMap(\.string) ?? []).sorted()
         }
         code = resource["code"]?.string ?? ""
-        (base, targets) = (texts("base"), texts("target"))
+        base = texts("base")
+        targets = texts("target")
         kind = resource["type"]?.string ?? ""
         expression = resource["expression"]?.string ?? ""
         url = resource["url"]?.string

@@ -17,7 +17,8 @@ extension Indexer {
             content = sidecar.form == .fhirJSON ? try await vault.open(row.locator).content : []
         } else {
             let opened = try await vault.open(row.locator)
-            (sidecar, content) = (try Sidecar(bytes: opened.sidecar), opened.content)
+            sidecar = try Sidecar(bytes: opened.sidecar)
+            content = opened.content
         }
         if sidecar.origin == nil {
             sidecar.patient = try row.subject ?? patient(of: sidecar, content)

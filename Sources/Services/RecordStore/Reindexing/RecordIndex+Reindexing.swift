@@ -103,7 +103,8 @@ extension RecordIndex {
         _ apply: (Index, [IndexableVersion]) throws -> Void
     ) throws {
         try tracker.writing.withLock { definitions in
-            var (next, rows) = (reindexing, rows)
+            var next = reindexing
+            var rows = rows
             for parameter in next.state.custom {
                 for (place, version) in versions.enumerated()
                 where !version.parameters.has(parameter, for: version.row.type)
@@ -140,7 +141,8 @@ extension RecordIndex {
     /// On the disk first: after a crash, recovery indexes with the stored parameters.
     private func store(_ next: ReindexSnapshot, _ rows: [ReindexedRow] = []) throws {
         var next = next
-        let (before, after) = (reindexing.state, next.state)
+        let before = reindexing.state
+        let after = next.state
         if after != before || !rows.isEmpty {
             try ask {
                 try $0.reindex(

@@ -41,7 +41,8 @@ package struct ReindexState: Codable, Equatable, Sendable {
         guard try !index.isCurrent, upgrade == nil else { return }
         // Drop an unfinished upgrade to an earlier reading.
         jobs.removeAll { $0.types == nil }
-        let (stored, last) = (try index.storedReading, try index.lastPosition)
+        let stored = try index.storedReading
+        let last = try index.lastPosition
         // The two advance together, so each record is read once.
         for reading in (stored < Self.standardReading ? [Self.standardReading] : []) + [
             Index.reading

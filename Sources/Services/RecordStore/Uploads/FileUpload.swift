@@ -81,8 +81,12 @@ package final class FileUpload {
         } catch {
             throw VaultProblem.error(error)
         }
-        (self.records, self.request, self.target) = (records, request, target)
-        (self.sidecar, self.locator, self.secret) = (sidecar, locator, secret)
+        self.records = records
+        self.request = request
+        self.target = target
+        self.sidecar = sidecar
+        self.locator = locator
+        self.secret = secret
     }
 
     /// Encrypts and stores the next piece, with backpressure from the storage backends.

@@ -126,7 +126,8 @@ extension UploadService {
     /// Whether no block has accepted an intent, and none will. Only then may another replace it,
     /// since the orphan collector ties a version to one transaction.
     private func isOver(_ earlier: ReceivedIntent) throws -> Bool {
-        let (endMs, engine) = (earlier.intent.notAfterMs, committer.engine)
+        let endMs = earlier.intent.notAfterMs
+        let engine = committer.engine
         // Where another node orders, the block that accepted it may still be on its way here.
         let isPast =
             engine.ordering.decidesElsewhere

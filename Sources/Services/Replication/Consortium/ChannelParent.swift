@@ -36,7 +36,8 @@ extension PeerNetwork {
     /// The transport to a private channel's ordering node; `nil` on `main`.
     package var channelTransport: PeerTransport? {
         guard let parent, let dialer else { return nil }
-        let (leader, channel) = (parent.creator, engine.channel)
+        let leader = parent.creator
+        let channel = engine.channel
         // Certificates are checked only when a connection is made.
         @Sendable func requireInService() throws {
             guard !isInService(leader) else { return }

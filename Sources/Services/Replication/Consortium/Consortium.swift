@@ -69,8 +69,10 @@ package final class Consortium: Sendable {
         var status = ordering?.status ?? ConsortiumStatus()
         if peers.isLinkSlow {
             let own = proxied.status
-            (status.isConnected, status.problem) = (own.isConnected && ordering != nil, own.problem)
-            (status.height, status.endpoint) = (own.height, own.endpoint)
+            status.isConnected = own.isConnected && ordering != nil
+            status.problem = own.problem
+            status.height = own.height
+            status.endpoint = own.endpoint
             if own.isConnected { status.isRecovering = false }
         }
         if !status.isConnected, status.problem == nil { status.problem = problem }
@@ -171,10 +173,14 @@ package final class Consortium: Sendable {
             let ordering = EtcdOrdering(
                 client: client, prefix: prefix, secret: secret, queue: catchUp.queue,
                 ledger: AppliedLedger(source: catchUp, finality: finality), clock: clock)
-            shared.withLock { ($0.ordering, $0.client) = (ordering, client) }
+            shared.withLock { 
+                              $0.ordering = ordering
+                              $0.client = client }
             var failure: (any Error)?
             do { try await order(ordering, client) } catch { failure = error }
-            shared.withLock { ($0.ordering, $0.client) = (nil, nil) }
+            shared.withLock { 
+                              $0.ordering = nil
+                              $0.client = nil }
             await client.shutdown()
             if let failure { throw failure }
             try Task.checkCancellation()

@@ -73,7 +73,8 @@ package final class PeerNetwork: Sendable {
     private static let fileBytesMax = 4 << 20
 
     init(_ engine: LedgerEngine, _ directory: DataDirectory, _ parent: ChannelParent?) {
-        (self.engine, self.parent) = (engine, parent)
+        self.engine = engine
+        self.parent = parent
         folder = directory.peer
         let bytes = try? FileSystem.read(folder + "/addresses", limitBytes: Self.fileBytesMax)
         var known = [Identifier: String]()

@@ -52,7 +52,8 @@ final class ProxiedOrdering: Sendable {
     /// Keeps to one proxy across cuts, since it has the transfers that broke off. Runs until it is
     /// cancelled, or needs a new `etcd`.
     func run(_ etcd: EtcdOrdering, _ dialer: PeerDialer) async throws {
-        var (last, useless) = (PeerAddress?.none, Set<PeerAddress>())
+        var last = PeerAddress?.none
+        var useless = Set<PeerAddress>()
         while true {
             let reached = await source.survey(dialer).map(\.0)
             let candidates = reached.filter { !useless.contains($0) }
@@ -98,7 +99,10 @@ final class ProxiedOrdering: Sendable {
 
     /// - Returns: whether to try the same peer again.
     private func use(_ proxy: PeerAddress, _ dialer: PeerDialer) async -> Bool {
-        shared.withLock { ($0.heard, $0.owesBlock, $0.status.endpoint) = (0, false, proxy.url) }
+        shared.withLock { 
+                          $0.heard = 0
+                          $0.owesBlock = false
+                          $0.status.endpoint = proxy.url }
         do {
             try await race(
                 { try await self.follow(proxy, dialer) }, { try await self.resend() },
@@ -118,7 +122,9 @@ final class ProxiedOrdering: Sendable {
     private func disconnect(_ problem: String) {
         source.queue.disconnected()
         shared.withLock {
-            ($0.proxy, $0.status.isConnected, $0.status.problem) = (nil, false, problem)
+            $0.proxy = nil
+            $0.status.isConnected = false
+            $0.status.problem = problem
         }
     }
 
@@ -129,9 +135,11 @@ final class ProxiedOrdering: Sendable {
             let announced = message?.head.header.height ?? 0
             let isConnected = shared.withLock { shared in
                 if shared.heard == 0 { shared.status.problem = "catching up with \(proxy.url)" }
-                (shared.heard, shared.proxy) = (shared.heard + 1, proxy)
+                shared.heard = shared.heard + 1
+                shared.proxy = proxy
                 if !isHeartbeat {
-                    (shared.progress, shared.owesBlock) = (shared.progress + 1, false)
+                    shared.progress = shared.progress + 1
+                    shared.owesBlock = false
                 }
                 shared.status.height = max(announced, isHeartbeat ? 0 : shared.status.height ?? 0)
                 return shared.status.isConnected
@@ -140,7 +148,9 @@ final class ProxiedOrdering: Sendable {
             guard announced <= height else { return source.queue.beginCatchingUp() }
             try await source.waitUntilApplied(height)
             source.queue.resume()
-            shared.withLock { ($0.status.isConnected, $0.status.problem) = (true, nil) }
+            shared.withLock { 
+                              $0.status.isConnected = true
+                              $0.status.problem = nil }
         }
     }
 

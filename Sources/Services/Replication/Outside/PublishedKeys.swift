@@ -47,7 +47,8 @@ package final class PublishedKeys: Sendable {
                 found.keys = keys.filter { $0.algorithm != nil }
                 found.untilMs += seconds * 1_000
             } else if let last = known[url], nowMs < last.untilMs {
-                (found.keys, found.untilMs) = (last.keys, last.untilMs)
+                found.keys = last.keys
+                found.untilMs = last.untilMs
             }
             known[url] = found
             return found.keys

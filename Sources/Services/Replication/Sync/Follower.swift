@@ -135,7 +135,8 @@ package final class Follower: Sendable {
 
     /// The next blocks that the ordering node lacks, with its signatures: a few seconds' transfer.
     private func lostBlocks(isSlow: Bool) throws -> [UInt8] {
-        var (height, bytes) = (status.leaderHeight + 1, [UInt8]())
+        var height = status.leaderHeight + 1
+        var bytes = [UInt8]()
         while let block = try reader.block(height),
             let head = signatures.read(height, headerBytes: block.headerBytes)
         {

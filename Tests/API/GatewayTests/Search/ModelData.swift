@@ -195,7 +195,8 @@ struct ModelData {
         made.values["code-value-\(kind)"] = [.composite([made["code"], made["value-\(kind)"]])]
         made.values["combo-code-value-quantity"] = made["code-value-quantity"]
         let components = dice.several(0...2) {
-            let (code, value) = (dice.concept(), dice.quantity(units))
+            let code = dice.concept()
+            let value = dice.quantity(units)
             made.values["combo-code", default: []] += code.values
             made.values["combo-value-quantity", default: []] += value.values
             return ModelElement(

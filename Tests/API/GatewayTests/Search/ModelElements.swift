@@ -39,7 +39,8 @@ extension Dice {
 
     /// A Coding, or with the key `value` an Identifier.
     func coding(key: String = "code") -> ModelElement {
-        let (system, code) = (maybe { pick(Self.systems) }, pick(Self.codes))
+        let system = maybe { pick(Self.systems) }
+        let code = pick(Self.codes)
         let display = key == "code" && chance(40) ? pick(Self.places) : nil
         return ModelElement(
             object(["system": system, key: code, "display": display]),
@@ -85,7 +86,8 @@ extension Dice {
 
     func period() -> ModelElement {
         while true {
-            let (start, end) = (maybe { date() }, maybe { date() })
+            let start = maybe { date() }
+            let end = maybe { date() }
             guard let period = ModelDate(from: start, to: end) else { continue }
             return ModelElement(object(["start": start?.text, "end": end?.text]), [.date(period)])
         }
@@ -99,15 +101,25 @@ extension Dice {
 
     /// Mostly in UCUM; else in a local system, or with a unit for people alone.
     func quantity(_ codes: [String], isPlain: Bool = false) -> ModelElement {
-        let ((text, value), code) = (decimal(), pick(codes))
+        let (text, value) = decimal()
+        let code = pick(codes)
         var quantity = ModelQuantity(
             low: value, high: value, system: ModelQuantity.ucum, code: code)
         var comparator: String?
         switch isPlain ? 0 : number(1...10) {
-        case 1: (quantity.system, quantity.unit) = ("urn:test:units", "units")
-        case 2: (quantity.system, quantity.code, quantity.unit) = (nil, nil, code)
-        case 3: (comparator, quantity.low) = ("<=", -ModelQuantity.infinity)
-        case 4: (comparator, quantity.high) = (">=", ModelQuantity.infinity)
+        case 1: 
+                quantity.system = "urn:test:units"
+                quantity.unit = "units"
+        case 2: 
+                quantity.system = nil
+                quantity.code = nil
+                quantity.unit = code
+        case 3: 
+                comparator = "<="
+                quantity.low = -ModelQuantity.infinity
+        case 4: 
+                comparator = ">="
+                quantity.high = ModelQuantity.infinity
         default: break
         }
         let rest = object([

@@ -84,9 +84,12 @@ struct ModelDate {
         func seconds(_ fields: [Int]) -> Int {
             let all = fields + [0, 1, 1, 0, 0, 0].dropFirst(fields.count)
             var time = tm()
-            (time.tm_year, time.tm_mon) = (Int32(all[0] - 1900), Int32(all[1] - 1))
-            (time.tm_mday, time.tm_hour) = (Int32(all[2]), Int32(all[3]))
-            (time.tm_min, time.tm_sec) = (Int32(all[4]), Int32(all[5]))
+            time.tm_year = Int32(all[0] - 1900)
+            time.tm_mon = Int32(all[1] - 1)
+            time.tm_mday = Int32(all[2])
+            time.tm_hour = Int32(all[3])
+            time.tm_min = Int32(all[4])
+            time.tm_sec = Int32(all[5])
             return timegm(&time)
         }
         var next = fields
@@ -94,7 +97,8 @@ struct ModelDate {
         written = seconds(fields)..<seconds(next)
         let day = fields.prefix(3).map(two).joined(separator: "-")
         guard fields.count > 3 else {
-            (text, utc) = (day, written)
+            text = day
+            utc = written
             return
         }
         let minutes = abs(offsetMinutes)
@@ -109,7 +113,9 @@ struct ModelDate {
         let low = (start?.written.lowerBound ?? .min, start?.utc.lowerBound ?? .min)
         let high = (end?.written.upperBound ?? .max, end?.utc.upperBound ?? .max)
         guard let one = start ?? end, low.0 < high.0, low.1 < high.1 else { return nil }
-        (text, written, utc) = (one.text, low.0..<high.0, low.1..<high.1)
+        text = one.text
+        written = low.0..<high.0
+        utc = low.1..<high.1
     }
 }
 

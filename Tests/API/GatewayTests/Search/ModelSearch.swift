@@ -41,7 +41,8 @@ struct ModelSearch {
     var isSorted: Bool { !sort.isEmpty }
 
     init(_ dice: Dice, samples: [ModelResource]) {
-        (self.dice, self.samples) = (dice, samples)
+        self.dice = dice
+        self.samples = samples
         count = dice.pick([4, 9, 25, 200])
         total = dice.pick([nil, nil, "accurate", "none"])
         drawScope()
@@ -154,7 +155,8 @@ struct ModelSearch {
             let owner = dice.pick(ModelData.references(to: "Patient", "Encounter", "Practitioner"))
             let type = dice.pick(["*", "Observation", "Condition"])
             if type != "*" { types = [type] }
-            (compartment, path) = (owner, "\(owner)/\(type)")
+            compartment = owner
+            path = "\(owner)/\(type)"
         default:
             path = dice.pick(ModelData.types + ["Observation", "Observation", "Patient"])
             types = [path]
@@ -230,14 +232,16 @@ struct ModelSearch {
     }
 
     private func inclusion() -> Inclusion? {
-        let (isReverse, iterates) = (dice.chance(50), dice.chance(40))
+        let isReverse = dice.chance(50)
+        let iterates = dice.chance(40)
         let fitting = ModelData.types.flatMap { source in
             (ModelData.links[source] ?? []).flatMap { link in
                 link.targets.map { (source: source, parameter: link.parameter, target: $0) }
             }
         }.filter { iterates || types.contains(isReverse ? $0.target : $0.source) }
         guard !fitting.isEmpty else { return nil }
-        let (link, isWild) = (dice.pick(fitting), dice.chance(15))
+        let link = dice.pick(fitting)
+        let isWild = dice.chance(15)
         return Inclusion(
             isReverse: isReverse, iterates: iterates, source: link.source,
             parameter: isWild ? "*" : link.parameter,

@@ -97,7 +97,8 @@ extension Dice {
     }
 
     private func dateTerm() -> ModelTerm {
-        let (prefix, date) = (pick(Self.prefixes), date())
+        let prefix = pick(Self.prefixes)
+        let date = date()
         return ModelTerm(text: prefix + date.text) { value in
             guard case .date(let stored) = value else { return false }
             let (asked, target) =
@@ -123,25 +124,30 @@ extension Dice {
     }
 
     private func quantityTerm(near sample: ModelQuantity) -> ModelTerm {
-        let (prefix, (text, number)) = (pick(Self.prefixes), decimal())
+        let prefix = pick(Self.prefixes)
+        let (text, number) = decimal()
         let half = Decimal(5) / pow(10, max(text.drop { $0 != "." }.count, 1))
         let code = chance(75) ? sample.code ?? sample.unit : nil
         let system = code != nil && chance(70) ? sample.system : nil
         let unit = code.map { "|\(system ?? "")|\($0)" } ?? ""
         return ModelTerm(text: prefix + text + unit) { value in
             guard case .quantity(let stored) = value else { return false }
-            var (own, other): (Decimal, Decimal) = (1, 1)
+            var own: Decimal = 1
+            var other: Decimal = 1
             if system == ModelQuantity.ucum {
                 guard stored.system == system, let from = ModelQuantity.units[stored.code ?? ""],
                     let to = ModelQuantity.units[code ?? ""], from.dimension == to.dimension
                 else { return false }
-                (own, other) = (to.factor, from.factor)
+                own = to.factor
+                other = from.factor
             } else if system != nil {
                 guard stored.system == system, stored.code == code else { return false }
             } else if code != nil {
                 guard stored.code == code || stored.unit == code else { return false }
             }
-            let (low, high, asked) = (stored.low * other, stored.high * other, number * own)
+            let low = stored.low * other
+            let high = stored.high * other
+            let asked = number * own
             let isEqual = low >= asked - half * own && high < asked + half * own
             switch prefix {
             case "ne": return !isEqual

@@ -20,9 +20,12 @@ import struct LedgerCore.Digest
         var planning: IndexPlanning {
             var planning = IndexPlanning()
             guard self != .standard else { return planning }
-            (planning.fewRows, planning.manyRows) = (1, 3)
+            planning.fewRows = 1
+            planning.manyRows = 3
             if self == .abandonedWalks { planning.walkMax = 2 }
-            if self == .nothingCollected { (planning.walkMax, planning.collectMax) = (2, 4) }
+            if self == .nothingCollected { 
+                                           planning.walkMax = 2
+                                           planning.collectMax = 4 }
             return planning
         }
     }
@@ -60,9 +63,8 @@ import struct LedgerCore.Digest
         guard let first = pages.first else { return }
         let found = pages.flatMap(\.matches)
         if found.sorted() != expected.sorted() {
-            let (extra, missing) = (
-                Set(found).subtracting(expected), Set(expected).subtracting(found)
-            )
+            let extra = Set(found).subtracting(expected)
+            let missing = Set(expected).subtracting(found)
             let example = visible.first { extra.union(missing).contains($0.reference) }
             Issue.record(
                 """

@@ -38,7 +38,8 @@ struct BridgeFaultTests {
         let stranger = NoteKey(
             name: "cairn/\(Digest.sha256([]))/main/\(String(repeating: "07", count: 16))",
             algorithm: .cosignature, publicKey: [UInt8](repeating: 9, count: 32))
-        let (wrong, right) = try await (home.keyFile(stranger.text), home.keyFile())
+        let wrong = try await home.keyFile(stranger.text)
+        let right = try await home.keyFile()
         func refuse(_ keys: [String], _ text: String) async throws {
             let result = try await abroad.first.run(
                 ["bridge", "add", "home", "--url", silent] + keys)
@@ -145,7 +146,8 @@ private struct Trip: Sendable {
     private let earlier: Set<String>
 
     init(_ issuer: Country, _ host: Country, using random: inout SeededGenerator) async throws {
-        (self.issuer, self.host) = (issuer, host)
+        self.issuer = issuer
+        self.host = host
         earlier = try await host.dispensedToVisitors()
         for _ in 0..<Soak.times(3, long: 5) {
             tokens.append(try await issuer.prescribe())
@@ -173,7 +175,8 @@ private struct Trip: Sendable {
 
     /// Every lock ends. Once the rest is dispensed at home, the ledgers have one dispense of each.
     func check(_ handedOver: [String], _ item: String) async throws {
-        var (handedOver, atHome) = (handedOver, 0)
+        var handedOver = handedOver
+        var atHome = 0
         try await issuer.network.agree()
         for token in tokens {
             try await Network.eventually("the lock ends", seconds: 120) {

@@ -35,7 +35,9 @@ final class BridgeProxy: Sendable {
     init(before server: String) throws {
         let port = try Network.freePort()
         let listener = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-        (self.server, self.listener, url) = (server, listener, "http://127.0.0.1:\(port)")
+        self.server = server
+        self.listener = listener
+        url = "http://127.0.0.1:\(port)"
         var yes: Int32 = 1
         setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
         let status = withUnsafePointer(to: Socket.loopback(port: UInt16(port))) { pointer in
@@ -64,7 +66,8 @@ final class BridgeProxy: Sendable {
     /// Commits each fault once.
     func misbehave(seed: UInt64) {
         state.withLock {
-            ($0.link, $0.random) = (.up, SeededGenerator(seed: seed))
+            $0.link = .up
+            $0.random = SeededGenerator(seed: seed)
             $0.faults = (Fault.allCases + [nil, nil, nil]).shuffled(using: &$0.random)
         }
     }
@@ -139,7 +142,8 @@ final class BridgeProxy: Sendable {
     private static func edited(_ message: RawMessage, _ edit: (inout [String: Any]) -> Void)
         -> RawMessage
     {
-        var (message, json) = (message, message.object)
+        var message = message
+        var json = message.object
         edit(&json)
         message.body = [UInt8]((try? JSONSerialization.data(withJSONObject: json)) ?? Data())
         return message

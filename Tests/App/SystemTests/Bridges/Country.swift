@@ -20,7 +20,8 @@ struct Country: Sendable {
         } else {
             network = try await Self.orderedLocally(members: count)
         }
-        let (first, wallet) = (network.members[0], network.folder.path + "/pharmacist.wallet")
+        let first = network.members[0]
+        let wallet = network.folder.path + "/pharmacist.wallet"
         proxy = try BridgeProxy(before: first.url)
         _ = try await first.output(["wallet", "new", "--out", wallet])
         _ = try await first.output(
@@ -80,7 +81,8 @@ struct Country: Sendable {
 
     /// Returns the token of a prescription for a new patient.
     func prescribe() async throws -> String {
-        let (doctor, id) = (try await first.client(), UUID().uuidString)
+        let doctor = try await first.client()
+        let id = UUID().uuidString
         let order = """
             "status":"active","intent":"order","subject":{"reference":"Patient/\(id)"},\
             "medicationCodeableConcept":{"text":"\(Self.medicine)"},\

@@ -54,7 +54,8 @@ struct ConsortiumFailoverTests {
 
     @Test(.soak) func withoutAnEtcdMajorityOnlyWritesStop() async throws {
         let network = try await EtcdNetwork()
-        let (clinic, laboratory) = (network.members[1], network.members[2])
+        let clinic = network.members[1]
+        let laboratory = network.members[2]
         try await network.decide(
             ["network", "authorities", "care-provider", clinic.name], by: network.members)
         let own = try #require(try await clinic.createPatient("4711").headers["cairn-record"])
@@ -119,7 +120,8 @@ struct ConsortiumFailoverTests {
         let entry =
             #"{"resource":{"resourceType":"Device"},"#
             + #""request":{"method":"POST","url":"Device"}}"#
-        let (bundles, entries) = (Soak.times(10, long: 40), 2_000)
+        let bundles = Soak.times(10, long: 40)
+        let entries = 2_000
         let list = Array(repeating: entry, count: entries).joined(separator: ",")
         let body = Data(#"{"resourceType":"Bundle","type":"transaction","entry":[\#(list)]}"#.utf8)
         let client = try await network.members[0].client()

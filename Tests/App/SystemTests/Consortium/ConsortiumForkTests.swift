@@ -11,7 +11,8 @@ struct ConsortiumForkTests {
 
     @Test(.soak) func aRestoredWipedOrRewrittenEtcdIsDetectedUnderLoad() async throws {
         let network = try await EtcdNetwork(etcdCount: 1)
-        let (etcd, backup) = (network.etcd, network.folder.path + "/backup")
+        let etcd = network.etcd
+        let backup = network.folder.path + "/backup"
         try await etcd.backUp(to: backup)
         let head = try #require(try await etcd.keys(containing: "/log/head").first)
         let digest = String(repeating: "ab", count: 32)
@@ -51,7 +52,8 @@ struct ConsortiumForkTests {
     /// The restored log continues this member's chain, so only its peers can tell that it is old.
     @Test(.soak) func aMemberThatMissedTheBackupDoesNotWriteOnItAlone() async throws {
         let network = try await EtcdNetwork(etcdCount: 1)
-        let (others, late) = (Array(network.members[..<2]), network.members[2])
+        let others = Array(network.members[..<2])
+        let late = network.members[2]
         let backup = network.folder.path + "/backup"
         try await late.stop()
         try await others[0].createPatientEventually("in-backup")

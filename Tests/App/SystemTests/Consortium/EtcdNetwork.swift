@@ -22,7 +22,9 @@ final class EtcdNetwork: Sendable {
 
     /// A network whose etcd and members the caller starts.
     init(folder: TempFolder, etcd: LocalEtcd, members: [MemberNode]) {
-        (self.folder, self.etcd, self.members) = (folder, etcd, members)
+        self.folder = folder
+        self.etcd = etcd
+        self.members = members
     }
 
     /// Starts etcd, founds a network on it, admits the other members and waits for finality.

@@ -61,14 +61,17 @@ final class FaultInjector {
     private let disks: [SmallDisk]
 
     init() async throws {
-        var (etcdLinks, peerLinks) = ([[Relay]](), [Relay]())
-        var (clocks, disks) = ([SetClock](), [SmallDisk]())
+        var etcdLinks = [[Relay]]()
+        var peerLinks = [Relay]()
+        var clocks = [SetClock]()
+        var disks = [SmallDisk]()
         for _ in 0..<(SmallDisk.isPossible ? 6 : 0) {
             disks.append(try await SmallDisk.roomy())
         }
         network = try await EtcdNetwork { index, settings, etcd in
             let links = try etcd.endpoints.map { try Relay(to: URL(string: $0)?.port ?? 0) }
-            let (peerLink, clock) = (try Relay(to: settings.peerPort), try await SetClock())
+            let peerLink = try Relay(to: settings.peerPort)
+            let clock = try await SetClock()
             settings.arguments += [
                 "--etcd", links.map { "https://127.0.0.1:\($0.port)" }.joined(separator: ","),
                 "--peer-url", "https://127.0.0.1:\(peerLink.port)",
@@ -86,8 +89,10 @@ final class FaultInjector {
             try FileManager.default.createSymbolicLink(
                 atPath: etcd.data(index), withDestinationPath: data)
         }
-        (self.etcdLinks, self.peerLinks) = (etcdLinks, peerLinks)
-        (self.clocks, self.disks) = (clocks, disks)
+        self.etcdLinks = etcdLinks
+        self.peerLinks = peerLinks
+        self.clocks = clocks
+        self.disks = disks
     }
 
     func inject(_ fault: Fault) async throws {

@@ -62,7 +62,8 @@ final class Workload: Sendable {
     /// - Returns: How long that took.
     @discardableResult
     func progress(at members: [MemberNode]) async throws -> Duration {
-        let (start, now) = (ContinuousClock.now, tick())
+        let start = ContinuousClock.now
+        let now = tick()
         try await Network.eventually("writes resume", seconds: Self.patienceSeconds) {
             let stalled = state.withLock { state in
                 members.filter { state.acknowledgedFrom[$0.name] ?? 0 < now }

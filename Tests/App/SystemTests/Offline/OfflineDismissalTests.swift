@@ -6,7 +6,8 @@ import Testing
         let network = try await Network.pair()
         _ = try await network.second().stop()
         try await network.startClinic(arguments: ["--offline-writes"])
-        let (clinic, wallet) = (try network.second(), network.folder.path + "/nurse.wallet")
+        let clinic = try network.second()
+        let wallet = network.folder.path + "/nurse.wallet"
         @discardableResult func run(_ arguments: String...) async throws -> String {
             let result = try await clinic.run(arguments)
             try #require(result.exit == 0, "\(result)")

@@ -25,7 +25,8 @@ final class RemoteClinic {
             links.insert(try Relay(to: URL(string: etcd.endpoints[0])?.port ?? 0), at: 0)
             settings.arguments += ["--etcd", "https://127.0.0.1:\(links[0].port)"]
         }
-        (self.links, self.disk) = (links, disk)
+        self.links = links
+        self.disk = disk
     }
 
     func cut() { for link in links { link.cut() } }

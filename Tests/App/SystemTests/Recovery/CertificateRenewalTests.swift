@@ -22,9 +22,9 @@ import Testing
 
     @Test func listenersTakeNewCertificatesAndKeepGoodOnes() async throws {
         try await issue("first", days: 25)
-        let (mllp, dicom, data) = (
-            try Network.freePort(), try Network.freePort(), folder.path + "/data"
-        )
+        let mllp = try Network.freePort()
+        let dicom = try Network.freePort()
+        let data = folder.path + "/data"
         let identity = #""cert":"\#(folder.path)/node.pem","key":"\#(folder.path)/node.key""#
         let peer =
             #""user":"\#(String(repeating: "a", count: 32))","#

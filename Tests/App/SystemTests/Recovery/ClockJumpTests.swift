@@ -3,7 +3,8 @@ import Testing
 
 @Suite struct ClockJumpTests {
     @Test func aJumpWaitsForTheOperatorAndAWrongLedgerDateHasARemedy() async throws {
-        let (folder, clock) = (try TempFolder("jump"), try await SetClock())
+        let folder = try TempFolder("jump")
+        let clock = try await SetClock()
         let data = folder.path + "/data"
         var server = try await RunningServer.start(data, environment: clock.environment)
         func client() async throws -> HTTPClient {

@@ -134,9 +134,9 @@ import Testing
         try await site.node.start()
         try await site.setUp()
         var corpus = Corpus(seed: 63)
-        let (client, content, type) = (
-            try await site.node.client(), corpus.bytes(1 << 20), "application/octet-stream"
-        )
+        let client = try await site.node.client()
+        let content = corpus.bytes(1 << 20)
+        let type = "application/octet-stream"
         let made = try await client.send("POST", "/fhir/Binary", content, type: type)
         let path = try #require(made.headers["location"]?.firstMatch(of: /Binary\/\w+/), "\(made)")
             .0

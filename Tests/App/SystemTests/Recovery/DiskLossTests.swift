@@ -16,9 +16,8 @@ struct DiskLossTests {
         }
         for await item in Soak.cases(usual: 2, long: 100, seconds: 90) {
             var random = item.random
-            let (victim, patient) = (
-                BackedUpNode(node: network.members[item.number % 2]), "p\(item.number)"
-            )
+            let victim = BackedUpNode(node: network.members[item.number % 2])
+            let patient = "p\(item.number)"
             let client = try await victim.node.client()
             try await victim.setUp()
             try await client.put(resource: "Patient/\(patient)")

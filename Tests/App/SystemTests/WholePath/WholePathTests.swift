@@ -51,7 +51,8 @@ struct WholePathTests {
             var random = seeded.random
             let hash = Digest.sha256(Array("AT2050\(1_001 + moved)".utf8))
             let code = "(01)09528731000010(10)AT2050(21)" + "\(hash)".prefix(12).uppercased()
-            let (verify, scan) = ("/api/v1/packs/verify", #"{"code":"\#(code)"}"#)
+            let verify = "/api/v1/packs/verify"
+            let scan = #"{"code":"\#(code)"}"#
             try await expect("hospital-pharmacist", verify, scan) {
                 $0["result"] as? String == "in-channel"
             }

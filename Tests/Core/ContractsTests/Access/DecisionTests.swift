@@ -95,7 +95,8 @@ import Testing
         for _ in 0..<30_000 {
             let rules = try (0..<3).map { _ in try access.rule() }
             let question = access.question()
-            var (read, misread) = (question, rules)
+            var read = question
+            var misread = rules
             mutant.spoil(&read)
             for place in misread.indices { mutant.spoil(&misread[place], question) }
             let decision = Access.decide(read, at: house, under: misread)

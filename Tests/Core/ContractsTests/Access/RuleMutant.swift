@@ -25,7 +25,8 @@ enum RuleMutant: CaseIterable {
         case .anyPurpose: rule.provision.purposes = .all
         case .anyOperation: rule.provision.operations = .all
         case .anyDay:
-            (rule.provision.dataFromMs, rule.provision.dataUntilMs) = (.min, .max)
+            rule.provision.dataFromMs = .min
+            rule.provision.dataUntilMs = .max
         case .lastDayIsOver:
             if rule.provision.dataUntilMs < .max { rule.provision.dataUntilMs -= 1 }
         case .oneClassIsEnough:

@@ -72,7 +72,8 @@ extension Trip {
             #expect(try await !summary(visit, with: "Asthma").shows(word))
         }
         var objection = ConsentDraft()
-        (objection.forbids, objection.provision.everyone) = (true, true)
+        objection.forbids = true
+        objection.provision.everyone = true
         try await sign(objection)
         try await requireHidden("Latex", by: home[1])
         try await abroad.eventually("the clinic is not named") {
@@ -101,7 +102,8 @@ extension Trip {
 
     /// The backup has a pass that is withdrawn after it, and lacks the copy of another.
     func restoring() async throws {
-        let (clinic, path) = (home[1], home[1].directory.path + "-backup")
+        let clinic = home[1]
+        let path = home[1].directory.path + "-backup"
         let cem = try await clinic.enrolPatient("cem").byOwnKey
         let withdrawn = try await visit(by: cem)
         let forgotten = try await visit(by: cem)

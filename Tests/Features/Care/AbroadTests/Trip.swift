@@ -32,7 +32,8 @@ struct Trip {
     var visitors: VisitorService { abroad[0].node.services[VisitorService.self] }
 
     init(_ home: TestNetwork, _ abroad: TestNetwork) async throws {
-        (self.home, self.abroad) = (home, abroad)
+        self.home = home
+        self.abroad = abroad
         let born = #","name":[{"text":"Ada Quill"}],"birthDate":"#
         ada = try await home[0].enrolPatient("ada", born + #""1980-01-02""#)
         adaAtClinic = try await home[1].enrolPatient("far", born + #""1980-02-01""#)
@@ -172,7 +173,8 @@ struct Trip {
     }
 
     func writingNotes(_ visit: Visit) async throws {
-        let (page, nurse) = (visit.page, try await home[0].enrol(.nurse))
+        let page = visit.page
+        let nurse = try await home[0].enrol(.nurse)
         for _ in 1...2 { try await doctor.save(page, ["text": "Left ankle \(TestPerson.markup)>"]) }
         #expect(try await ada.page("/travel").ranges(of: "Left ankle").count == 1)
         #expect(try await ada.page("/patients/ada/download").contains("Visit note from abroad"))

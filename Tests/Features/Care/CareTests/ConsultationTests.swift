@@ -20,7 +20,8 @@ struct ConsultationTests {
 
     @Test func aBasketIsCheckedAgainstItselfAndSavedOnce() async throws {
         try await Clinic.with { clinic in
-            let (doctor, visit) = (clinic.doctor, try await clinic.visit())
+            let doctor = clinic.doctor
+            let visit = try await clinic.visit()
             var form = [
                 "form-key": "\(Identifier.random())", "writer": "tab", "note": markup,
                 "diagnosis0.problem": "Asthma", "test0.test": "HbA1c",
@@ -74,7 +75,8 @@ struct ConsultationTests {
 
     @Test func aNoteTakesItsDiagnosisLabelAndOutlastsASecondTab() async throws {
         try await Clinic.with { clinic in
-            let (doctor, visit) = (clinic.doctor, try await clinic.visit())
+            let doctor = clinic.doctor
+            let visit = try await clinic.visit()
             try await doctor.save(visit + "/draft", ["writer": "first", "note": "Unfinished"])
             let form = [
                 "form-key": "\(Identifier.random())", "writer": "second", "note": "Counselled",
@@ -95,7 +97,8 @@ struct ConsultationTests {
 
     @Test func anAllergyIsKeptOnceAndTheBMIFollowsTheWeight() async throws {
         try await Clinic.with { clinic in
-            let (nurse, chart) = (clinic.nurse, "/care/patients/41/")
+            let nurse = clinic.nurse
+            let chart = "/care/patients/41/"
             try await nurse.save(chart + "allergy", ["substance": "Latex"])
             #expect(
                 try await nurse.post(chart + "allergy", form: ["substance": "latex"]).shows(

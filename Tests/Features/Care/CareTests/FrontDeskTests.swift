@@ -5,7 +5,9 @@ import Testing
 struct FrontDeskTests {
     @Test func aSlotIsBookedOnceMovedAndCancelled() async throws {
         try await Clinic.with { clinic in
-            let (clerk, patient, own) = (clinic.clerk, clinic.patient, "/patients/41/appointments")
+            let clerk = clinic.clerk
+            let patient = clinic.patient
+            let own = "/patients/41/appointments"
             let time = [
                 "clinician": "\(clinic.doctor.id)", "time": moment(inMinutes: 60), "minutes": "30",
             ]
@@ -18,9 +20,8 @@ struct FrontDeskTests {
             try #require(slots.count == 2)
             try await patient.save(own, ["slot": slots[0], "reason": "Rash"])
             #expect(try await patient.get("/inbox").shows("begins within a day"))
-            let (id, other) = try await (
-                clinic.doctor.id(of: "Appointment"), clinic.site.enrolPatient("7")
-            )
+            let id = try await clinic.doctor.id(of: "Appointment")
+            let other = try await clinic.site.enrolPatient("7")
             #expect(
                 try await other.post(
                     "/patients/7/appointments", form: ["slot": slots[0], "reason": "Cough"]
@@ -96,7 +97,9 @@ struct FrontDeskTests {
 
     @Test func theQueueKeepsAnUrgentScoreAndAnInvoiceIsPaidOnce() async throws {
         try await Clinic.with { clinic in
-            let (clerk, nurse, chart) = (clinic.clerk, clinic.nurse, "/care/patients/41/")
+            let clerk = clinic.clerk
+            let nurse = clinic.nurse
+            let chart = "/care/patients/41/"
             _ = try await clinic.visit()
             try await nurse.save(
                 chart + "vitals",

@@ -139,9 +139,8 @@ import Testing
             ])
         try await doctor.wait("/care\(page)/medicines", for: "Ramipril")
         let id = try await doctor.id(of: "MedicationRequest?status=on-hold")
-        let (path, form) = (
-            "/care\(page)/stop", ["medicines": "MedicationRequest/\(id)", "reason": "Cough"]
-        )
+        let path = "/care\(page)/stop"
+        let form = ["medicines": "MedicationRequest/\(id)", "reason": "Cough"]
         let next = try await doctor.save(
             path, confirmed(path, form, doctor, warning: "Only Hospital"))
         check(

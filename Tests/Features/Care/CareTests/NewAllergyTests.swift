@@ -6,7 +6,8 @@ import Testing
 @Suite struct NewAllergyTests {
     @Test func anAllergyIsSavedAndCheckedAgainstCurrentMedicines() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
-            let (site, form) = (network[0], "/care/patients/p/allergy")
+            let site = network[0]
+            let form = "/care/patients/p/allergy"
             let doctor = site.administrator
             _ = try await site.put("Patient", "p")
             _ = try await site.put("Patient", "q", #","name":[{"family":"Quill"}]"#)
@@ -25,9 +26,8 @@ import Testing
             _ = try await doctor.id(of: "AllergyIntolerance?code=5640")
 
             // One that arrives through the API reaches the medicine's doctor, until it is stopped.
-            let (prescriber, page) = (
-                try await site.enrol(.practitioner), "/care/patients/q/medicines"
-            )
+            let prescriber = try await site.enrol(.practitioner)
+            let page = "/care/patients/q/medicines"
             let chart = "/care/patients/q"
             try await prescriber.save("\(chart)/medicine", ["medicine": "Naproxen"])
             for name in ["Latex", "Ibuprofen"] {

@@ -5,7 +5,8 @@ import Testing
 struct PreventionTests {
     @Test func aChildIsComparedWithWHOAndTheSchedule() async throws {
         try await Clinic.with { clinic in
-            let (doctor, chart) = (clinic.doctor, "/care/patients/boy/")
+            let doctor = clinic.doctor
+            let chart = "/care/patients/boy/"
             try await clinic.site.put(
                 "Patient", "boy", #","gender":"male","birthDate":"2020-01-01""#)
             // At 12 months, WHO's -3 SD is 6.9 kg, and its median 75.7 cm.

@@ -10,7 +10,8 @@ import Testing
 @Suite struct RequestTests {
     @Test func specialistsAnswerAndAReferredPatientIsRegistered() async throws {
         try await TestNetwork.with(["Hospital", "Clinic"]) { network in
-            let (hospital, clinic) = (network[0], network[1])
+            let hospital = network[0]
+            let clinic = network[1]
             let heart = try await clinic.enrol(.practitioner, name: "Hart")
             let lung = try await clinic.enrol(.practitioner, name: "Lund")
             _ = try await clinic.enrol(.nurse, name: "Osei")
@@ -55,9 +56,8 @@ import Testing
                 try await specialist.wait("/care/requests/\(id)", for: "Tracing").text.contains(
                     escaped))
         }
-        let (copy, document) = (
-            try await heart.id(of: "Patient"), try await heart.id(of: "DocumentReference")
-        )
+        let copy = try await heart.id(of: "Patient")
+        let document = try await heart.id(of: "DocumentReference")
         try await heart.wait(
             "/patients/\(copy)/records/DocumentReference/\(document)/files/0",
             for: "the Tracing")

@@ -5,7 +5,8 @@ import Testing
 struct WardTests {
     @Test func aBedHasOnePatientAndASecondDoseIsQuestioned() async throws {
         try await Clinic.with { clinic in
-            let (nurse, chart) = (clinic.nurse, "/care/patients/41/")
+            let nurse = clinic.nurse
+            let chart = "/care/patients/41/"
             try await nurse.save("/care/beds", ["names": "A1, A2"])
             try await clinic.site.put("Patient", "7")
             let admission = [

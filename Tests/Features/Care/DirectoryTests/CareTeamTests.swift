@@ -290,7 +290,8 @@ struct CareTeamTests {
     ) async throws {
         #expect(try await found("CareTeam", "status=active", at: hospital) == ["\(team)"])
         _ = try await clinic.stamp("members", Act.strike(clinic.member), version: 3)
-        let (state, person) = (hospital.node.engine.state, clinic.caller.person)
+        let state = hospital.node.engine.state
+        let person = clinic.caller.person
         try await TwoNodes.eventually("the clinic has left") {
             try state.member(clinic.member)?.isStruck == true
         }
@@ -305,7 +306,8 @@ struct CareTeamTests {
     ) async throws {
         var random = SystemRandomNumberGenerator()
         let node = Identifier(using: &random)
-        let (keys, others) = (try NodeKeys.generate(), try NodeKeys.generate())
+        let keys = try NodeKeys.generate()
+        let others = try NodeKeys.generate()
         var add = WireMembersCommand()
         add.addNode.node.id = node.bytes.field
         add.addNode.node.member = clinic.member.bytes.field
@@ -313,7 +315,8 @@ struct CareTeamTests {
         add.addNode.node.transportKey = try SigningKey.p256(keys.transport).publicKey().wire
         add.addNode.node.sealingKey = [UInt8](repeating: 9, count: 1_216).field
         _ = try await clinic.stamp("members", Wire.encode(add))
-        let (listings, engine) = (hospital.node.access.listings, hospital.node.engine)
+        let listings = hospital.node.access.listings
+        let engine = hospital.node.engine
         try await TwoNodes.eventually("the hospital knows the node") {
             try engine.state.node(node) != nil
                 && engine.head.tip.height >= clinic.node.engine.head.tip.height
@@ -352,7 +355,8 @@ struct CareTeamTests {
         _ hospital: SharingParty, _ named: Identifier, _ other: Identifier, _ patient: Identifier
     ) async throws {
         let nurses = ["\(named)", "\(other)"].sorted()
-        let (member, node) = (hospital.member, hospital.node.identity.node)
+        let member = hospital.member
+        let node = hospital.node.identity.node
         let cases: [(String, String, [String])] = [
             ("Practitioner", "name=simi&active=true", ["\(named)"]),
             ("Practitioner", "identifier=urn:cairn:person|\(patient)", []),

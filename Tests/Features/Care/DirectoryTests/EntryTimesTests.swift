@@ -18,8 +18,10 @@ import struct LedgerCore.Digest
             EntryTimes(
                 folder.path + "/directory", AccessSeal(network: .zero) { keys }, clock: { nowMs })
         }
-        let (first, second) = (Identifier.random(), Identifier.random())
-        let (old, new) = (Digest.sha256([1]), Digest.sha256([2]))
+        let first = Identifier.random()
+        let second = Identifier.random()
+        let old = Digest.sha256([1])
+        let new = Digest.sha256([2])
         let before = open(atMs: 1_000, key)
         let begun = try before.note("Practitioner", [first: old, second: old])
         #expect(begun == [first: 1_000, second: 1_000])

@@ -56,7 +56,8 @@ struct ArrivalTests {
     private static func aLookLeavesAReceipt(
         of report: Identifier, by doctor: Speaking
     ) async throws {
-        let (access, records) = (doctor.party.node.access, doctor.party.records)
+        let access = doctor.party.node.access
+        let records = doctor.party.records
         let trail = access.trail()
         let reader = try access.reader(
             AccessRequest(try doctor.caller, purpose: .treat, workstation: "test"), trail, records)

@@ -39,7 +39,8 @@ extension SubscriptionTests {
         command.grantRole.person = ada.person.bytes.field
         command.grantRole.role = Role.guardian.rawValue
         _ = try await hospital.stamp("people", Wire.encode(command))
-        let (copy, keys) = (folder.path + "/copy", folder.path + "/keys")
+        let copy = folder.path + "/copy"
+        let keys = folder.path + "/keys"
         _ = try BackupWriter(of: test.directory, to: copy, keys: keys, clock: { TestNode.clock() })
             .run(passphrase: "long", cost: .minimum)
         try await test.stop()
@@ -151,7 +152,8 @@ extension SubscriptionTests {
         try await test.stop()
         test = try await TestNode(
             folder.path, clock: { TestNode.clock() + aheadMs.withLock { $0 } }, outside: outside)
-        let (files, notices) = (FileManager.default, test.directory.notices)
+        let files = FileManager.default
+        let notices = test.directory.notices
         try await TwoNodes.eventually("the ledger was looked through") {
             files.fileExists(atPath: test.directory.path + "/notice-progress")
         }

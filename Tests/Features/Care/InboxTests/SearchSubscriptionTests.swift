@@ -287,7 +287,8 @@ private struct Stage {
         func flags(_ query: String) async throws -> String {
             try await subscribe(resource("Flag?" + query, "no"), as: nurse)
         }
-        let (his, family) = (try await flags("patient=ben"), try await flags("patient.family=reed"))
+        let his = try await flags("patient=ben")
+        let family = try await flags("patient.family=reed")
         var stopped = [
             try await flags("patient.given=benno"),
             try await flags("_filter=patient re Patient/ben"),

@@ -26,7 +26,8 @@ extension SubscriptionTests {
         throws -> Identifier
     {
         var draft = WireSubscription()
-        (draft.channel, draft.endpoint) = (SubscriptionDocument.mail, "mailto:ada@home.example")
+        draft.channel = SubscriptionDocument.mail
+        draft.endpoint = "mailto:ada@home.example"
         let request = AccessRequest(caller, purpose: .patrqt, workstation: "test")
         let known = try test.node.subscriptions.add(draft, about: subject, by: request)
         return try required(Identifier(known.kept.id))
@@ -44,7 +45,8 @@ extension SubscriptionTests {
         #expect(report.findings.filter { $0.severity == .damage }.map(\.place) == [path])
 
         test = try await TestNode(folder.path)
-        let (subscriptions, person) = (test.node.subscriptions, test.caller.person)
+        let subscriptions = test.node.subscriptions
+        let person = test.caller.person
         let error = #expect(throws: NodeError.self) {
             try subscriptions.one("\(ids[0])", of: person)
         }
@@ -66,9 +68,8 @@ extension SubscriptionTests {
         let folder = try TestFolder()
         var test = try await TestNode(folder.path + "/node")
         let hospital = try SharingParty(test.node, test.caller)
-        let (ada, ben) = (
-            try await Speaking(.patient, at: hospital), try await Speaking(.patient, at: hospital)
-        )
+        let ada = try await Speaking(.patient, at: hospital)
+        let ben = try await Speaking(.patient, at: hospital)
         let patient = try await hospital.put("Patient", "41", ada.identifier + Self.address)
         try await hospital.put(
             "Patient", "42", ben.identifier + Self.address.replacing("ada", with: "ben"))
@@ -77,10 +78,13 @@ extension SubscriptionTests {
         command.grantRole.person = ben.person.bytes.field
         command.grantRole.role = Role.guardian.rawValue
         _ = try await hospital.stamp("people", Wire.encode(command))
-        let (seal, id) = (AccessSeal(test.node.identity), Identifier.random())
+        let seal = AccessSeal(test.node.identity)
+        let id = Identifier.random()
         var kept = WireSubscription()
-        (kept.id, kept.person) = (id.bytes.field, test.caller.person.bytes.field)
-        (kept.channel, kept.endpoint) = (SubscriptionDocument.mail, "mailto:cy@home.example")
+        kept.id = id.bytes.field
+        kept.person = test.caller.person.bytes.field
+        kept.channel = SubscriptionDocument.mail
+        kept.endpoint = "mailto:cy@home.example"
         kept.purpose = PurposeOfUse.treat.rawValue
         try await test.stop()
         try FileSystem.makeDirectory(test.directory.notices, mode: 0o700)
@@ -92,7 +96,8 @@ extension SubscriptionTests {
         ] {
             try FileSystem.write(bytes, to: "\(test.directory.notices)/\(name)", mode: 0o600)
         }
-        let (copy, keys) = (folder.path + "/copy", folder.path + "/keys")
+        let copy = folder.path + "/copy"
+        let keys = folder.path + "/keys"
         _ = try BackupWriter(of: test.directory, to: copy, keys: keys, clock: { TestNode.clock() })
             .run(passphrase: "long", cost: .minimum)
         let directory = DataDirectory(folder.path + "/restored")
@@ -117,9 +122,8 @@ extension SubscriptionTests {
         let folder = try TestFolder()
         var test = try await TestNode(folder.path + "/node")
         let hospital = try SharingParty(test.node, test.caller)
-        let (ada, ben) = (
-            try await Speaking(.patient, at: hospital), try await Speaking(.patient, at: hospital)
-        )
+        let ada = try await Speaking(.patient, at: hospital)
+        let ben = try await Speaking(.patient, at: hospital)
         let patient = try await hospital.put("Patient", "41", ada.identifier)
         let other = try await hospital.put("Patient", "42", ben.identifier)
         let index = test.node.records.index

@@ -11,9 +11,8 @@ import Testing
         TestMember.noticeHosts.withLock { _ = $0.insert("127.0.0.1:\(receiver.port)") }
         try await TestNetwork.with(["Hospital"]) { net in
             try ReceiversFeature.requireApprovalsIfNew(net[0].node)
-            let (nurse, officer) = (
-                try await net[0].enrol(.nurse), try await net[0].enrol(.privacyOfficer)
-            )
+            let nurse = try await net[0].enrol(.nurse)
+            let officer = try await net[0].enrol(.privacyOfficer)
             let subscription = """
                 {"resourceType":"Subscription","status":"requested","reason":"x",
                 "criteria":"Condition","channel":{"type":"rest-hook",
@@ -33,10 +32,8 @@ import Testing
                 try await nurse.post("/fhir/Subscription", json: subscription).shows("has stopped"))
             // As 0.6.0 logged what it sent.
             for place in ["MLLP lab", "DICOM CT 127.0.0.1 to PACS"] {
-                let (access, request) = (
-                    net[0].node.access,
-                    AccessRequest(try nurse.caller, purpose: .treat, workstation: place)
-                )
+                let access = net[0].node.access
+                let request = AccessRequest(try nurse.caller, purpose: .treat, workstation: place)
                 let reader = try access.reader(request, access.trail(), access.records)
                 _ = try await reader.read(type: "Condition", id: "c")
                 try await reader.trail.settle(request)

@@ -130,7 +130,8 @@ struct SubscriptionTests {
 
     @Test func nothingIsLostOrRepeatedOverARestart() async throws {
         let folder = try TestFolder()
-        let (line, clock) = (Line(), HandClock())
+        let line = Line()
+        let clock = HandClock()
         var test = try await TestNode(
             folder.path, clock: { clock.now() }, outside: line.transport)
         var hospital = try SharingParty(test.node, test.caller)
@@ -159,9 +160,8 @@ struct SubscriptionTests {
         line.isUp = true
         test = try await TestNode(folder.path, clock: { clock.now() }, outside: line.transport)
         hospital = try SharingParty(test.node, test.caller)
-        (ada, trustees) = (
-            Speaking(ada, at: hospital), trustees.map { Speaking($0, at: hospital) }
-        )
+        ada = Speaking(ada, at: hospital)
+        trustees = trustees.map { Speaking($0, at: hospital) }
         try await TwoNodes.eventually("she is told the rest") { line.events == [1, 2, 3, 4] }
         #expect(line.mostTogether == 2)
 
@@ -202,7 +202,8 @@ struct SubscriptionTests {
     /// She does not wait until a clock that was ahead is there once more.
     @Test func aClockThatWasAheadSilencesNobody() async throws {
         let folder = try TestFolder()
-        let (line, clock) = (Line(), HandClock())
+        let line = Line()
+        let clock = HandClock()
         let test = try await TestNode(
             folder.path, clock: { clock.now() }, outside: line.transport)
         let ada = try await Speaking(.patient, at: try SharingParty(test.node, test.caller))
@@ -243,7 +244,8 @@ struct SubscriptionTests {
 
     /// Nor is she forgotten where her subscription would have ended by then.
     @Test func aClockThatWasAheadEndsNoSubscription() async throws {
-        let (folder, clock) = (try TestFolder(), HandClock())
+        let folder = try TestFolder()
+        let clock = HandClock()
         let test = try await TestNode(folder.path, clock: { clock.now() })
         let ada = try await Speaking(.patient, at: try SharingParty(test.node, test.caller))
         let document = try JSONDocument(parsing: Array(Self.resource.utf8))
@@ -289,7 +291,8 @@ struct SubscriptionTests {
     /// The receiver has seen number 2 already, for something that the restored node does not know.
     @Test func theyBeginAgainAfterARestore() async throws {
         let folder = try TestFolder()
-        let (copy, keys) = (folder.path + "/copy", folder.path + "/keys")
+        let copy = folder.path + "/copy"
+        let keys = folder.path + "/keys"
         let line = Line()
         var test = try await TestNode(folder.path + "/node", outside: line.transport)
         var hospital = try SharingParty(test.node, test.caller)
@@ -323,7 +326,8 @@ struct SubscriptionTests {
 
     /// The patient lets her read by name; she works here no longer, and is a patient, too.
     private static func leavesWork(_ nurse: Speaking, _ subject: Identifier) async throws {
-        let (hospital, node) = (nurse.party, nurse.party.node)
+        let hospital = nurse.party
+        let node = nurse.party.node
         let source = Digest.sha256([1])
         var rule = AccessRule(.consent, source: source, .init(.people([nurse.person])))
         rule.provision.purposes = Choice([.treat])
@@ -351,7 +355,8 @@ struct SubscriptionTests {
         let nurse = try await Speaking(.nurse, at: hospital)
         try await hospital.put("Patient", "41")
         let subject = try await Self.subject(at: hospital)
-        let (access, subscriptions) = (test.node.access, test.node.subscriptions)
+        let access = test.node.access
+        let subscriptions = test.node.subscriptions
         let request = AccessRequest(try nurse.caller, purpose: .treat, workstation: "test")
         /// What `$events` answers to the nurse.
         func events(_ numbers: ClosedRange<UInt64>) throws -> String {

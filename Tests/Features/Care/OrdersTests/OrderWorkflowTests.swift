@@ -164,7 +164,8 @@ import Testing
             func loinc(_ code: String) -> String {
                 #""code":{"coding":[{"system":"http://loinc.org","code":"\#(code)"}]}"#
             }
-            let (active, sugar) = (#""status":"active","intent":"order","#, loinc("4548-4"))
+            let active = #""status":"active","intent":"order","#
+            let sugar = loinc("4548-4")
             let cases: [(id: String, json: String, laboratory: Bool, radiology: Bool)] = [
                 ("coded", active + sugar, true, false),
                 ("stat", active + #""priority":"stat","# + loinc("2823-3"), true, false),

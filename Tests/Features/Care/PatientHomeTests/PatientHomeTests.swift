@@ -252,10 +252,12 @@ private struct HomeStage {
     private func compareLogs(
         of guardian: TestPerson, around reader: TestPerson
     ) async throws {
-        let (events, log) = ("/fhir/AuditEvent?patient=ada", "/patients/ada/access")
+        let events = "/fhir/AuditEvent?patient=ada"
+        let log = "/patients/ada/access"
         func total() async throws -> Int {
             let bundle = try await guardian.page(events + "&_count=1")
-            let (id, cursor) = (/"read-(\d+)/, /_cursor=(\d+)/)
+            let id = /"read-(\d+)/
+            let cursor = /_cursor=(\d+)/
             #expect(try #require(bundle.firstMatch(of: id)).1 == bundle.firstMatch(of: cursor)?.1)
             return try #require(bundle.firstMatch(of: /"total":(\d+)/).flatMap { Int($0.1) })
         }

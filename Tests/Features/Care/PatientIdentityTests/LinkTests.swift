@@ -189,9 +189,8 @@ struct LinkTests {
     @Test func aPatientConfirmsALinkThatMatchingWouldNotMake() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
-        let (here, there) = (
-            try await Speaking(.patient, at: hospital), try await Speaking(.patient, at: clinic)
-        )
+        let here = try await Speaking(.patient, at: hospital)
+        let there = try await Speaking(.patient, at: clinic)
         let local = try await hospital.register("h", number: nil, identifier: here.personIdentifier)
         let copy = try await clinic.register("c", "Maran", identifier: there.personIdentifier)
         try await nodes.agree()
@@ -225,9 +224,8 @@ struct LinkTests {
                 .match(patient.registration.demographics.forOtherMembers, for: clinic.caller)?
                 .record
         }
-        let (revealed, events) = (
-            model == .optIn ? nil : "\(record)", hospital.node.access.log.count
-        )
+        let revealed = model == .optIn ? nil : "\(record)"
+        let events = hospital.node.access.log.count
         #expect(try await answer() == revealed)
         #expect(hospital.node.access.log.count == events + (revealed == nil ? 0 : 1))
 
@@ -247,7 +245,8 @@ struct LinkTests {
         #expect(try await answer() == revealed)
 
         var objection = ConsentDraft()
-        (objection.forbids, objection.grantee) = (true, clinic.member)
+        objection.forbids = true
+        objection.grantee = clinic.member
         try await maren.say(objection, of: "h")
         try await hospital.register("unmerged")
         #expect(try await answer() == nil)

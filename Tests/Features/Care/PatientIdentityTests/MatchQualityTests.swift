@@ -20,7 +20,10 @@ struct MatchQualityTests {
         for (index, person) in known.enumerated() {
             for key in person.blockingKeys { blocks[key, default: []].append(index) }
         }
-        var (linked, queued, wronglyLinked, wronglyQueued) = (0, 0, 0, 0)
+        var linked = 0
+        var queued = 0
+        var wronglyLinked = 0
+        var wronglyQueued = 0
         for index in 0..<count {
             let arrived = try Self.read(people.second(index))
             let block = arrived.blockingKeys.flatMap {
@@ -58,7 +61,8 @@ struct MatchQualityTests {
     }
 
     @Test func gradesFollowTheEvidence() throws {
-        let (zoe, none) = (try Self.person(), "unknown")
+        let zoe = try Self.person()
+        let none = "unknown"
         let cases: [(String, Demographics, Demographics, MatchGrade?)] = try [
             ("spelling", zoe, Self.person("ZOE", "odwyer mueller", number: "123456780"), .certain),
             ("swapped", zoe, Self.person("O'Dwyer Müller", "Zoe"), .certain),
@@ -92,7 +96,8 @@ struct MatchQualityTests {
             ("newborns", Self.person("Baby Girl"), Self.person("Baby Girl"), .probable),
         ]
         for (name, one, other, grade) in cases {
-            let (forward, backward) = (Comparison(one, other), Comparison(other, one))
+            let forward = Comparison(one, other)
+            let backward = Comparison(other, one)
             #expect(forward.grade == grade && forward.weight == backward.weight, "\(name)")
             #expect(forward.permitsAutomaticLink == (grade == .certain), "\(name)")
             #expect(grade == nil || one.blockingKeys.contains(where: other.blockingKeys.contains))

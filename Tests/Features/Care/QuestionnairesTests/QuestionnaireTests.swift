@@ -277,7 +277,8 @@ extension FormStage {
                   {"url":"\(core)questionnaire-minOccurs","valueInteger":2}]}
                 """)
             let path = "/care/patients/ben/questionnaires/" + mode
-            var (page, typed) = (try await doctor.get(path), usual)
+            var page = try await doctor.get(path)
+            var typed = usual
             #expect(page.shows("Postcode", "Continue") && !page.shows("Length"))
             for (more, words) in [
                 ([:], "Answer this"), (["q-a": "1x"], "Postcode: This answer does not have"),

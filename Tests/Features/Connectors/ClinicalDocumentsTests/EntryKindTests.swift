@@ -11,7 +11,8 @@ import Testing
     }
 
     @Test func implantsBecomeDevices() throws {
-        let (unknown, removal) = ("nullFlavor='UNK'", "code='1' displayName='Removal of implant'")
+        let unknown = "nullFlavor='UNK'"
+        let removal = "code='1' displayName='Removal of implant'"
         let safety = "<observation><code code='C106044'/><value code='C106047'/></observation>"
         let organizer = Sample.statement(311, "<component>\(safety)</component>", name: "organizer")
         for (entry, path, expected) in [
@@ -83,7 +84,8 @@ import Testing
             Sample.related(
                 "<observation><code code='33999-4'/><value code='\(code)'/></observation>")
         }
-        let (active, verified) = (Sample.status("active"), "verificationStatus.coding.code")
+        let active = Sample.status("active")
+        let verified = "verificationStatus.coding.code"
         let result = "<component>\(Sample.result(Sample.status("completed")))</component>"
         let secret = "<observation><code code='SECCLASSOBS'/><value code='R'/></observation>"
         for (entry, path, value) in [

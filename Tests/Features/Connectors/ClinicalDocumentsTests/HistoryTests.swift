@@ -9,7 +9,8 @@ import Testing
     /// The record of one new patient.
     private final class Chart {
         let doctor: TestPerson
-        private(set) var (number, patient) = (0, "")
+        private(set) var number = 0
+        private(set) var patient = ""
 
         init(_ doctor: TestPerson) { self.doctor = doctor }
 
@@ -275,7 +276,8 @@ import Testing
     }
 
     private func safeguards(_ chart: Chart) async throws {
-        let (type, restricted) = ("AllergyIntolerance", "<confidentialityCode code='R'/>")
+        let type = "AllergyIntolerance"
+        let restricted = "<confidentialityCode code='R'/>"
         try await chart.start([allergies(1, "a"), allergies(2, "b"), allergies(3, "a")])
         try await chart.expect(type, "a active", "b inactive")
         // Those who cannot read a restricted summary still see the allergy that it repeats.

@@ -146,9 +146,8 @@ extension TestPerson {
             try await listsOmissions(doctor)
             try await labelsRepeatedEncounters(doctor)
             try await refuses(doctor)
-            let (path, other) = (
-                try await doctor.documentPath(patient), try await network[0].enrolPatient("other")
-            )
+            let path = try await doctor.documentPath(patient)
+            let other = try await network[0].enrolPatient("other")
             let hidden = try await other.get(path)
             let absent = try await other.get("/patients/\(patient)/documents/none")
             #expect(hidden.status >= 403 && hidden.status == absent.status)

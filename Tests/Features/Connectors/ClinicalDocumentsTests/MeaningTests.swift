@@ -42,7 +42,8 @@ import Testing
         let ended = "<effectiveTime><high value='20180401'/></effectiveTime>"
         let undated = "<effectiveTime><high nullFlavor='UNK'/></effectiveTime>"
         let running = "<effectiveTime><high value='20240401'/></effectiveTime>"
-        let (clinical, done) = ("clinicalStatus.coding.code", "<statusCode code='completed'/>")
+        let clinical = "clinicalStatus.coding.code"
+        let done = "<statusCode code='completed'/>"
         let peanuts = "<code nullFlavor='NA'/><name>Peanuts</name>"
         func stated(_ code: String) -> String {
             related("<observation><code code='33999-4'/><value code='\(code)'/></observation>")

@@ -100,9 +100,8 @@ struct DICOMStage {
                     + "-keyout \(name).key -out \(name).pem"
             )
         }
-        let (user, receiver) = (
-            #""user":"\#(radiographer.id)""#, #""sendTo":"127.0.0.1:\#(receiverPort)""#
-        )
+        let user = #""user":"\#(radiographer.id)""#
+        let receiver = #""sendTo":"127.0.0.1:\#(receiverPort)""#
         return try Self.settings(
             """
             "listen":"127.0.0.1:0",\(user),
@@ -165,11 +164,12 @@ struct DICOMStage {
         status: Int32, output: String
     ) {
         try await BlockingPool.run {
-            let (process, pipe) = (Process(), Pipe())
-            (process.executableURL, process.arguments) = (
-                URL(filePath: "/usr/bin/env"), ["-C", folder] + arguments
-            )
-            (process.standardOutput, process.standardError) = (pipe, pipe)
+            let process = Process()
+            let pipe = Pipe()
+            process.executableURL = URL(filePath: "/usr/bin/env")
+            process.arguments = ["-C", folder] + arguments
+            process.standardOutput = pipe
+            process.standardError = pipe
             try process.run()
             let output = pipe.fileHandleForReading.readDataToEndOfFile()
             process.waitUntilExit()

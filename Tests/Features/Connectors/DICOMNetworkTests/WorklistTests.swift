@@ -20,7 +20,8 @@ import Testing
 
     @Test func ordersAreListedUntilTheyEndAndGetTheirStudies() async throws {
         try await DICOMStage.with { stage in
-            let (member, doctor) = (stage.member, try await stage.member.enrol(.practitioner))
+            let member = stage.member
+            let doctor = try await stage.member.enrol(.practitioner)
             try await member.put("Patient", "ada", #","name":[{"family":"Żółta","given":["Ada"]}]"#)
             try await member.put(
                 "Patient", "bo",
@@ -126,7 +127,8 @@ import Testing
             IPC|ACC10|RP2|1.2.3.5|S3|CT
             """
         }
-        let (first, second) = ("C3^^^HIS^MR||Unknown^Woman", "D4^^^HIS^MR||Okafor^Cy||19800203|F")
+        let first = "C3^^^HIS^MR||Unknown^Woman"
+        let second = "D4^^^HIS^MR||Okafor^Cy||19800203|F"
         let messages = [
             ("OMI^O23", first, order("NW"), ["C3", "C3"]), ("ADT^A28", second, "", ["C3", "C3"]),
             ("ADT^A40", second, "MRG|C3^^^HIS^MR", ["D4", "D4"]),

@@ -19,9 +19,8 @@ import Testing
     @Test func noAlarmIsLost() async throws {
         try await TestNetwork.with(["North"]) { network in
             let member = network[0]
-            let (nurse, ada) = (
-                try await member.enrol(.nurse), try await member.enrolPatient("ada")
-            )
+            let nurse = try await member.enrol(.nurse)
+            let ada = try await member.enrolPatient("ada")
             let watch = try await TestDevice("ada", by: nurse, Self.policy)
             try await goesAheadOfALargePack(try await TestDevice("ada", by: nurse, Self.policy))
             try await survivesARefusedWrite(watch, ada)
@@ -76,9 +75,8 @@ import Testing
 
     private func survivesItsClinician(_ watch: TestDevice, _ ada: TestPerson) async throws {
         let member = ada.member
-        let (other, doctor) = (
-            try await member.enrol(.nurse), try await member.enrol(.practitioner, name: "Dr Okafor")
-        )
+        let other = try await member.enrol(.nurse)
+        let doctor = try await member.enrol(.practitioner, name: "Dr Okafor")
         try await member.put(
             "CareTeam", "team",
             #","status":"active","subject":{"reference":"Patient/ada"},"#

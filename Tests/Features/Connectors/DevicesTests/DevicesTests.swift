@@ -24,10 +24,8 @@ import Testing
     @Test func readingsAreFilteredAndAlertsReachThoseConcerned() async throws {
         try await TestNetwork.with(["North"]) { network in
             let member = network[0]
-            let (nurse, ada) = (
-                try await member.enrol(.nurse),
-                try await member.enrolPatient("ada", #","name":[{"text":"Ada Reed"}]"#)
-            )
+            let nurse = try await member.enrol(.nurse)
+            let ada = try await member.enrolPatient("ada", #","name":[{"text":"Ada Reed"}]"#)
             let watch = try await TestDevice("ada", by: nurse, Self.policy)
             try await filters(watch)
             try await network.restart(member)
@@ -94,7 +92,8 @@ import Testing
     }
 
     private func alerts(_ watch: TestDevice, _ ada: TestPerson) async throws {
-        let (nurse, member) = (watch.clinician, ada.member)
+        let nurse = watch.clinician
+        let member = ada.member
         let doctor = try await member.enrol(.practitioner, name: "Dr Okafor")
         try await member.put(
             "CareTeam", "team",
@@ -137,7 +136,8 @@ import Testing
     }
 
     private func refuses(_ watch: TestDevice) async throws {
-        let (nurse, pack) = (watch.clinician, pulses([30: 61]))
+        let nurse = watch.clinician
+        let pack = pulses([30: 61])
         let other = try await TestDevice("bo", by: nurse, "{}", scheme: .p256)
         #expect(try await other.send(pack) == [1, 0, 0, 0, 0])
         #expect(try await watch.post(try other.signed(pack)).status == 401)

@@ -117,7 +117,8 @@ import Testing
     private func whatCannotBeWrittenComesAgain(
         _ watch: TestDevice, _ network: TestNetwork, port: Int
     ) async throws {
-        let (nurse, member) = (watch.clinician, watch.clinician.member)
+        let nurse = watch.clinician
+        let member = watch.clinician.member
         let device = try #require(
             try member.node.records.index.found(type: "Device", fhirID: watch.id))
         let source = Digest.sha256([2])

@@ -81,7 +81,8 @@ import Testing
     @Test func anOversizedMessageIsCutAndTheNextOneRead() throws {
         let big: [UInt8] = [0x32, 0x85, 0x80, 0x40, 0, 1, 0x61, 0, 7]
         let stream = big + [UInt8](repeating: 1, count: 1 << 20) + [0x30, 4, 0, 1, 0x62, 9]
-        var (framer, packets) = (MQTTFramer(), [MQTTPacket]())
+        var framer = MQTTFramer()
+        var packets = [MQTTPacket]()
         for start in stride(from: 0, to: stream.count, by: 60_000) {
             packets += try framer.take(Array(stream[start...].prefix(60_000)))
         }

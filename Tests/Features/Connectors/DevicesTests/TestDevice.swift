@@ -23,7 +23,8 @@ struct TestDevice {
     )
         async throws
     {
-        (key, self.clinician) = (WalletKey.generate(scheme), clinician)
+        key = WalletKey.generate(scheme)
+        self.clinician = clinician
         let body = JSONObject([
             "name": TestPerson.markup, "patient": patient,
             "public_key": DeviceKey.pem(publicHalfOf: key),

@@ -66,7 +66,8 @@ import Threads
 
     /// The token of a backend service whose scopes cover documents and nothing else.
     private static func application(of person: TestPerson) async throws -> String {
-        let (member, key) = (person.member, P384.Signing.PrivateKey())
+        let member = person.member
+        let key = P384.Signing.PrivateKey()
         let jwk = SignedJWT.jwk(key.publicKey.x963Representation, "P-384")
         var registry = ClientRegistry()
         registry.clients = [
@@ -90,10 +91,12 @@ import Threads
 
     private static func client(_ arguments: [String]) throws -> String {
         let script = URL(filePath: #filePath).appending(path: "../../../../Interop/ihe.py")
-        let (process, pipe) = (Process(), Pipe())
+        let process = Process()
+        let pipe = Pipe()
         process.executableURL = URL(filePath: "/usr/bin/python3")
         process.arguments = ["-B", script.standardized.path] + arguments
-        (process.standardOutput, process.standardError) = (pipe, pipe)
+        process.standardOutput = pipe
+        process.standardError = pipe
         try process.run()
         let output = pipe.fileHandleForReading.readDataToEndOfFile()
         process.waitUntilExit()

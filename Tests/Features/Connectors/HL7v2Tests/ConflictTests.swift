@@ -28,9 +28,8 @@ private final class Sender {
     private let doctor: TestPerson
     private var patient = 0
     private let order = "; ORC|NW|1^EHR; RXE||W|5||mg"
-    private let (results, ward) = (
-        "Observation valueQuantity.value status", "Encounter location.location.display"
-    )
+    private let results = "Observation valueQuantity.value status"
+    private let ward = "Encounter location.location.display"
 
     init(_ doctor: TestPerson) { self.doctor = doctor }
 
@@ -85,7 +84,8 @@ private final class Sender {
     }
 
     func amendments() async throws {
-        let (first, second) = ("1 " + report("F", 1), "2 " + report("F", 2, hour: 7))
+        let first = "1 " + report("F", 1)
+        let second = "2 " + report("F", 2, hour: 7)
         let cancel = "3 " + report("X", hour: 7)
         try await check([first, cancel], results, "1 final", asks: 1)
         try await check([cancel, first], results, "1 final", asks: 1)
@@ -114,10 +114,10 @@ private final class Sender {
         try await check(resent + ["2 " + bed("B")], ward, "A", asks: 1)
         let late = try await stored("Task").row.fhirID.replacing("intake-", with: "/api/v1/intake/")
         #expect(try await doctor.post(late + "/replay", json: "{}").json.at("status") == "stored")
-        let (placed, stop) = ("1 RDE^O11" + order, "2 RDE^O11; ORC|DC|1^EHR")
-        let (echo, status) = (
-            "3 RDE^O11 @3=PHARMACY; ORC|SC|1^EHR|||IP", "MedicationRequest status"
-        )
+        let placed = "1 RDE^O11" + order
+        let stop = "2 RDE^O11; ORC|DC|1^EHR"
+        let echo = "3 RDE^O11 @3=PHARMACY; ORC|SC|1^EHR|||IP"
+        let status = "MedicationRequest status"
         try await check([placed, echo, stop], status, "stopped", asks: 1)
         try await check([placed, "33 RDE^O11" + order, stop], status, "active")
         try await check(
@@ -146,13 +146,16 @@ private final class Sender {
     }
 
     func numbers() async throws {
-        let (number, doe) = ("Patient identifier.value identifier.use", pid("B", "Doe^Jo"))
-        let (there, back) = ("1 ADT^A47\(pid("B")); MRG|A#^^^HIS", "2 ADT^A47; MRG|B#^^^HIS")
+        let number = "Patient identifier.value identifier.use"
+        let doe = pid("B", "Doe^Jo")
+        let there = "1 ADT^A47\(pid("B")); MRG|A#^^^HIS"
+        let back = "2 ADT^A47; MRG|B#^^^HIS"
         for messages in [[there, back], [back, there], [back, "3 ADT^A31" + pid("B")]] {
             try await check(messages, number, "A\(patient + 1)")
             #expect(try await own("Patient").first?.items("identifier").last?.at("use") == "old")
         }
-        let (merge, update) = ("2 ADT^A40; MRG|B#^^^HIS", "3 ADT^A31" + doe)
+        let merge = "2 ADT^A40; MRG|B#^^^HIS"
+        let update = "3 ADT^A31" + doe
         for messages in [[merge, update], [update, merge]] {
             try await check(messages, "Patient name.family", "Roe", asks: 1)
         }
@@ -188,9 +191,8 @@ private final class Sender {
 
     func hiddenItem() async throws {
         try await check(["1 ADT^A31; AL1|1||PEN"], "AllergyIntolerance code.coding.code", "PEN")
-        let (nurse, allergy) = (
-            try await doctor.member.enrol(.nurse), try await stored("AllergyIntolerance")
-        )
+        let nurse = try await doctor.member.enrol(.nurse)
+        let allergy = try await stored("AllergyIntolerance")
         var rule = AccessRule(.objection, source: .sha256([1]), .init(.people([nurse.id])))
         rule.records = [allergy.row.record]
         try doctor.member.node.access.rules.put(
@@ -219,7 +221,8 @@ private final class Sender {
         let message =
             "2 ORU^R01; PID|1||||Roe^Ann; OBR|1||F1|K; OBX|1|ST|7917-8^^LN||reactive @11=F"
         let id = try #require(try await send(message).json.at("items.queue_id"))
-        let (item, task) = ("/api/v1/intake/\(id)", "/fhir/Task/intake-\(id)")
+        let item = "/api/v1/intake/\(id)"
+        let task = "/fhir/Task/intake-\(id)"
         let file = try await doctor.get(task).json.items("input").last?.at("valueAttachment.url")
         let nurse = try await doctor.member.enrol(.nurse)
         let officer = try await doctor.member.enrol(.privacyOfficer)

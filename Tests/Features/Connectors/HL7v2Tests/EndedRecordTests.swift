@@ -23,13 +23,15 @@ import Testing
 
 private final class Chart {
     private let doctor: TestPerson
-    private var (patient, minute) = (0, 10)
+    private var patient = 0
+    private var minute = 10
 
     init(_ doctor: TestPerson) { self.doctor = doctor }
 
     /// Sends the first messages of another patient.
     private func begin(_ messages: String...) async throws {
-        (patient, minute) = (patient + 1, 10)
+        patient = patient + 1
+        minute = 10
         for message in messages { try await send(message) }
     }
 

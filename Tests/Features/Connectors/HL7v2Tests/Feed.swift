@@ -53,7 +53,8 @@ struct Feed {
         return try await connection.executeThenClose { inbound, outbound in
             for packet in packets { try await outbound.write(ByteBuffer(bytes: packet)) }
             outbound.finish()
-            var (framer, answers) = (MLLPFramer(), [[UInt8]]())
+            var framer = MLLPFramer()
+            var answers = [[UInt8]]()
             for try await buffer in inbound {
                 answers += framer.take(Array(buffer.readableBytesView)).map(\.bytes)
             }

@@ -143,9 +143,8 @@ private struct Stay {
     }
 
     func merge() async throws {
-        let (unknown, emergency) = (
-            "PID|1||9^^^HIS^MR||Doe^Jane", Messages.segment("PV1", [2: "E", 19: "V9"])
-        )
+        let unknown = "PID|1||9^^^HIS^MR||Doe^Jane"
+        let emergency = Messages.segment("PV1", [2: "E", 19: "V9"])
         try await feed.send(Messages.text("ADT^A04", unknown, emergency))
         try await feed.send(Messages.text("ADT^A40", pid, "MRG|9^^^HIS^MR"))
         let survivor = try await only("Patient?identifier=4711").at("id") ?? ""
@@ -157,10 +156,8 @@ private struct Stay {
     }
 
     func tellPatientsApart() async throws {
-        let (ana, eva) = (
-            "PID|1||21^^^HIS^MR~77^^^INS^SN||Sand^Ana||20260101|F",
-            "PID|1||22^^^HIS^MR~77^^^INS^SN||Sand^Eva||20260101|F"
-        )
+        let ana = "PID|1||21^^^HIS^MR~77^^^INS^SN||Sand^Ana||20260101|F"
+        let eva = "PID|1||22^^^HIS^MR~77^^^INS^SN||Sand^Eva||20260101|F"
         try await feed.send(
             Messages.text("ORU^R01", pid, "OBX|1|NM|TWO||1", ana, "OBX|1|NM|TWO||2"))
         for (number, value) in [("4711", "1"), ("21", "2")] {
@@ -249,9 +246,8 @@ private struct Stay {
     }
 
     func changeAnIdentifier() async throws {
-        let (old, new) = (
-            "PID|1||51^^^HIS^MR||Vik^Siv||19900101|F", "PID|1||52^^^HIS^MR||Vik^Siv||19900101|F"
-        )
+        let old = "PID|1||51^^^HIS^MR||Vik^Siv||19900101|F"
+        let new = "PID|1||52^^^HIS^MR||Vik^Siv||19900101|F"
         try await feed.send(Messages.text("ADT^A28", old))
         let reason = try await feed.send(Messages.text("ADT^A47", new), expecting: "AE")
         #expect(reason.contains("changes an identifier") && reason.contains("no MRG segment"))

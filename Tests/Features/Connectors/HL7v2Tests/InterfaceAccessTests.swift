@@ -8,15 +8,16 @@ import Testing
 @Suite struct InterfaceAccessTests {
     @Test func aReceiverGetsOnlyExportsAndHearsOfErasure() async throws {
         try await TestNetwork.with(["Hospital", "Laboratory"]) { network in
-            let (hospital, receiver) = (network[0], network[1].administrator)
-            let (doctor, officer) = (
-                hospital.administrator, try await hospital.enrol(.privacyOfficer)
-            )
+            let hospital = network[0]
+            let receiver = network[1].administrator
+            let doctor = hospital.administrator
+            let officer = try await hospital.enrol(.privacyOfficer)
             let ada = try await hospital.enrolPatient("p")
             try await ada.forbidExports(of: "p")
             try await Feed.with(network[1].node, receiver.mllp) { feed in
                 var settings = MLLPSettings()
-                (settings.name, settings.topics) = ("lab", [.adt])
+                settings.name = "lab"
+                settings.topics = [.adt]
                 settings.receiver = ("127.0.0.1", feed.port)
                 let sender = try InterfaceSender(
                     to: ("127.0.0.1", feed.port), settings, as: doctor.id, node: hospital.node,
@@ -49,13 +50,14 @@ import Testing
     /// A registration clerk reads Patients, but no orders.
     @Test func unreadableRecordsAreParkedAndSentOnesAreAudited() async throws {
         try await TestNetwork.with(["Hospital", "Laboratory"]) { network in
-            let (hospital, laboratory) = (network.members[0], network.members[1])
-            let (clerk, doctor) = (
-                try await hospital.enrol(.registrationClerk), hospital.administrator
-            )
+            let hospital = network.members[0]
+            let laboratory = network.members[1]
+            let clerk = try await hospital.enrol(.registrationClerk)
+            let doctor = hospital.administrator
             try await Feed.with(laboratory.node, laboratory.administrator.mllp) { feed in
                 var settings = MLLPSettings()
-                (settings.name, settings.topics) = ("lab", [.adt, .orders])
+                settings.name = "lab"
+                settings.topics = [.adt, .orders]
                 let sender = try InterfaceSender(
                     to: ("127.0.0.1", feed.port), settings, as: clerk.id, node: hospital.node,
                     logger: Feed.logger)

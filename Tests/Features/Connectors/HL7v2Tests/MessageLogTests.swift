@@ -21,7 +21,8 @@ import Testing
         var misspelt = MLLPSettings()
         #expect(throws: MLLPSettings.Unusable.self) { try misspelt.setFilter("stats = 'final'") }
         try await Relay.with({ try $0.setFilter(filter) }) { relay in
-            let (admin, site) = (relay.first, relay.first.member)
+            let admin = relay.first
+            let site = relay.first.member
             try await relay.feed.send(result("A", "4.0|||N", "F"))
             try await relay.feed.send(result("B", "6.9|||HH", "F"))
             let first = try await relay.path("direction=out&number=B")
@@ -38,9 +39,8 @@ import Testing
                     "BC", "BF", "AF",
                 ])
             #expect(try await relay.log("outcome=refused").map { $0.at("answer") } == ["AR"])
-            let (stale, latest) = try await (
-                relay.path("control_id=BF"), relay.path("control_id=BC")
-            )
+            let stale = try await relay.path("control_id=BF")
+            let latest = try await relay.path("control_id=BC")
             #expect(try await admin.get(stale).shows("ZXY|kept", "MSA|AA|BF"))
             #expect(try await admin.get(first).shows("|6.9|", "MSA|AA"))
 

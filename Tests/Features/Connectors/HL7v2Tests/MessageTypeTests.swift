@@ -155,7 +155,8 @@ private struct Ward {
     }
 
     mutating func withdraw() async throws {
-        let (allergy, verified) = ("ADT^A60; IAM|1|DA|7980", "verificationStatus.coding.code")
+        let allergy = "ADT^A60; IAM|1|DA|7980"
+        let verified = "verificationStatus.coding.code"
         try await send("\(allergy) @6=A @17=C", "\(allergy) @6=U @17=E")
         #expect(try await values("AllergyIntolerance", verified) == ["entered-in-error"])
         #expect(try await values("AllergyIntolerance", "clinicalStatus.coding.code") == [""])

@@ -21,7 +21,8 @@ import Testing
     ) async throws {
         let clinic = network[1]
         var settings = clinic.administrator.mllp
-        (settings.name, settings.topics) = (name, [.adt, .orders, .results])
+        settings.name = name
+        settings.topics = [.adt, .orders, .results]
         func order(_ id: String, _ status: String) async throws {
             try await clinic.put(
                 "ServiceRequest", id,

@@ -45,7 +45,8 @@ import Testing
     }
 
     private func cultures(_ relay: Relay) async throws {
-        let (site, common) = (relay.first.member, subject + #","status":"final""#)
+        let site = relay.first.member
+        let common = subject + #","status":"final""#
         for (flag, name) in ["R": "E. coli", "S": "Proteus"] {
             try await site.put(
                 "Observation", "o" + flag,

@@ -16,7 +16,8 @@ import Testing
         func change(_ old: FHIRValue?, _ new: FHIRValue) -> OutboundMessage? {
             OutboundMessage(visit: new, was: old, patient: patient, tables: tables)
         }
-        let (outpatient, inpatient) = (visit("arrived", "AMB"), visit("in-progress", "IMP"))
+        let outpatient = visit("arrived", "AMB")
+        let inpatient = visit("in-progress", "IMP")
         let merge = OutboundMessage(
             moving: inpatient, was: visit("arrived", "AMB", id: "w"), from: nil, to: patient,
             tables: tables)

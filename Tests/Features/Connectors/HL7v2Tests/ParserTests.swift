@@ -65,7 +65,8 @@ import Testing
 
     @Test func aMessageIsCutByPatientOnlyWhereNothingElseIsShared() throws {
         let head = Array(Messages.text("ORU^R01").utf8)
-        let (one, two) = ("PID|1||1||M".utf8 + [0xFC, 0x0D], Array("PID|2||2\rZXY|a\r".utf8))
+        let one = "PID|1||1||M".utf8 + [0xFC, 0x0D]
+        let two = Array("PID|2||2\rZXY|a\r".utf8)
         #expect(try HL7Message(parsing: head + one + two).byPatient() == [head + one, head + two])
         #expect(try HL7Message(parsing: head + one + one).byPatient() == nil)
         #expect(try HL7Message(parsing: head + "OBX|1\r".utf8 + one + two).byPatient() == nil)

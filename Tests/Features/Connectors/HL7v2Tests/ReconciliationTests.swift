@@ -23,7 +23,9 @@ private struct Message {
     let body: [String]
     var sender = "LIS|ELM"
 
-    init(_ type: String, _ body: String...) { (self.type, self.body) = (type, body) }
+    init(_ type: String, _ body: String...) { 
+                                              self.type = type
+                                              self.body = body }
 
     /// Each result is OBX-1, code, value, status and perhaps the hour of OBX-14.
     static func report(_ status: String, drawn: String = "06", _ results: String...) -> Message {
@@ -99,9 +101,8 @@ private final class Ward {
     }
 
     func identifyResults() async throws {
-        let (low, next) = (
-            Message.report("F", "1 G 38 F"), Message.report("F", drawn: "07", "1 G 59 F")
-        )
+        let low = Message.report("F", "1 G 38 F")
+        let next = Message.report("F", drawn: "07", "1 G 59 F")
         let corrected = Message.report("C", drawn: "07", "1 G 95 C")
         let both = ["38 final", "95 corrected"]
         try await check([low, next, corrected], are: both)
@@ -121,9 +122,8 @@ private final class Ward {
     }
 
     func withdrawResults() async throws {
-        let (first, second) = (
-            Message.report("F", "1 A 1 F", "2 B 2 F"), Message.report("C", "1 B 3 C")
-        )
+        let first = Message.report("F", "1 A 1 F", "2 B 2 F")
+        let second = Message.report("C", "1 B 3 C")
         try await check([first, .report("X")], are: ["1 cancelled", "2 cancelled"])
         try await check([first, .report("X"), second], are: ["1 cancelled", "3 corrected"])
         try await check([first, second], are: ["1 final", "3 corrected"])
@@ -145,9 +145,8 @@ private final class Ward {
     }
 
     func changeOrders() async throws {
-        let (warfarin, stop) = (
-            Message("RDE^O11", "ORC|NW|1", "RXE||W|5||mg"), Message("ORM^O01", "ORC|DC|1")
-        )
+        let warfarin = Message("RDE^O11", "ORC|NW|1", "RXE||W|5||mg")
+        let stop = Message("ORM^O01", "ORC|DC|1")
         let paths = "medicationCodeableConcept.coding.code status"
         try await check(
             [warfarin, stop.from("PHARMACY|ELM")], "MedicationRequest", paths, are: ["W stopped"])
@@ -165,9 +164,8 @@ private final class Ward {
     }
 
     func changeVisits() async throws {
-        let (admit, transfer) = (
-            Message("ADT^A01", visit("V1", [3: "W1"])), Message("ADT^A02", visit("V1", [3: "ICU"]))
-        )
+        let admit = Message("ADT^A01", visit("V1", [3: "W1"]))
+        let transfer = Message("ADT^A02", visit("V1", [3: "ICU"]))
         let discharge = Message("ADT^A03", visit("V1", [45: "20250311"]))
         let merge = "MRG|||||V1"
         for (later, expected) in [
@@ -194,7 +192,8 @@ private final class Ward {
 
     func replaceLists() async throws {
         func list(_ segments: String) -> Message { Message("ADT^A08", visit(), segments) }
-        let (latex, nuts) = (list("AL1|1||LATEX"), list("AL1|1||NUTS"))
+        let latex = list("AL1|1||LATEX")
+        let nuts = list("AL1|1||NUTS")
         for (later, expected) in [
             ([nuts, list("AL1|1")], ["NUTS"]), ([nuts, latex], ["LATEX"]),
             ([list("AL1|1||\"\"")], []),

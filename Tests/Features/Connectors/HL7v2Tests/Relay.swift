@@ -16,10 +16,12 @@ struct Relay {
         _ body: (Relay) async throws -> Void
     ) async throws {
         try await TestNetwork.with(["First", "Second"]) { network in
-            let (first, second) = (network[0].administrator, network[1].administrator)
+            let first = network[0].administrator
+            let second = network[1].administrator
             try await Feed.with(network[1].node, second.mllp) { far in
                 var settings = MLLPSettings()
-                (settings.name, settings.topics) = ("out", Set(MLLPSettings.Topic.allCases))
+                settings.name = "out"
+                settings.topics = Set(MLLPSettings.Topic.allCases)
                 settings.receiver = ("127.0.0.1", far.port)
                 try configure(&settings)
                 let sender = try InterfaceSender(

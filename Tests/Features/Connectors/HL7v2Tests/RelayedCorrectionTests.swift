@@ -119,7 +119,8 @@ import Testing
 
     @Test func noOriginalGoesOutdatedOrUnderAnotherNumber() async throws {
         try await Relay.with({ $0.sendsOriginals = true }) { relay in
-            let (doctor, ben) = (relay.first, "^^^HIS^MR||Quist^Ben||19500101|M")
+            let doctor = relay.first
+            let ben = "^^^HIS^MR||Quist^Ben||19500101|M"
             for (id, pid) in [("1", Messages.patient), ("2", "PID|1||7" + ben)] {
                 try await relay.feed.send(Shorthand.text("ADT^A28; " + pid, id: id))
             }
@@ -161,7 +162,8 @@ import Testing
 
     @Test func aMovedChargeWaitsForAPersonAndIsNeverDoubled() async throws {
         try await Relay.with { relay in
-            let (visit, ben) = ("PV1|1|O @19=V1", "PID|1||7^^^HIS^MR||Quist^Ben||19500101|M")
+            let visit = "PV1|1|O @19=V1"
+            let ben = "PID|1||7^^^HIS^MR||Quist^Ben||19500101|M"
             let charge = "DFT^P03; \(visit); FT1|1|T1||20260301 @7=X @11=84 @6="
             let messages = [
                 "ADT^A01; " + visit, charge + "CG", "ADT^A28; " + ben,

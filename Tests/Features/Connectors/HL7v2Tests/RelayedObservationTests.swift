@@ -46,7 +46,8 @@ import Testing
 
     @Test func aLabelStaysOffItsVisitAndResultsMoveWithIt() async throws {
         try await Relay.with { relay in
-            let (visit, ben) = ("PV1|1|O @19=V1", "PID|1||7^^^HIS^MR||Quist^Ben||19500101|M")
+            let visit = "PV1|1|O @19=V1"
+            let ben = "PID|1||7^^^HIS^MR||Quist^Ben||19500101|M"
             let messages = [
                 "ADT^A01; \(visit); OBX|1|NM|W||71 @11=F",
                 "ORU^R01; \(visit); ORC|RE @28=HIV; OBR|1||F1|T @25=F; OBX|1|NM|T||1 @11=F",

@@ -37,9 +37,12 @@ import Testing
 
     @Test func resultsAreSentUntilTheyAreAcknowledged() async throws {
         let folder = try TestFolder()
-        let (server, client, stranger) = try (KeyPair(folder), KeyPair(folder), KeyPair(folder))
+        let server = try KeyPair(folder)
+        let client = try KeyPair(folder)
+        let stranger = try KeyPair(folder)
         try await TestNetwork.with(["Laboratory", "Clinic"]) { network in
-            let (laboratory, clinic) = (network.members[0], network.members[1])
+            let laboratory = network.members[0]
+            let clinic = network.members[1]
             let account = try await clinic.enrol(.laboratoryTechnician)
             var listening = try server.settings()
             try listening.addSender(client.certificate, as: account.id)

@@ -28,9 +28,8 @@ import Testing
                     if Int.random(in: 0..<8, using: &random) == 0 { try await relay.settle() }
                 }
                 try await relay.settle()
-                let (sent, received) = try await (
-                    content(number, relay.first), content(number, relay.second)
-                )
+                let sent = try await content(number, relay.first)
+                let received = try await content(number, relay.second)
                 #expect(Set(sent.map { $0.prefix { $0 != " " } }).count == Self.types.count + 1)
                 let status = try await relay.first.get("/api/v1/hl7v2/interfaces").text
                 #expect(!status.contains(#""outcome":"parked""#), "\(one)")
@@ -44,7 +43,8 @@ import Testing
         func any(_ choices: String...) -> String { choices.randomElement(using: &random) ?? "" }
         let doctor = any("410^van Berg^Ilse", "411^Öz^Tom^^^Dr")
         let visit = "PV1|1|I|W4^12^B @7=\(doctor) @8=9^Ode^Tom @15=B6 @19=V1 @44=202603010800"
-        let (obr, culture) = ("@7=202603010900 @13=Fasting @16=\(doctor)", "630-4^Urine culture^LN")
+        let obr = "@7=202603010900 @13=Fasting @16=\(doctor)"
+        let culture = "630-4^Urine culture^LN"
         func panel(_ status: String) -> String {
             "ORU^R01; \(visit); OBR|1|P1|F1|E^Panel^L \(obr) @24=CH @25=\(status); "
                 + "OBX|1|\(any("NM|K^Potassium^L||4.10", "SN|K^Potassium^L||>^9"))|"

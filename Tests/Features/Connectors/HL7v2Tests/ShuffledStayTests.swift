@@ -16,7 +16,8 @@ import Testing
                     _ = try await feed.exchange(messages.map { MLLPFramer.framed(Array($0.utf8)) })
                     return try await stay.record { Data(try await doctor.get($0).text.utf8) }
                 }
-                let (first, second) = (HospitalStay(number: -1), HospitalStay(number: -2))
+                let first = HospitalStay(number: -1)
+                let second = HospitalStay(number: -2)
                 let expected = try await record(first, first.messages)
                 try await requireRight(doctor)
                 #expect(expected.count == 23)

@@ -111,7 +111,8 @@ import Testing
     }
 
     private func reject(_ stage: Stage, _ doctor: TestPerson) async throws {
-        let (ct, files) = (stage.ct, try stage.files.suffix(2))
+        let ct = stage.ct
+        let files = try stage.files.suffix(2)
         #expect(try await doctor.stow([ct.note("113037", slices: [ct.slices])]).status == 200)
         stage.hold.end()
         let study = try await doctor.get("/fhir/\(stage.study.reference)").json

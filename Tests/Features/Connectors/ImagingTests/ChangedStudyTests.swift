@@ -53,7 +53,8 @@ import Testing
     private func rejectEverywhere(_ scanner: TestPerson, clinic: TestMember) async throws
         -> [String]
     {
-        let (ct, doctor) = (Self.adas(1, slices: 3), clinic.administrator)
+        let ct = Self.adas(1, slices: 3)
+        let doctor = clinic.administrator
         #expect(try await scanner.stow(ct.files).status == 200)
         try await scanner.member.share(patient: "ada", with: clinic)
         try await doctor.wait(ct.studyPath, for: "2.25.1.1.3")

@@ -224,10 +224,8 @@ import Testing
         let rendered = ct.path(5) + "/rendered"
         let png = try await scanner.get(rendered + "?viewport=64,32", accept: "image/png")
         #expect(Array(png.bytes[16..<24]) == [0, 0, 0, 32, 0, 0, 0, 32], "\(png.text)")
-        let (usual, bone) = (
-            try await scanner.get(rendered),
-            try await scanner.get(rendered + "?window=400,1800,linear")
-        )
+        let usual = try await scanner.get(rendered)
+        let bone = try await scanner.get(rendered + "?window=400,1800,linear")
         #expect(bone.bytes.starts(with: [0xff, 0xd8]) && bone.bytes != usual.bytes)
         for (path, status) in [
             ("frames/2", 404), ("frames/0", 400), ("frames/2/rendered", 404),
@@ -265,7 +263,8 @@ import Testing
         }
         #expect(try await member.administrator.get("/patients/bo/imaging/2.25.1").status == 404)
 
-        let (reading, searching) = (try await member.enrol(.nurse), try await member.enrol(.nurse))
+        let reading = try await member.enrol(.nurse)
+        let searching = try await member.enrol(.nurse)
         #expect(try await searching.qido("studies?PatientName=*rg").count == 1)
         #expect(try await reading.get(ct.path(1) + "/frames/1").status == 200)
         let log = try await TestNetwork.value("the read is in the access log") {
@@ -319,7 +318,8 @@ import Testing
             ]
             try Data(try registry.json()).write(to: URL(filePath: network[0].directory.clientsFile))
             for origin in [site, "https://other.example"] {
-                let (doctor, headers) = (network[0].administrator, ["origin": origin])
+                let doctor = network[0].administrator
+                let headers = ["origin": origin]
                 let asking = headers.merging(["access-control-request-method": "GET"]) { $1 }
                 for reply in [
                     try await doctor.get(ct.path(1), headers: headers),

@@ -39,9 +39,8 @@ import Testing
             let ben = try await member.enrolPatient(
                 "ben", #","name":[{"family":"Mößner","given":["Ben"]}]"#,
                 identifiers: #",{"system":"urn:mrn","value":"B-2"}"#)
-            let (moved, updated) = (
-                Self.series("2.25.1", slices: 53), Self.series("2.25.2", slices: 2)
-            )
+            let moved = Self.series("2.25.1", slices: 53)
+            let updated = Self.series("2.25.2", slices: 2)
             var burned = updated
             burned.attributes.set(0x0028_0301, .cs, "YES")
             #expect(

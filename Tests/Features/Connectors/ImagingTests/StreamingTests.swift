@@ -20,7 +20,8 @@ import Testing
                 Array(bytes[..<size][$0])
             }
         }
-        let (whole, partial) = (try DICOMFile(checking: bytes), try await outline(bytes.count))
+        let whole = try DICOMFile(checking: bytes)
+        let partial = try await outline(bytes.count)
         #expect(partial.file.frameRanges == whole.frameRanges)
         #expect(try DICOMJSON(partial.file) { _ in "" }.bytes == DICOMJSON(whole) { _ in "" }.bytes)
         let patient = [DICOMTag.patientName: "Longer^Name"]
@@ -82,7 +83,9 @@ import Testing
             Array(String(repeating: "\r\n--\r", count: 1_629 + $0 * $0 * 9).utf8)
         }
         let body = MultipartWriter(boundary: "b").body(contents, contentType: "application/dicom")
-        var (reader, parts, drained) = (try MultipartReader(boundary: "b"), [[UInt8]](), [UInt8]())
+        var reader = try MultipartReader(boundary: "b")
+        var parts = [[UInt8]]()
+        var drained = [UInt8]()
         for start in stride(from: 0, to: body.count, by: pieceBytes) {
             for part in try reader.read(Array(body[start...].prefix(pieceBytes))) {
                 parts.append(drained + part.bytes)

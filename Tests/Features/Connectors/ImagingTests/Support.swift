@@ -32,9 +32,12 @@ enum Tools {
     static func run(_ program: String, _ arguments: [String]) throws -> (
         status: Int32, output: String
     ) {
-        let (process, pipe) = (Process(), Pipe())
-        (process.executableURL, process.arguments) = (URL(filePath: program), arguments)
-        (process.standardOutput, process.standardError) = (pipe, pipe)
+        let process = Process()
+        let pipe = Pipe()
+        process.executableURL = URL(filePath: program)
+        process.arguments = arguments
+        process.standardOutput = pipe
+        process.standardError = pipe
         try process.run()
         let output = pipe.fileHandleForReading.readDataToEndOfFile()
         process.waitUntilExit()

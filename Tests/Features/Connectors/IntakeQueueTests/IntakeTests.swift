@@ -110,7 +110,8 @@ private struct Confidential: Importer {
         let row = "\(Self.ada),2024-03-01,61.5"
         #expect(try await nurse.weigh(row, query: "&dry_run=true")[0].at("status") == "stored")
         #expect(try await nurse.weights(of: "ada").isEmpty)
-        async let (one, other) = (nurse.weigh(row), nurse.weigh(row))
+        async let one = nurse.weigh(row)
+        async let other = nurse.weigh(row)
         let both = try await one + other
         #expect(Set(both.map { $0.at("status") }) == ["stored", "duplicate"])
         #expect(both.allSatisfy { $0.at("patient") == "ada" && $0["created_patient"] == nil })
@@ -239,7 +240,8 @@ private struct Confidential: Importer {
         #expect(try await nurse.get("/api/v1/intake/\(id)").shows("discarded", "A total"))
 
         // These are the patient's from now on, and the erasure at the end must take them.
-        let (bad, likely) = ("\(Self.ada),2024-03-11,x", "Z\(Self.ada),2024-03-12,x")
+        let bad = "\(Self.ada),2024-03-11,x"
+        let likely = "Z\(Self.ada),2024-03-12,x"
         for (row, choice) in [(bad, ""), (bad, ""), (likely, #","patient":"ada""#)] {
             let path = "/api/v1/intake/\(try await nurse.queue(row).id)/discard"
             let reply = try await nurse.post(path, json: #"{"reason":"Unreadable"\#(choice)}"#)
@@ -311,7 +313,8 @@ private struct Confidential: Importer {
     {
         let member = nurse.member
         let rows = ["waits", "discarded", "interrupted"].map { "L-1,,,2024-03-20,\($0)" }
-        let (waiting, discarded) = (try await nurse.queue(rows[0]), try await nurse.queue(rows[1]))
+        let waiting = try await nurse.queue(rows[0])
+        let discarded = try await nurse.queue(rows[1])
         try await nurse.save("/intake/\(discarded.id)/discard", ["reason": "Unknown"])
         // What an import leaves that ends between its file and its transaction.
         let file = Array("mrn,name,dob,date,weight_kg\nurn:mrn|\(rows[2])\n".utf8)
@@ -344,7 +347,8 @@ private struct Confidential: Importer {
         let resent = try await nurse.weigh("C-3,,,2024-03-18,x", query: "&option=decimal%3Dcomma")
         #expect(resent[0].at("queue_id") == hidden)
 
-        (policy.needsRelationship, policy.restricted) = (false, Sensitivity.restricted.bit)
+        policy.needsRelationship = false
+        policy.restricted = Sensitivity.restricted.bit
         _ = try await officer.stamp("basis", ConsentContractCommand.policy(policy).bytes)
         let visible = try await nurse.queue("C-3,,,2024-03-19,x").id
         #expect(try await nurse.waiting().contains(visible))

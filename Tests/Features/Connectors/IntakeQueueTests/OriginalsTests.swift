@@ -36,10 +36,12 @@ import Testing
     }
 
     private func noWriteLowersALabel(_ stage: Misfiling) async throws {
-        let (doctor, access) = (stage.doctor, stage.member.node.access)
+        let doctor = stage.doctor
+        let access = stage.member.node.access
         let result = try await stage.load(Misfiling.results("ACC-0").utf8).records.first(
             "Observation")
-        let (id, path) = (String(result.dropFirst("Observation/".count)), "/fhir/\(result)")
+        let id = String(result.dropFirst("Observation/".count))
+        let path = "/fhir/\(result)"
         let plain = try await doctor.get(path).json.setting(["meta": nil])
         _ = try await access.relabel(
             type: "Observation", id: id, as: Choice(names: ["r"]), by: doctor.caller)

@@ -42,8 +42,10 @@ import Testing
             rateHz: 4, physical: ("-8388608", "8388607"), samples: extremes)
         let bdf = try await window(SampleEDF(channels: [wide], isBDF: true), 0..<1)
         #expect(bdf.traces[0].minima == extremes.map(Double.init))
-        var (inverted, flat) = (Self.ramp, Self.ramp)
-        (inverted.physical, flat.physical) = (("3276,8", "-3276,7"), ("0", "0"))
+        var inverted = Self.ramp
+        var flat = Self.ramp
+        inverted.physical = ("3276,8", "-3276,7")
+        flat.physical = ("0", "0")
         let traces = try await window(SampleEDF(channels: [inverted, flat]), 1..<2, points: 1)
             .traces
         #expect(traces.map(\.minima) == [[-0.7], [4]] && traces.map(\.maxima) == [[-0.4], [7]])

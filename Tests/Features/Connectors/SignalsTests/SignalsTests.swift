@@ -92,7 +92,8 @@ extension JSONView {
         #expect(about.at("start_local") == "2024-03-03T14:02:00" && about.at("ecg_channel") == "2")
         let window = try await nurse.signal(
             "\(document)/window?start=12&points=8&channel=ecg%20ii&channel=1&annotations=true")
-        let (ecg, breath) = (window.items("channels")[0], window.items("channels")[1])
+        let ecg = window.items("channels")[0]
+        let breath = window.items("channels")[1]
         #expect(window.at("end") == "20" && window.at("annotations.text") == "Cough")
         #expect(breath.numbers("value") == (12..<20).map(Double.init))
         let second = Self.ecg.channels[1].samples[3_000..<3_250].map(Double.init)

@@ -4,9 +4,8 @@ import Testing
 @testable import FHIROperations
 
 struct CarePeriodTests {
-    private static let (order, onset) = (
-        #""authoredOn":"2023","status":"#, #""onsetDateTime":"2010""#
-    )
+    private static let order = #""authoredOn":"2023","status":"#
+    private static let onset = #""onsetDateTime":"2010""#
 
     private static func course(until end: String) -> String {
         #","dosageInstruction":[{"timing":{"repeat":{"boundsPeriod":{"end":"\#(end)"}}}}]"#

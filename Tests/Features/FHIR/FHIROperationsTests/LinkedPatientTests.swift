@@ -24,7 +24,8 @@ struct LinkedPatientTests {
 
     @Test func aDoctorSeesEachRecordOfBothMembersOnce() async throws {
         try await TestNetwork.with(Self.members) { network in
-            let (holder, home) = (network[0], network[1])
+            let holder = network[0]
+            let home = network[1]
             let names = try home.node.peers.members().map(\.name)
             try await home.register("m")
             try await home.register("other", "Ottilie")
@@ -51,10 +52,8 @@ struct LinkedPatientTests {
             let others = [copy, metformin, "\(refuted)"]
             try await holder.send("far", to: home, awaiting: copies + others)
             let weights = copies + ["own", "outdated"]
-            let (doctor, clerk) = (
-                try await home.enrol(.practitioner),
-                try await home.enrol(.registrationClerk)
-            )
+            let doctor = try await home.enrol(.practitioner)
+            let clerk = try await home.enrol(.registrationClerk)
             let export = "Patient/$export?patient=Patient/m&_type=Observation"
             #expect(try await doctor.exported(export) == (weights + ["imported"]).sorted())
             let searches: [(String, [String])] = [
@@ -130,7 +129,8 @@ struct LinkedPatientTests {
 
     @Test func aMissingMemberIsNamedAndNeverShownAsNone() async throws {
         try await TestNetwork.with(Self.members) { network in
-            let (holder, home) = (network[0], network[1])
+            let holder = network[0]
+            let home = network[1]
             let name = try home.node.peers.members()[0].name
             try await home.register("m")
             let copy = "\(try await holder.register("far"))"
@@ -180,7 +180,8 @@ struct LinkedPatientTests {
 
     @Test func neitherAnotherDoseNorAMergedDuplicateGoesUnnoticed() async throws {
         try await TestNetwork.with(Self.members) { network in
-            let (holder, home) = (network[0], network[1])
+            let holder = network[0]
+            let home = network[1]
             func dose(_ number: Int, _ text: String) -> String {
                 #","identifier":[{"system":"urn:rx","value":"\#(number)"}],"#
                     + #""dosageInstruction":[{"text":"\#(text)"}]"#
@@ -223,10 +224,10 @@ struct LinkedPatientTests {
         // Under the other models, staff could ask the hospital whether it has the patient.
         let optIn = { (node: inout NodeConfiguration) in node.founding.sharing = .optIn }
         try await TestNetwork.with(Self.members, configure: optIn) { network in
-            let (holder, home) = (network[0], network[1])
-            let (here, there) = (
-                try await home.enrol(.patient), try await holder.enrol(.patient)
-            )
+            let holder = network[0]
+            let home = network[1]
+            let here = try await home.enrol(.patient)
+            let there = try await holder.enrol(.patient)
             let doctor = try await home.enrol(.practitioner)
             let local = try await home.register("m", as: here)
             try await home.prescribe("aspirin", "m")
@@ -272,9 +273,8 @@ struct LinkedPatientTests {
             objection.provision.person = barred.id.bytes.field
             try await maren.say(objection, of: "duplicate")
             objection.provision.person = limited.id.bytes.field
-            (objection.provision.dataFromMs, objection.provision.dataUntilMs) = (
-                1_630_000_000_000, 1_700_000_000_000
-            )
+            objection.provision.dataFromMs = 1_630_000_000_000
+            objection.provision.dataUntilMs = 1_700_000_000_000
             try await maren.say(objection, of: "duplicate")
             let all = "Observation?patient=kept"
             #expect(try await barred.ids(all) == ["new", "private"])

@@ -19,7 +19,9 @@ extension TestPerson {
 
     /// The ids on all pages of a search, sorted. Each page's total must be their number.
     func ids(_ search: String) async throws -> [String] {
-        var (ids, totals, next) = ([String](), Set<String>(), Optional("/fhir/" + search))
+        var ids = [String]()
+        var totals = Set<String>()
+        var next = Optional("/fhir/" + search)
         while let path = next {
             let bundle = try await json(path)
             ids += bundle.resources.compactMap { $0["id"]?.string }

@@ -9,7 +9,8 @@ struct SupportingResourceTests {
     @Test func aPatientReadsWhatHerRecordsNameAndNothingOfOthers() async throws {
         try await TestNetwork.with(["Clinic"]) { net in
             let site = net[0]
-            let (ada, ben) = try await (site.enrolPatient("41"), site.enrolPatient("7"))
+            let ada = try await site.enrolPatient("41")
+            let ben = try await site.enrolPatient("7")
             try await site.put(
                 "Medication", "w",
                 #","code":{"text":"Warfarin"},"manufacturer":{"reference":"Organization/o"}"#)

@@ -26,7 +26,8 @@ struct WholeRecordTests {
 
     @Test func aRecordGetsItsPatientInAnyOrder() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
-            let (member, doctor) = (network[0], network[0].administrator)
+            let member = network[0]
+            let doctor = network[0].administrator
             let ada = try await member.enrolPatient("a")
             try await member.put("Patient", "b")
             try await member.put("Provenance", "outer", Self.provenance("Provenance/p"))
@@ -147,7 +148,8 @@ struct WholeRecordTests {
 
     @Test func anExportHoldsWhatEverythingHoldsAlsoAfterARestart() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
-            let (member, nurse) = (network[0], try await network[0].enrol(.nurse))
+            let member = network[0]
+            let nurse = try await network[0].enrol(.nurse)
             for (type, id, more) in Self.records { try await member.put(type, id, more) }
             let all = Self.records.map(\.1).filter { !["a", "oa", "other"].contains($0) }.sorted()
             #expect(try await nurse.ids("Patient/b/$everything?_count=5") == all)
@@ -199,7 +201,8 @@ struct WholeRecordTests {
 
     @Test func anyPatientOfAJointRecordCanHideIt() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
-            let (member, nurse) = (network[0], try await network[0].enrol(.nurse))
+            let member = network[0]
+            let nurse = try await network[0].enrol(.nurse)
             func list(_ key: String, _ more: String, _ ids: String) -> String {
                 ids.map { #"{"\#(key)":{"reference":"Patient/\#($0)"}\#(more)}"# }
                     .joined(separator: ",")

@@ -68,9 +68,8 @@ import Testing
     @Test func summariesConformToIPS() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let doctor = network[0].administrator
-            let (subject, patient) = (
-                "subject:{reference:'Patient/p'}", "patient:{reference:'Patient/p'}"
-            )
+            let subject = "subject:{reference:'Patient/p'}"
+            let patient = "patient:{reference:'Patient/p'}"
             for (type, id, members) in [
                 ("Patient", "empty", "active:true"), ("Patient", "p", "active:true"),
                 ("Condition", "a", subject), ("AllergyIntolerance", "a", patient),

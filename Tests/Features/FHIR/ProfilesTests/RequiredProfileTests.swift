@@ -53,8 +53,10 @@ import Vault
         defer { withExtendedLifetime(folder) { etcd.stop() } }
         try await etcd.start()
         try await TestNetwork.with(["Hospital"]) { node in
-            (node.etcd.endpoints, node.founding.etcd) = (etcd.endpoints, etcd.endpoints)
-            (node.etcd.authority, node.etcd.key) = (etcd.authority, etcd.key)
+            node.etcd.endpoints = etcd.endpoints
+            node.founding.etcd = etcd.endpoints
+            node.etcd.authority = etcd.authority
+            node.etcd.key = etcd.key
             node.etcd.certificate = etcd.certificate
             let backends = (1...6).map { "{name:'s\($0)',directory:'\(folder.path)/\($0)'}" }
             try node.directory.create()
@@ -71,12 +73,16 @@ import Vault
 
     /// An intent that its author built.
     private func submit(_ admin: TestPerson) async throws {
-        let (bytes, secret) = (Array(expanded(Self.bad).utf8), LedgerCore.Digest.sha256([1]))
+        let bytes = Array(expanded(Self.bad).utf8)
+        let secret = LedgerCore.Digest.sha256([1])
         let write = RecordsCommand.Write(
             record: .random(), previous: 0, commitment: Commitment(content: bytes, secret: secret))
         let now = admin.member.clock.now()
-        var (content, item, request) = (WireContent(), WireSubmitItem(), WireSubmitRequest())
-        (content.content, content.secret) = (bytes.field, secret.bytes.field)
+        var content = WireContent()
+        var item = WireSubmitItem()
+        var request = WireSubmitRequest()
+        content.content = bytes.field
+        content.secret = secret.bytes.field
         content.mediaType = "application/fhir+json"
         item.contents = [content]
         item.intent =
@@ -85,7 +91,8 @@ import Vault
                 notBeforeMs: now - 30_000, notAfterMs: now + 120_000, nonce: .random(),
                 contract: "records", contractVersion: 1, command: RecordsCommand.bytes([write])
             ).bytes.field
-        let (id, key) = (Intent.id(of: Array(item.intent)), admin.wallet.defaultKey.signingKey)
+        let id = Intent.id(of: Array(item.intent))
+        let key = admin.wallet.defaultKey.signingKey
         item.stamps = [try EStamp(intent: id, purpose: .author, signingWith: key).wire]
         request.items = [item]
         let reply = try await admin.send(
@@ -176,7 +183,8 @@ import Vault
     }
 
     private func search(_ network: TestNetwork) async throws {
-        let (doctor, admin) = (network[0].administrator, try await network[0].enrol(.administrator))
+        let doctor = network[0].administrator
+        let admin = try await network[0].enrol(.administrator)
         let package = try archive(
             """
             {resourceType:'SearchParameter',url:'a:twin',name:'T',status:'draft',description:'T',

@@ -35,10 +35,8 @@ import Testing
         let list = URL(filePath: path).appending(path: "../code-list-April-2026.txt").standardized
         let listed = try String(contentsOf: list, encoding: .utf8).split(
             whereSeparator: \.isNewline)
-        let (read, expected) = (
-            Set(release.codes),
-            Set(listed.map { ICD10CM.dotted(String($0)) }.filter(ICD10CM.isCode))
-        )
+        let read = Set(release.codes)
+        let expected = Set(listed.map { ICD10CM.dotted(String($0)) }.filter(ICD10CM.isCode))
         #expect(Array(read.symmetricDifference(expected).prefix(20)) == [])
         let starters = Set(StarterTerm.all(.diagnosis).compactMap(\.term.code))
         #expect(starters.subtracting(read) == [])

@@ -84,7 +84,8 @@ struct Downloads {
             "Concept",
             ["100001|20260101|0|1|1"]
                 + [73_211_009, 44_054_006, 100_001, 100_002].map { "\($0)|20020131|1|1|1" })
-        let (full, synonym) = ("900000000000003001", "900000000000013009")
+        let full = "900000000000003001"
+        let synonym = "900000000000013009"
         try table(
             "Description",
             [
@@ -120,9 +121,11 @@ struct Downloads {
             .path)
 
     private static func output(_ command: String...) -> String? {
-        let (process, pipe) = (Process(), Pipe())
+        let process = Process()
+        let pipe = Pipe()
         process.executableURL = URL(filePath: "/usr/bin/env")
-        (process.arguments, process.standardOutput) = (command, pipe)
+        process.arguments = command
+        process.standardOutput = pipe
         guard (try? process.run()) != nil else { return nil }
         return String(decoding: pipe.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
             .split(separator: "\n").last.map(String.init)

@@ -12,7 +12,8 @@ import Testing
         let files = try Downloads()
         defer { files.remove() }
         try await TestNetwork.with(["Hospital"]) { network in
-            let (site, admin) = (network[0], network[0].administrator)
+            let site = network[0]
+            let admin = network[0].administrator
             for release in try TermRelease.all(at: files.root) {
                 #expect(try await admin.upload(release) == 200 && release.warning == nil)
             }
@@ -53,7 +54,8 @@ import Testing
             "Condition", "c",
             #","subject":{"reference":"Patient/p"},"#
                 + #""code":{"coding":[{"system":"\#(sct)","code":"44054006"}]}"#)
-        let (check, edition) = ("CodeSystem/$validate-code?url=", sct + "/900000000000207008")
+        let check = "CodeSystem/$validate-code?url="
+        let edition = sct + "/900000000000207008"
         let lists = "http://loinc.org/vs/"
         for (query, part) in [
             "\(check)http://loinc.org&code=LA6576-8&display=Pos": ":true",

@@ -27,7 +27,8 @@ import Testing
             + #""valueString":"\"}]\\"}"#
     }
 
-    private static let (first, second) = (observation("a"), observation("b"))
+    private static let first = observation("a")
+    private static let second = observation("b")
 
     /// Its references point forwards, to an entry without an id.
     private static let bundle = """
@@ -71,7 +72,8 @@ import Testing
         try Data(values.joined(separator: "\r\n").utf8)
             .write(to: URL(fileURLWithPath: folder.path + "/f"))
         let ids = try json(view("Observation", "id"))
-        var (writer, bytes) = (TableWriter(columns: ["v"], format: format), [UInt8]())
+        var writer = TableWriter(columns: ["v"], format: format)
+        var bytes = [UInt8]()
         try ResourceFile(path: folder.path + "/f")
             .run(ViewDefinition(ids), options: FHIRPathOptions(), into: &writer) { bytes += $0 }
         let whole = String(decoding: bytes + writer.finish(), as: UTF8.self)

@@ -205,10 +205,8 @@ func view(_ type: String, _ path: String, _ more: String = "", column: String = 
              "address":[{"city":"Oslo","line":["x",null,"y"]},{"line":["z"]}],
              "_birthDate":{"extension":[{"url":"a","valueTime":"01:02:03"}]}}
             """)
-        let (direct, plain) = (
-            try ViewPath(path, dialect: ViewDialect(), inputType: "Patient"),
-            try FHIRPathExpression(path)
-        )
+        let direct = try ViewPath(path, dialect: ViewDialect(), inputType: "Patient")
+        let plain = try FHIRPathExpression(path)
         func text(_ values: [FHIRPathValue]) -> [String] {
             values.map { "\($0.typeName) \($0.text as Any) \($0.node?.json?.range as Any)" }
         }

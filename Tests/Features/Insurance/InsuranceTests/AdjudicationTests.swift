@@ -235,7 +235,8 @@ private func findings(_ resource: JSONObject) -> [String] {
     }
 
     @Test func aPendingResponseProposesAndAForgedOneIsRefused() throws {
-        let (view, someone) = (try resource([item("a", "10")]), JSONObject(["display": "x"]))
+        let view = try resource([item("a", "10")])
+        let someone = JSONObject(["display": "x"])
         let result = try plan().adjudicate(try ClaimContent(view))
         let response = ClaimResources(
             claim: view, created: "2025-03-02", patient: someone, insurer: someone, request: someone
@@ -309,7 +310,8 @@ private func findings(_ resource: JSONObject) -> [String] {
             #","deductible":100,"services":[{"code":"a","priorAuthorisation":true}]"#)
         let someone = JSONObject(["display": "x"])
         let known = try facts {
-            ($0.coverageEnd, $0.used) = ("2025-12-31", [2025: BenefitUse(deductible: 2_550)])
+            $0.coverageEnd = "2025-12-31"
+            $0.used = [2025: BenefitUse(deductible: 2_550)]
         }
         let texts = try ["2025-12-31", "2026-01-01"].map { day in
             let response = terms.eligibilityResponse(
@@ -332,7 +334,8 @@ private func findings(_ resource: JSONObject) -> [String] {
             $0.lastPathComponent.hasPrefix("Claim-")
         }
         let someone = JSONObject(["display": "x"])
-        var (claims, duplicates) = (0, 0)
+        var claims = 0
+        var duplicates = 0
         for file in SharedData.files("synthea-r4") + examples where file.pathExtension == "json" {
             let root = try JSONDocument(parsing: try SharedData.bytes(file)).root
             let all = [root] + root.items("entry").compactMap { $0["resource"] }

@@ -26,7 +26,8 @@ struct CaseFileMigrationTests {
             where row.contract == "records" { configuration.founding.contracts[place].version = 3 }
         }
         try await Stage.with(["City Hospital", "Meridian"], configure: asReleased) { stage in
-            let (network, insurer) = (stage.network, stage.network[1])
+            let network = stage.network
+            let insurer = stage.network[1]
             try await stage.insure()
             try await stage.condition("viral", label: "HIV")
             let claim = try await stage.submit("A", citing: "viral")
@@ -39,7 +40,8 @@ struct CaseFileMigrationTests {
             }
             try await expectShown("appealed")
             #expect(try await stage.file(claim).contains("note on viral"))
-            var (erased, erasure) = (ErasedSet(subjects: []), WireErasureState())
+            var erased = ErasedSet(subjects: [])
+            var erasure = WireErasureState()
             erasure.records = [try stage.record("Condition", "viral").bytes.field]
             erased.insert(erasure, .zero)
             let unmigrated = insurer.node.services[UnmigratedFiles.self]
@@ -66,7 +68,8 @@ struct CaseFileMigrationTests {
 
     /// Makes the file one of that release, with no share beside it; returns its versions' locators.
     private func writeAsReleased(_ id: Identifier, _ stage: Stage) async throws -> [Identifier] {
-        let (provider, insurer) = (stage.hospital.node.insurance, stage.network[1].node.insurance)
+        let provider = stage.hospital.node.insurance
+        let insurer = stage.network[1].node.insurance
         let entry = try await insurer.entry(id, revision: 2)
         var file = try #require(try await insurer.file(id, entry))
         var openings = [Opening]()
@@ -74,9 +77,12 @@ struct CaseFileMigrationTests {
             let row = try #require(try provider.records.index.current(type: type, fhirID: name))
             openings.append(try provider.opening(row, try await provider.open(row)))
         }
-        (file.submission.claim, file.submission.cited) = (openings[0], Array(openings[1...]))
-        (file.submission.evidence, file.verified) = (nil, [true, true])
-        let (name, officer) = (id.fileName(isInsurers: true), try stage.officer.caller)
+        file.submission.claim = openings[0]
+        file.submission.cited = Array(openings[1...])
+        file.submission.evidence = nil
+        file.verified = [true, true]
+        let name = id.fileName(isInsurers: true)
+        let officer = try stage.officer.caller
         try await insurer.store.write([try insurer.store.file(name, file)], by: officer)
         let (named, written) = try insurer.nextVersion(of: file, id, entry, by: officer)
         try await insurer.act(.appeal(named), on: id, for: officer.person, writing: written)
@@ -87,9 +93,12 @@ struct CaseFileMigrationTests {
     }
 
     private func activate(_ network: TestNetwork) async throws {
-        var (version, command) = (WireContractVersion(), WireMembersCommand())
-        (version.contract, version.version) = ("records", 4)
-        (command.activate.versions, command.activate.release) = ([version], "0.6.0")
+        var version = WireContractVersion()
+        var command = WireMembersCommand()
+        version.contract = "records"
+        version.version = 4
+        command.activate.versions = [version]
+        command.activate.release = "0.6.0"
         command.activate.height = network[0].node.engine.head.tip.height + 8
         try await network[0].administrator.stamp(
             "members", Wire.encode(command), version: 2, approvedBy: [network[1].administrator])
@@ -104,9 +113,11 @@ struct CaseFileMigrationTests {
         let new = try await stage.submit(Stage.claim(Stage.line("B", "1")))
         let insurer = stage.network[1].node
         for claim in [id, try #require(Identifier(hex: new.id))] {
-            var (file, erasure) = (WireInsuranceErasure(), WireInsuranceErasures())
+            var file = WireInsuranceErasure()
+            var erasure = WireInsuranceErasures()
             let row = try insurer.insurance.store.row(insurer.insurance.store.caseName(claim))
-            (file.id, file.record) = (claim.bytes.field, try #require(row).record.bytes.field)
+            file.id = claim.bytes.field
+            file.record = try #require(row).record.bytes.field
             file.isInsurers = true
             erasure.files = [file]
             let refusal = try await insurer.insurance.attempt(

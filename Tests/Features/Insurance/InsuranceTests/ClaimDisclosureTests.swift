@@ -55,7 +55,8 @@ struct ClaimDisclosureTests {
     private func auditOtherCalls(_ stage: Stage) async throws {
         try await stage.auditEvents(atLeast: 1, naming: "Coverage/")
         func handOvers() throws -> Int {
-            let (node, record) = (stage.hospital.node, try stage.record("Patient", "41"))
+            let node = stage.hospital.node
+            let record = try stage.record("Patient", "41")
             let subject = try #require(try node.records.index.subject(of: record))
             return try node.access.log.receipts(of: subject, newest: 500).receipts.count {
                 $0.kind == "export" && $0.records == [record.bytes.field]
@@ -106,7 +107,8 @@ struct ClaimDisclosureTests {
         let proof = try ProofFile.read(try await stage.officer.get(claim.path + "/proofs/0").bytes)
         #expect(String(decoding: proof.opening.content, as: UTF8.self).contains("diagnosis"))
 
-        let (insurer, record) = (stage.network[1], try stage.record("Condition", "asthma"))
+        let insurer = stage.network[1]
+        let record = try stage.record("Condition", "asthma")
         let payment = ["Cairn-Purpose": "HPAYMT"]
         for (other, headers) in [
             (insurer.administrator, [:]), (try await insurer.enrol(.registrationClerk), payment),
@@ -189,14 +191,16 @@ struct ClaimDisclosureTests {
         #expect(try await stage.officer.get(held.path).status == 404)
 
         var consent = ConsentDraft()
-        (consent.provision.role, consent.provision.purposes) = ("insurer-officer", ["hpaymt"])
+        consent.provision.role = "insurer-officer"
+        consent.provision.purposes = ["hpaymt"]
         consent.provision.sensitivity = ["hiv"]
         let given = try await stage.patientSigns(consent)
         try await stage.officer.wait(held.path, for: "viral load")
         try await stage.officer.wait(cited.path, for: "note on viral")
         try await stage.officer.wait(coded.path, for: "B20")
         var command = WireBasisCommand()
-        (command.end.basis, command.end.reason) = (given.bytes.field, "withdrawn")
+        command.end.basis = given.bytes.field
+        command.end.reason = "withdrawn"
         try await stage.patient.stamp("basis", Wire.encode(command))
         try await stage.insurerLoses("Condition", "viral")
         #expect(try await !stage.officer.get(cited.path).shows("viral"))
@@ -296,7 +300,8 @@ struct ClaimDisclosureTests {
 
     @Test func manySharesArriveInOneCall() async throws {
         try await Stage.with(["City Hospital", "Meridian"]) { stage in
-            let (provider, insurer) = (stage.hospital.node, stage.network[1].node)
+            let provider = stage.hospital.node
+            let insurer = stage.network[1].node
             let names = ["a", "b", "c"]
             var shares: [Digest] = []
             for name in names { try await stage.condition(name) }

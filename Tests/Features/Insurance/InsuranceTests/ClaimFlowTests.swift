@@ -95,7 +95,9 @@ struct ClaimFlowTests {
     }
 
     private func payAndAppeal(_ stage: Stage) async throws {
-        let (clerk, officer, patient) = (stage.clerk, stage.officer, stage.patient)
+        let clerk = stage.clerk
+        let officer = stage.officer
+        let patient = stage.patient
         let claim = try await stage.submit(
             Stage.claim(Stage.line("A", "100"), Stage.line("SPA", "50")))
         #expect(claim.codes.first == "partial" && claim.benefit == "80.00")
@@ -175,7 +177,8 @@ struct ClaimFlowTests {
                 #expect(answer.codes.contains("duplicate") == (benefit == nil), "\(place)")
                 #expect(answer.benefit == benefit ?? "0.00", "\(place)")
             }
-            let (keyed, key) = (Stage.claim(Stage.line("E", "10")), ["Idempotency-Key": "k"])
+            let keyed = Stage.claim(Stage.line("E", "10"))
+            let key = ["Idempotency-Key": "k"]
             let first = try await stage.submit(keyed, headers: key)
             let second = try await stage.submit(keyed, headers: key)
             #expect(first.benefit == "8.00" && first.json.rawBytes == second.json.rawBytes)
@@ -208,7 +211,8 @@ struct ClaimFlowTests {
 
     @Test func eachRoleSeesItsPartUntilThePatientIsErased() async throws {
         try await Stage.with { stage in
-            let (hospital, insurer) = (stage.hospital, stage.network[1])
+            let hospital = stage.hospital
+            let insurer = stage.network[1]
             let policy = try await stage.insure()
             let about = #","subject":{"reference":"Patient/41"},"code":{"text":"secret"}"#
             try await hospital.put("Condition", "uncited", about)
@@ -267,7 +271,8 @@ struct ClaimFlowTests {
 
     @Test func aStepThatWasInterruptedIsFinishedOnce() async throws {
         try await Stage.with { stage in
-            let (network, insurer) = (stage.network, stage.network[1])
+            let network = stage.network
+            let insurer = stage.network[1]
             try await stage.insure()
             let first = try await stage.submit(Stage.claim(Stage.line("A", "60")))
             // The claim is on the ledger, and the insurer has not got it.

@@ -44,7 +44,8 @@ struct ClaimRevisionTests {
     private func coordinate(_ stage: Stage) async throws {
         let northstar = stage.officers[1]
         // The primary insurer excludes one line, and its claim is corrected afterwards.
-        let (covered, excluded) = (Stage.line("C", "100"), Stage.line("SPA", "50"))
+        let covered = Stage.line("C", "100")
+        let excluded = Stage.line("SPA", "50")
         let primary = try await stage.submit(Stage.claim(covered, excluded))
         let rest = Stage.claim(covered, excluded, to: "Northstar", isSecondary: true)
         #expect(try await stage.submit(rest).benefit == "70.00")
@@ -88,7 +89,9 @@ struct ClaimRevisionTests {
         try await Stage.with { stage in
             let policy = try await stage.insure()
             try await refuseFaultyBundles(stage)
-            let (hospital, insurer, pharmacy) = (stage.hospital, stage.network[1], stage.network[2])
+            let hospital = stage.hospital
+            let insurer = stage.network[1]
+            let pharmacy = stage.network[2]
             let record = try #require(
                 try hospital.node.records.index.current(type: "Patient", fhirID: "41")?.record)
             try await pharmacy.put(

@@ -62,7 +62,8 @@ struct ClaimsContractTests {
                 return command
             }
             var file = WireInsuranceFile()
-            (file.revision, file.outcome) = (entry.revision - (rarely() ? 1 : 0), fresh())
+            file.revision = entry.revision - (rarely() ? 1 : 0)
+            file.outcome = fresh()
             let approval = rarely() ? approved[id]?.first ?? fresh() : entry.approval
             switch Int.random(in: 0..<20, using: &random) {
             case 0..<7:
@@ -74,7 +75,9 @@ struct ClaimsContractTests {
                 command.decide.isPayable = (command.decide.status != .denied) != rarely()
                 command.decide.services = Array(services.shuffled(using: &random).prefix(1))
                 command.decide.turn = rarely() ? Digest.zero.bytes.field : fresh()
-            case 7..<12: (command.pay.file, command.pay.approval) = (file, approval)
+            case 7..<12: 
+                         command.pay.file = file
+                         command.pay.approval = approval
             case 12..<15: command.confirm = approval
             case 15..<17: command.appeal = file
             case 17..<19: command.dispute = file
@@ -117,9 +120,11 @@ struct ClaimsContractTests {
     }
 
     @Test func eachApprovalIsPaidOnceAndEachServiceToOneClaim() async throws {
-        var (payments, duplicates) = (0, 0)
+        var payments = 0
+        var duplicates = 0
         for await seeded in Soak.cases(usual: 40, long: 20_000, pinned: 1) {
-            var (ledger, random) = (Ledger(), seeded.random)
+            var ledger = Ledger()
+            var random = seeded.random
             for _ in 0..<300 {
                 let id = ledger.claims[.random(in: 0..<6, using: &random)]
                 let member = ledger.members[.random(in: 0..<3, using: &random)]
@@ -145,19 +150,27 @@ struct ClaimsContractTests {
 
     @Test func aStepNamesAKnownClaimItsRevisionAndItsApproval() throws {
         var ledger = Ledger()
-        let (id, provider, insurer) = (ledger.claims[0], ledger.members[0], ledger.members[1])
-        let (approval, other) = (Digest.sha256([8]).bytes.field, Digest.sha256([9]).bytes.field)
+        let id = ledger.claims[0]
+        let provider = ledger.members[0]
+        let insurer = ledger.members[1]
+        let approval = Digest.sha256([8]).bytes.field
+        let other = Digest.sha256([9]).bytes.field
         var submission = WireInsuranceSubmission()
-        (submission.record, submission.insurer) = (id.bytes.field, insurer.bytes.field)
+        submission.record = id.bytes.field
+        submission.insurer = insurer.bytes.field
         func decide(revision: Int) -> CaseChange.Step {
             var decision = WireInsuranceDecision()
-            (decision.file.revision, decision.file.outcome) = (.init(revision), approval)
-            (decision.status, decision.isPayable, decision.turn) = (.approved, true, other)
+            decision.file.revision = .init(revision)
+            decision.file.outcome = approval
+            decision.status = .approved
+            decision.isPayable = true
+            decision.turn = other
             return .decide(decision)
         }
         func pay(_ approval: Data) -> CaseChange.Step {
             var command = WireInsuranceCommand()
-            (command.pay.file.revision, command.pay.file.outcome) = (2, other)
+            command.pay.file.revision = 2
+            command.pay.file.outcome = other
             command.pay.approval = approval
             return .pay(command.pay)
         }
@@ -173,7 +186,8 @@ struct ClaimsContractTests {
         ]
         for (step, member, reason) in steps {
             var command = WireInsuranceCommand()
-            (command.id, command.person) = (id.bytes.field, member.bytes.field)
+            command.id = id.bytes.field
+            command.person = member.bytes.field
             command.command = step
             #expect(try ledger.refusal(command, by: member) == reason, "\(step)")
         }
@@ -181,25 +195,34 @@ struct ClaimsContractTests {
 
     @Test func aNodeErasesAFileOnlyAfterItsClaim() throws {
         var ledger = Ledger()
-        let (id, file, insurer) = (ledger.claims[0], ledger.claims[1], ledger.members[1])
+        let id = ledger.claims[0]
+        let file = ledger.claims[1]
+        let insurer = ledger.members[1]
         var command = WireInsuranceCommand()
-        (command.id, command.person) = (id.bytes.field, ledger.members[0].bytes.field)
-        (command.submit.record, command.submit.insurer) = (id.bytes.field, insurer.bytes.field)
+        command.id = id.bytes.field
+        command.person = ledger.members[0].bytes.field
+        command.submit.record = id.bytes.field
+        command.submit.insurer = insurer.bytes.field
         #expect(try ledger.refusal(command, by: ledger.members[0]) == nil)
         var record = WireRecordState()
         record.custodian = insurer.bytes.field
         ledger.state.set(.record(file), record)
         var named = WireInsuranceErasure()
-        (named.id, named.record, named.isInsurers) = (id.bytes.field, file.bytes.field, true)
+        named.id = id.bytes.field
+        named.record = file.bytes.field
+        named.isInsurers = true
         command.erase.files = [named]
         #expect(try ledger.refusal(command, by: insurer) == .unknownErasure)
-        var (orphan, orphans) = (WireInsuranceOrphan(), WireInsuranceCommand())
-        (orphan.id, orphan.source) = (id.bytes.field, file.bytes.field)
+        var orphan = WireInsuranceOrphan()
+        var orphans = WireInsuranceCommand()
+        orphan.id = id.bytes.field
+        orphan.source = file.bytes.field
         orphans.erase.claims = [orphan]
         #expect(try ledger.refusal(orphans, by: ledger.members[0]) == .unknownErasure)
 
         let cause = Digest.sha256([1])
-        (record.custodian, record.erasure) = (ledger.members[0].bytes.field, cause.bytes.field)
+        record.custodian = ledger.members[0].bytes.field
+        record.erasure = cause.bytes.field
         ledger.state.set(.record(id), record)
         ledger.state.set(.erasure(cause), WireErasureState())
         #expect(try ledger.refusal(command, by: ledger.members[2]) == .notCustodian)

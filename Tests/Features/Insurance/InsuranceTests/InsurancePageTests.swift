@@ -84,7 +84,9 @@ extension TestPerson {
     @Test func aVisitIsBilledCorrectedAppealedPaidAndDisputed() async throws {
         try await TestNetwork.with(["Hospital", "Meridian"]) { network in
             let console = try await Console(network)
-            let (clerk, patient, officer) = (console.clerk, console.patient, console.officer)
+            let clerk = console.clerk
+            let patient = console.patient
+            let officer = console.officer
             try await clerk.sees("/billing/41", "Signed by both", "/bill-visit/v")
             let asked = ["insurer": console.insurer, "day": console.today, "code": "mri"]
             let eligible = try await clerk.post("/billing/41/eligibility", form: asked)
@@ -149,7 +151,8 @@ extension TestPerson {
     @Test func authorisationsDispensesAndASecondInsurer() async throws {
         try await TestNetwork.with(["Hospital", "Meridian", "Northstar"]) { network in
             let console = try await Console(network)
-            let (doctor, officer) = (console.doctor, console.officer)
+            let doctor = console.doctor
+            let officer = console.officer
             let scan = ["insurer": console.insurer, "service-1": "Knee scan", "code-1": "MRI"]
             let request = try await console.submit(doctor, "/billing/41/authorisation", scan)
             try await console.submit(officer, request + "/decide", ["decision": "approve"])

@@ -49,7 +49,8 @@ extension InsuranceStage {
 
     /// All resources in the insurer's file, as they are stored.
     func file(_ claim: ClaimAnswer) async throws -> String {
-        let (store, id) = (network[1].node.insurance.store, try #require(Identifier(hex: claim.id)))
+        let store = network[1].node.insurance.store
+        let id = try #require(Identifier(hex: claim.id))
         let file: ClaimFile = try #require(try await store.read(store.caseName(id)))
         return ([file.submission.claim] + file.submission.cited)
             .map { String(decoding: $0.content, as: UTF8.self) }.joined()
@@ -58,7 +59,8 @@ extension InsuranceStage {
     /// A consent or an objection towards the first insurer.
     @discardableResult
     func patientSigns(_ draft: ConsentDraft) async throws -> Digest {
-        var (draft, command) = (draft, WireBasisCommand())
+        var draft = draft
+        var command = WireBasisCommand()
         draft.grantee = network[1].id
         command.open = try await hospital.node.access.consents.prepare(
             draft, of: "41", by: patient.id

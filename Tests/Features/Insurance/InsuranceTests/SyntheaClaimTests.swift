@@ -22,7 +22,8 @@ struct SyntheaClaimTests {
         try await TestNetwork.with(["Hospital", "Meridian"]) { network in
             _ = try await network[1].enrol(.insurerOfficer)
             try await network.agree()
-            let (doctor, path) = (network[0].administrator, "/fhir/Claim/$submit?insurer=Meridian")
+            let doctor = network[0].administrator
+            let path = "/fhir/Claim/$submit?insurer=Meridian"
             func submit(_ bundle: String) async throws -> [ClaimAnswer] {
                 try await doctor.step(path, bundle).items("entry").compactMap { $0["resource"] }
                     .map(ClaimAnswer.init)
@@ -54,7 +55,8 @@ struct SyntheaClaimTests {
         try await TestNetwork.with(["Hospital", "Meridian"]) { network in
             let officer = try await network[1].enrol(.insurerOfficer)
             try await network.agree()
-            let (doctor, path) = (network[0].administrator, "/fhir/Claim/$submit?insurer=Meridian")
+            let doctor = network[0].administrator
+            let path = "/fhir/Claim/$submit?insurer=Meridian"
             try await RouteRunner<ClaimCommand.Submit>.parse([
                 file.path, "--insurer", "Meridian", "--server", network[0].url, "--wallet",
                 network[0].directory.administratorWallet,

@@ -175,7 +175,8 @@ struct BackupTests {
     /// backup: the first start leaves it there.
     @Test func aRestoredNodeLeavesWhatIsYoungerThanItsKeys() async throws {
         let folder = try TestFolder()
-        let (data, disks) = (folder.path + "/node", folder.path + "/disks")
+        let data = folder.path + "/node"
+        let disks = folder.path + "/disks"
         let providers = (1...6).map { #"{"name": "\#($0)", "directory": "\#(disks)/\#($0)"}"# }
         try FileManager.default.createDirectory(
             atPath: data, withIntermediateDirectories: false)
@@ -201,7 +202,8 @@ struct BackupTests {
         let node = try await TestNode(folder.path + "/node")
         try backup(node, folder)
         try await node.stop()
-        let (disk, link) = (folder.path + "/disk", folder.path + "/link")
+        let disk = folder.path + "/disk"
+        let link = folder.path + "/link"
         try FileManager.default.createDirectory(
             atPath: disk, withIntermediateDirectories: false)
         try FileManager.default.createSymbolicLink(atPath: link, withDestinationPath: disk)
@@ -216,7 +218,8 @@ struct BackupTests {
     @Test func anOlderCatalogueIsRefusedUnlessItWasRestored() async throws {
         let folder = try TestFolder()
         let path = folder.path + "/node"
-        let (parts, manager) = (["catalogue", "index/locations"], FileManager.default)
+        let parts = ["catalogue", "index/locations"]
+        let manager = FileManager.default
         var node = try await TestNode(path)
         let first = try await write(node, "First")
         try await node.stop()
@@ -236,7 +239,8 @@ struct BackupTests {
 
         func exchange() throws {
             for (number, part) in parts.enumerated() {
-                let (here, there) = ("\(path)/\(part)", "\(folder.path)/older-\(number)")
+                let here = "\(path)/\(part)"
+                let there = "\(folder.path)/older-\(number)"
                 try manager.moveItem(atPath: here, toPath: there + "-away")
                 try manager.moveItem(atPath: there, toPath: here)
                 try manager.moveItem(atPath: there + "-away", toPath: there)

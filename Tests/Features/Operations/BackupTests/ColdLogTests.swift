@@ -8,7 +8,8 @@ import Testing
     @Test(arguments: ["chain", "access/log"]) func oldSegmentsMoveAndStayReadable(name: String)
         throws
     {
-        let (hot, cold) = (try TestFolder(), try TestFolder())
+        let hot = try TestFolder()
+        let cold = try TestFolder()
         let directory = DataDirectory(hot.path)
         func open() throws -> ChainLog {
             try ChainLog.open(

@@ -111,7 +111,8 @@ import Vault
 
     @Test func damageIsNeverTakenForAbsence() async throws {
         try await withNode { node, opened in
-            let (notes, path) = (opened.notes, "\(directory.path)/notes/\(first)")
+            let notes = opened.notes
+            let path = "\(directory.path)/notes/\(first)"
             let health = node.services[FeatureStores.self]
             #expect(try notes.read(first) == nil && notes.all().isEmpty)
             let revision = notes.revision
@@ -193,7 +194,8 @@ import Vault
     }
 
     @Test func aDeletedFileIsDamageAndItsBackupStays() async throws {
-        let (planted, removed) = (Identifier.random(), Identifier.random())
+        let planted = Identifier.random()
+        let removed = Identifier.random()
         func damaged() async throws -> Set<String> {
             let report = try await DataVerifier(directory, features: Self.features).run()
             return Set(report.findings.filter { $0.severity == .damage }.map(\.place))
@@ -232,9 +234,8 @@ import Vault
 
     @Test func siteFilesComeBackAndTheirSecretsAreEncrypted() async throws {
         try await withNode { _, _ in }
-        let (plain, secret) = (
-            ["hl7v2-mapping.txt", "hl7v2-results", "clients.json"], ["mqtt.json", "accounts.json"]
-        )
+        let plain = ["hl7v2-mapping.txt", "hl7v2-results", "clients.json"]
+        let secret = ["mqtt.json", "accounts.json"]
         for name in plain + secret {
             try FileSystem.write(
                 Array("text of \(name)".utf8), to: "\(directory.path)/\(name)", mode: 0o600)

@@ -23,7 +23,8 @@ struct RestoredChannelTests {
 
     @Test func itOrdersOnlyFromTheNewestBlock() async throws {
         try await TestNetwork.with(["Hospital", "Clinic"]) { network in
-            let (hospital, clinic) = (network[0], network[1])
+            let hospital = network[0]
+            let clinic = network[1]
             try backUp(clinic, as: "before")
             try await network.channel("trade", [clinic, hospital])
             try await network.channel("followed", [hospital, clinic])
@@ -83,7 +84,8 @@ struct RestoredChannelTests {
                 endpoints: etcd.endpoints, authority: etcd.authority, certificate: etcd.certificate,
                 key: etcd.key)
         } _: { network in
-            let (maker, pharmacy) = (network[1], network[2])
+            let maker = network[1]
+            let pharmacy = network[2]
             let both = [maker, pharmacy]
             func trade() async throws {
                 for (member, ledger) in zip(both, try await network.settle("trade", both)) {

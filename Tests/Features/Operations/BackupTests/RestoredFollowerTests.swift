@@ -31,8 +31,10 @@ struct RestoredFollowerTests {
             _ = try await nodes.node.records.update(
                 type: "Patient", id: id, body: Array(body.utf8), nodes.request())
         }
-        let (same, changed) = (try await patient("Same"), try await patient("Before"))
-        let (copy, keys) = (nodes.folder.path + "/copy", nodes.folder.path + "/keys")
+        let same = try await patient("Same")
+        let changed = try await patient("Before")
+        let copy = nodes.folder.path + "/copy"
+        let keys = nodes.folder.path + "/keys"
         _ = try BackupWriter(of: nodes.directory, to: copy, keys: keys, clock: { TestNode.clock() })
             .run(passphrase: "long", cost: .minimum)
         let lost = try await patient("Lost")
@@ -79,7 +81,8 @@ struct RestoredFollowerTests {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         try await nodes.stopSecond()
-        let (data, copy) = (nodes.directory, nodes.folder.path + "/copy")
+        let data = nodes.directory
+        let copy = nodes.folder.path + "/copy"
         try FileManager.default.copyItem(atPath: data.path, toPath: copy)
         try await nodes.startSecond()
         try await nodes.connect()
@@ -111,7 +114,8 @@ struct RestoredFollowerTests {
         let nodes = try await TwoNodes()
         let clinic = try await nodes.parties().second
         let patient = try await clinic.create("Patient")
-        let (copy, keys) = (nodes.folder.path + "/copy", nodes.folder.path + "/keys")
+        let copy = nodes.folder.path + "/copy"
+        let keys = nodes.folder.path + "/keys"
         _ = try BackupWriter(of: nodes.directory, to: copy, keys: keys, clock: { TestNode.clock() })
             .run(passphrase: "long", cost: .minimum)
         var grant = WirePeopleCommand()

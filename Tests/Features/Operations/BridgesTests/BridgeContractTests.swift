@@ -11,7 +11,8 @@ final class BridgeContractTests {
     private var abroad: BridgedState
 
     init() throws {
-        (home, abroad) = try (BridgedState("home"), BridgedState("abroad"))
+        home = try BridgedState("home")
+        abroad = try BridgedState("abroad")
         try home.vote(abroad.trusted(as: "abroad"))
         try abroad.vote(home.trusted(as: "home"))
         for _ in 0..<2 { try relay([]) }
@@ -43,7 +44,9 @@ final class BridgeContractTests {
     @Test(arguments: UInt64(1)...4)
     func proofsMayBeRepeatedReorderedAndLost(seed: UInt64) throws {
         var random = SeededGenerator(seed: seed)
-        var (ids, out, back) = ([Digest](), [WireBridgeProof](), [WireBridgeProof]())
+        var ids = [Digest]()
+        var out = [WireBridgeProof]()
+        var back = [WireBridgeProof]()
         for byte in UInt8(1)...20 {
             ids.append(try send(byte))
             let some = ids.shuffled(using: &random).prefix(3)
@@ -55,7 +58,8 @@ final class BridgeContractTests {
             abroad.timeMs += 200
         }
         try relay(ids)
-        let (received, ended) = try (abroad.log, home.log)
+        let received = abroad.log
+        let ended = home.log
         #expect(Set(received).count == received.count && (1..<20).contains(received.count))
         let late = [String](repeating: "timedOut", count: 20 - received.count)
         #expect(ended.sorted() == received.map { "acknowledged(\($0))" }.sorted() + late)
@@ -142,7 +146,8 @@ final class BridgeContractTests {
         var evidence = try fork.proof(for: home)
         if !isNewer {
             #expect(try home.take(evidence) == .proofStale)
-            let (rival, size) = (evidence.head, evidence.head.seal.leaf + 1)
+            let rival = evidence.head
+            let size = evidence.head.seal.leaf + 1
             evidence = try abroad.proof([], for: home.id, since: size)
             evidence.rival = honest.head
             #expect(try home.take(evidence) == .proofStale)
@@ -181,7 +186,8 @@ final class BridgeContractTests {
 
     @Test func aFullProofFitsAnIntent() throws {
         let payload = [UInt8](repeating: 1, count: BridgeMessage.bytesMax)
-        let (member, context) = (try #require(Identifier(payload.prefix(16))), home.context)
+        let member = try #require(Identifier(payload.prefix(16)))
+        let context = home.context
         let keys = try (0..<2 * WireBridgeProof.batchMax).map { _ in
             StateKey.bridgeMessage(
                 try home.state.send(

@@ -43,7 +43,8 @@ struct BridgeNetworkTests {
 
             let lab = home[2].node.services[BridgeLedger.self]
             let own = WireBridgeEnvelope(to: clinic.id.bytes.field, in: abroad.id.bytes.field, lab)
-            var (borrowed, old) = (own, own)
+            var borrowed = own
+            var old = own
             borrowed.sender = home[0].id.bytes.field
             old.timeMs -= 600_000
             for (envelope, status) in [(own, 200), (borrowed, 403), (old, 403)] {
@@ -73,7 +74,8 @@ struct BridgeNetworkTests {
 
     @Test func oneOfTwoIsRemovedWhileItsNodeIsDownAndThenAShorterForkAppears() async throws {
         try await TestNetwork.bridged(["Hospital", "Lab"], ["Clinic"]) { home, abroad in
-            let (clinic, lab) = (abroad[0], home[1].node.services[BridgeLedger.self])
+            let clinic = abroad[0]
+            let lab = home[1].node.services[BridgeLedger.self]
             let call = try WireBridgeEnvelope(
                 to: clinic.id.bytes.field, in: abroad.id.bytes.field, lab
             ).signed(lab)
@@ -122,7 +124,8 @@ struct BridgeNetworkTests {
             var other = try BridgedState("other")
             other.timeMs = network.nowMs + 600_000
             var terms = WireBridgeTerms()
-            (terms.name, terms.network) = ("clinic", network.id.bytes.field)
+            terms.name = "clinic"
+            terms.network = network.id.bytes.field
             terms.validators = try clinic.node.engine.state.overlay.validators()
             try other.vote(BridgeCommand.bytes(.add(terms)))
             var size: UInt64 = 0

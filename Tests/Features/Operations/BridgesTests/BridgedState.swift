@@ -103,13 +103,18 @@ struct BridgedState {
 
     private func command(_ changes: [WireBridgeKeyChange]) -> WireBridgesCommand.OneOf_Command {
         var list = WireBridgeKeyChanges()
-        (list.network, list.changes) = (id.bytes.field, changes)
+        list.network = id.bytes.field
+        list.changes = changes
         return .changeKeys(list)
     }
 
     mutating func pauseEcho(_ isPaused: Bool) {
-        var (table, row) = (WireContractsState(), WireActiveContract())
-        (row.name, row.oldest, row.newest, row.paused) = ("echo", 1, 1, isPaused)
+        var table = WireContractsState()
+        var row = WireActiveContract()
+        row.name = "echo"
+        row.oldest = 1
+        row.newest = 1
+        row.paused = isPaused
         table.contracts = [row]
         state.set(.contracts, table)
     }
@@ -133,7 +138,8 @@ struct BridgedState {
 
     @discardableResult
     mutating func run(_ command: WireBridgesCommand.OneOf_Command) throws -> RefusalReason? {
-        let (bytes, context) = (BridgeCommand.bytes(command), context)
+        let bytes = BridgeCommand.bytes(command)
+        let context = context
         do {
             try state.attempt { try BridgeRules<Echo>.run(bytes, context, &$0) }
             return nil
@@ -191,7 +197,8 @@ struct BridgedState {
         }
         var head = WireFinalHeader()
         head.checkpoint = Array(checkpoint.note.utf8).field
-        (head.seal.header, head.seal.leaf) = (header.bytes.field, size)
+        head.seal.header = header.bytes.field
+        head.seal.leaf = size
         head.seal.path = tree.path(to: Int(size)).map { $0.bytes.field }
         return head
     }

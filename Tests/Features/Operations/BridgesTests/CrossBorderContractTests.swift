@@ -28,7 +28,8 @@ struct CrossBorderContractTests {
             #expect(try world.entry.status(atMs: laterMs) != .lockedAbroad, "\(one)")
             let isCut = world.draw(4) == 0
             if isCut { try world.cut() } else { try world.drain() }
-            let (entry, locks) = try (world.entry, world.ids.compactMap(world.lock))
+            let entry = world.entry
+            let locks = try world.ids.compactMap(world.lock)
             let unknown = locks.filter { $0.stage == .unknown }.map(\.quantity).reduce(0, +)
             #expect(!locks.contains { $0.stage == .pending } && entry.lockedUntilMs == 0, "\(one)")
             #expect(entry.unconfirmed == unknown, "\(one)")
@@ -41,7 +42,8 @@ struct CrossBorderContractTests {
 
     @Test func onlyTheNamedPartiesLockDispenseAndUndo() throws {
         var world = try World(SeededGenerator(seed: 1))
-        let (id, stranger) = (world.newID(), world.newID())
+        let id = world.newID()
+        let stranger = world.newID()
         #expect(try world.run(.lock(world.fill(at: 0)), id, at: 0, by: stranger) == .notCustodian)
         var request = world.fill(at: 1)
         request.partner = stranger.bytes.field
@@ -66,11 +68,15 @@ private struct World {
     private let member: Identifier
 
     init(_ random: SeededGenerator) throws {
-        (self.random, sides) = (random, try [BridgedState("home"), BridgedState("abroad")])
+        self.random = random
+        sides = try [BridgedState("home"), BridgedState("abroad")]
         member = try #require(Identifier([UInt8](repeating: 1, count: 16)))
         for side in 0...1 {
-            var (table, row) = (WireContractsState(), WireActiveContract())
-            (row.name, row.oldest, row.newest) = (CrossBorderContract.name.rawValue, 1, 1)
+            var table = WireContractsState()
+            var row = WireActiveContract()
+            row.name = CrossBorderContract.name.rawValue
+            row.oldest = 1
+            row.newest = 1
             table.contracts = [row]
             sides[side].state.set(.contracts, table)
             let trust = try sides[1 - side].trusted(as: "other")
@@ -108,17 +114,21 @@ private struct World {
 
     func fill(at side: Int, quantity: Int = 1) -> WireForeignFill {
         var fill = WireForeignFill()
-        (fill.network, fill.partner) = (sides[1 - side].id.bytes.field, member.bytes.field)
+        fill.network = sides[1 - side].id.bytes.field
+        fill.partner = member.bytes.field
         if side == 1 {
             fill.waitMs = 20_000
         } else {
-            (fill.prescription, fill.quantity) = (prescription.bytes.field, UInt64(quantity))
+            fill.prescription = prescription.bytes.field
+            fill.quantity = UInt64(quantity)
         }
         return fill
     }
 
     mutating func step() throws {
-        let (side, quantity, place) = (draw(2), draw(5), draw(max(1, ids.count)))
+        let side = draw(2)
+        let quantity = draw(5)
+        let place = draw(max(1, ids.count))
         let known = ids.isEmpty ? newID() : ids[place]
         switch draw(24) {
         case 0..<4:
@@ -175,7 +185,8 @@ private struct World {
         by other: Identifier? = nil
     ) throws -> RefusalReason? {
         var command = WireCrossBorderCommand()
-        (command.id, command.command) = (id.bytes.field, step)
+        command.id = id.bytes.field
+        command.command = step
         let author = other ?? member
         return try attempt(side) { try CrossBorderContract.apply(command, by: author, $0, &$1) }
     }
@@ -183,14 +194,16 @@ private struct World {
     private mutating func issue(repeats: UInt32) throws {
         var command = WirePrescriptionCommand()
         command.issue.key = publicKey.field
-        (command.issue.terms.quantity, command.issue.terms.repeats) = (3, repeats)
+        command.issue.terms.quantity = 3
+        command.issue.terms.repeats = repeats
         _ = try atHome(command)
     }
 
     private mutating func dispenseAtHome(_ quantity: UInt64) throws {
         var command = WirePrescriptionCommand()
         command.fill.prescription = prescription.bytes.field
-        (command.fill.fill, command.fill.quantity) = (newID().bytes.field, quantity)
+        command.fill.fill = newID().bytes.field
+        command.fill.quantity = quantity
         command.fill.signature = try key.signature(
             for: PrescriptionContract.message(command.fill, by: member, network: sides[0].id))
         if try atHome(command) == nil { dispensedAtHome += quantity }

@@ -18,7 +18,8 @@ struct AgreementTests {
     }
 
     private func create(_ network: TestNetwork) async throws {
-        let (maker, pharmacy) = (network[0].administrator, network[1].administrator)
+        let maker = network[0].administrator
+        let pharmacy = network[1].administrator
         let pair = [network[0].id, network[1].id]
         let create = ChannelCommand.create("trade", members: pair)
         let stranger = try #require(Identifier([UInt8](repeating: 7, count: 16)))
@@ -68,7 +69,8 @@ struct AgreementTests {
     }
 
     private func useTheConsole(_ network: TestNetwork) async throws {
-        let (maker, pharmacy) = (network[0].administrator, network[1].administrator)
+        let maker = network[0].administrator
+        let pharmacy = network[1].administrator
         #expect(try await maker.post("/new-ledger", form: ["name": "trade"]).shows("is taken"))
         let form = ["name": "rebates", "members": "\(network[1].id)"]
         try await maker.sign(maker.post("/new-ledger", form: form))

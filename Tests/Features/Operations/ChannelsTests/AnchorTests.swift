@@ -18,13 +18,16 @@ private struct History {
                 contracts: ContractRegistry([]), network: member.node.engine.network,
                 channel: "trade", ordering: .local, entry: { _ in nil }, page: { _ in nil },
                 isAccepted: { _ in false }, members: { [] }))
-        (header, log, tile) = (block.header, block.tip.log, block.tiles[0].hashes)
+        header = block.header
+        log = block.tip.log
+        tile = block.tiles[0].hashes
     }
 
     /// With one more block, after which the state is this one value.
     func adding(_ value: UInt8) -> History {
         var next = self
-        (next.header.height, next.header.logSize) = (header.height + 100, log.size)
+        next.header.height = header.height + 100
+        next.header.logSize = log.size
         next.header.stateRoot = Self.proof(value).root(of: StateTree.path(of: StateKey.roll.bytes))
         next.tile = next.log.append([BlockHash.of(header: next.header.bytes)])[0].hashes
         return next
@@ -50,7 +53,8 @@ private struct History {
         let tiles = TileReader(size: log.size) { [tile] _, _ in tile }
         var anchor = WireAnchorChannel()
         anchor.head.checkpoint = Array(checkpoint.note.utf8).field
-        (anchor.head.seal.header, anchor.head.seal.leaf) = (header.bytes.field, header.logSize)
+        anchor.head.seal.header = header.bytes.field
+        anchor.head.seal.leaf = header.logSize
         anchor.head.seal.path = try (tiles.inclusion(of: header.logSize) ?? []).map(\.bytes.field)
         anchor.since.size = size
         anchor.since.path = try (tiles.consistency(from: size) ?? []).map(\.bytes.field)
@@ -62,11 +66,14 @@ private struct History {
 struct AnchorTests {
     @Test func notEvenAllMembersCanRewriteAnAnchoredHistory() async throws {
         try await TestNetwork.with(["Maker", "Pharmacy", "Rival"]) { network in
-            let (maker, rival, both) = (network[0], network[2], [network[0], network[1]])
+            let maker = network[0]
+            let rival = network[2]
+            let both = [network[0], network[1]]
             let create = ChannelCommand.create("trade", members: both.map(\.id))
             for member in both { try await member.administrator.stamp("channels", create) }
             let start = try History(maker)
-            let (first, second) = (start.adding(1), start.adding(1).adding(2))
+            let first = start.adding(1)
+            let second = start.adding(1).adding(2)
             let good = try first.anchor(since: 1, by: both)
             #expect(try await maker.refusal(of: .anchor(good)) == nil)
             let next = try second.anchor(since: 2, by: both)

@@ -33,7 +33,8 @@ struct MirrorTests {
     }
 
     private func revoke(_ network: TestNetwork) async throws {
-        let (maker, engine) = (network[0], try network[0].tradeLedger.engine)
+        let maker = network[0]
+        let engine = try network[0].tradeLedger.engine
         let others = try await [network[1].enrol(.patient), network[2].enrol(.pharmacist)]
         let clerk = try await network[1].enrol(.pharmacist)
         let keys = try await network.value("staff arrive") { try engine.state.person(clerk.id) }
@@ -54,7 +55,8 @@ struct MirrorTests {
         #expect(try await maker.refusal(of: .mirror(forged), on: engine) == .proofInvalid)
 
         var alone = WireValidatorReport()
-        (alone.validators, alone.height) = (try maker.mainState.validators(among: [maker.id]), .max)
+        alone.validators = try maker.mainState.validators(among: [maker.id])
+        alone.height = .max
         #expect(try await maker.refusal(of: .trust(alone), on: engine) == nil)
         #expect(try engine.state.overlay.lightClient().validators.members.count == 3)
     }

@@ -30,7 +30,8 @@ struct OfflineProofTests {
     }
 
     private func prove(_ maker: TestMember) async throws {
-        let (admin, path) = (maker.administrator, "/api/v1/ledger/trade/state-proof/person/")
+        let admin = maker.administrator
+        let path = "/api/v1/ledger/trade/state-proof/person/"
         #expect(try await admin.get(path + "\(maker.id)").status == 404)
         let file = try await admin.get(path + "\(admin.id)").bytes
         let verifier = ProofVerifier(trust: .genesis(maker.node.identity.genesis.bytes))
@@ -40,7 +41,8 @@ struct OfflineProofTests {
         #expect(throws: ProofRefusal.self) { try verifier.verify(file) }
 
         let proof = try #require(WireChannelProof(file: file))
-        var (altered, unanchored) = (proof, proof)
+        var altered = proof
+        var unanchored = proof
         altered.entry.value.append(0)
         unanchored.anchor = try await maker.node.proofs.proof(
             ofState: StateKey.lastAnchor("trade").bytes
@@ -60,8 +62,10 @@ struct OfflineProofTests {
 
     /// Two copies of the node go separate ways, and one is given the other's channel.
     private func verifyFolder(_ network: TestNetwork) async throws {
-        let (maker, files) = (network[0], FileManager.default)
-        let (path, folder) = (maker.directory.path, maker.directory.channel("trade").path)
+        let maker = network[0]
+        let files = FileManager.default
+        let path = maker.directory.path
+        let folder = maker.directory.channel("trade").path
         try await network.stop(maker)
         try files.copyItem(atPath: path, toPath: path + "-before")
         try await grow(network, staff: 2)

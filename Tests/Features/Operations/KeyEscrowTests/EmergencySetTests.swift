@@ -140,7 +140,8 @@ struct EmergencySetTests {
     /// Neither other patients nor the rest of the same one wait for what is damaged.
     @Test func noSetWaitsForWhatIsLost() async throws {
         let stage = try await EscrowStage()
-        let (records, keystore) = (stage.owner.records, stage.owner.vault.keystore)
+        let records = stage.owner.records
+        let keystore = stage.owner.vault.keystore
         var patients: [(subject: Identifier, number: String, row: VersionRow)] = []
         for number in ["4711", "4712", "4713"] {
             let id = try await Self.patient(number, at: stage)
@@ -214,7 +215,8 @@ struct EmergencySetTests {
         }
         // In this order their sets are made.
         patients.sort { $0.subject < $1.subject }
-        let (first, last) = (patients[0], patients[3])
+        let first = patients[0]
+        let last = patients[3]
         var keeper = stage.owner.emergencySets
         keeper.patientsAtOnce = 1
         let now = TestNode.clock()
@@ -241,7 +243,8 @@ struct EmergencySetTests {
     @Test func whatIsOutOfReachFollows() async throws {
         let stage = try await EscrowStage()
         await stage.stopKeeping()
-        let (records, vault) = (stage.owner.records, stage.owner.vault)
+        let records = stage.owner.records
+        let vault = stage.owner.vault
         _ = try await Self.patient("4711", at: stage)
         let other = try await Self.patient("4712", at: stage)
         let row = try required(records.index.current(type: "Patient", fhirID: other))
@@ -277,7 +280,8 @@ struct EmergencySetTests {
         let node = try await TestNode(folder.path + "/node")
         let holdings = node.node.escrowHoldings
         var random = SystemRandomNumberGenerator()
-        let (owner, other) = (Identifier(using: &random), Identifier(using: &random))
+        let owner = Identifier(using: &random)
+        let other = Identifier(using: &random)
         let sets = "\(node.directory.heldSets)/\(owner)"
         try FileSystem.makeDirectory(sets, mode: 0o700)
         let parts = (1_000..<1_600).map { "\(sets)/\($0).part" }
@@ -309,7 +313,8 @@ struct EmergencySetTests {
         // Of a family that has one number, each has a set.
         var wanted = WireWantedPatient()
         wanted.value = "47 11"
-        let (holdings, owner) = (stage.holder(0).escrowHoldings, stage.owner.identity.member)
+        let holdings = stage.holder(0).escrowHoldings
+        let owner = stage.owner.identity.member
         let all = try holdings.sets(of: wanted, at: owner)
         #expect(all.count == 2)
         for id in all {
@@ -337,7 +342,8 @@ struct EmergencySetTests {
 
     /// A part goes to no other node, though that has the signed event.
     private func partsGoWhereTheGlassWasBroken(_ stage: EscrowStage) async throws {
-        let (holder, breaking) = (stage.holder(0), stage.holder(1))
+        let holder = stage.holder(0)
+        let breaking = stage.holder(1)
         let wallet = try WalletFile.read(breaking.configuration.directory.administratorWallet)
         var event = WireBreakGlass()
         event.reason = "unconscious"

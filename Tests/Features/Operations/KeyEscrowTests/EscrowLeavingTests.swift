@@ -29,7 +29,8 @@ struct EscrowLeavingTests {
 
     /// It may keep its parts of patients' emergency sets: they open nothing with another one's.
     @Test func emergencySetsAreSealedAnewForThoseWhoStay() {
-        var (plan, state) = (WireEscrowPlan(), WireSetsState())
+        var plan = WireEscrowPlan()
+        var state = WireSetsState()
         plan.threshold = 2
         plan.holders = ["a", "b", "c", "d"]
         state.follow(plan, through: 1)

@@ -36,7 +36,8 @@ struct EscrowTests {
 
     @Test func twoOfThreeGiveAllBackButWhatWasErased() async throws {
         let stage = try await EscrowStage()
-        let (kept, erased) = (try await stage.patient("Kept"), try await stage.patient("Erased"))
+        let kept = try await stage.patient("Kept")
+        let erased = try await stage.patient("Erased")
         try await stage.set()
         let copy = stage.nodes.folder.path + "/copy"
         try await backup(stage, to: copy)
@@ -321,7 +322,8 @@ struct EscrowTests {
             ).row
         ).fhirID
         let key = try OfflineKey.generate()
-        let (copy, keys) = (folder.path + "/copy", folder.path + "/keys")
+        let copy = folder.path + "/copy"
+        let keys = folder.path + "/keys"
         _ = try BackupWriter(of: node.directory, to: copy, keys: keys, clock: { TestNode.clock() })
             .run(offline: key.publicKey)
         try await node.stop()

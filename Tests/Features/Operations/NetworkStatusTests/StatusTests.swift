@@ -11,7 +11,8 @@ struct StatusTests {
     }
 
     @Test func messagesBeyondTheLimitsAreRefused() throws {
-        let (good, most) = (Self.status(), StatusMessage.nodesMax)
+        let good = Self.status()
+        let most = StatusMessage.nodesMax
         let largest = NodeStatus(
             height: NodeStatus.numberMax, blocksBehind: NodeStatus.numberMax,
             cpuPercent: NodeStatus.numberMax, memoryBytes: NodeStatus.numberMax,
@@ -36,7 +37,9 @@ struct StatusTests {
     }
 
     @Test func onlyWantedNodesAreRelayedAndTheyKeepTheirAge() {
-        let (relay, wanted, other) = (Fresh.identifier(), Fresh.identifier(), Fresh.identifier())
+        let relay = Fresh.identifier()
+        let wanted = Fresh.identifier()
+        let other = Fresh.identifier()
         let relayed = [wanted, other].map {
             StatusMessage.Relayed(node: "\($0)", ageMs: 9_000, status: Self.status())
         }

@@ -24,7 +24,8 @@ struct UsageTests {
     }
 
     @Test func blocksAreCountedOnceByMonthAndASnapshotIsDeclared() async throws {
-        let (folder, clock) = (try TestFolder(), HandClock())
+        let folder = try TestFolder()
+        let clock = HandClock()
         let test = try await TestNode(folder.path + "/node", clock: { clock.now() })
         let node = test.node
         var months: [String] = []

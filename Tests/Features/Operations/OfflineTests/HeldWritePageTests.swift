@@ -42,7 +42,8 @@ struct HeldWritePageTests {
 
     @Test func releasesOneAndDiscardsAnotherWithItsDependent() async throws {
         try await OfflineSite.with { site in
-            let (officer, colleague) = (site.officer, site.clinic.administrator)
+            let officer = site.officer
+            let colleague = site.clinic.administrator
             try await site.cut()
             try await site.write("Condition", "kept", #","code":{"text":"Asthma"}"#)
             try await site.write("Condition", "wrong")
@@ -85,7 +86,8 @@ struct HeldWritePageTests {
 
     @Test func heldWritesStopNoErasureAndStrandNoChart() async throws {
         try await OfflineSite.with { site in
-            let (clinic, officer) = (site.clinic, site.officer)
+            let clinic = site.clinic
+            let officer = site.officer
             try await clinic.put("Patient", "ben")
             try await site.cut()
             try await site.write("Condition", "held")
@@ -110,7 +112,8 @@ struct HeldWritePageTests {
             let error = await #expect(throws: SharingParty.Refused.self) { try await erase("cy") }
             #expect(error?.reason.contains("written offline") == true)
             let locator = try node.records.row(named: "ada", type: "Patient").locator
-            let (ada, _) = (try await erase("ada"), try await erase("ben"))
+            let ada = try await erase("ada")
+            _ = try await erase("ben")
             try await site.network.eventually("only Ada's report waits") {
                 try node.engine.state.openErasures().map(\.0) == [ada]
                     && !node.records.vault.keystore.keeps(locator)

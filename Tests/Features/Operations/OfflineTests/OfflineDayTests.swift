@@ -67,7 +67,8 @@ struct OfflineDayTests {
     }
 
     private func chart(_ site: OfflineSite) async throws {
-        let (doctor, now) = (site.doctor, site.now)
+        let doctor = site.doctor
+        let now = site.now
         try await doctor.save(
             "/care/patients/ada/note", ["type": "11506-3", "text": "Cough", "time": now])
         try await site.clinic.put(
@@ -153,9 +154,8 @@ struct OfflineDayTests {
     }
 
     private func expectStatus(_ site: OfflineSite) async throws {
-        let (waiting, administrator) = (
-            site.clinic.node.outbox.status.waiting, site.clinic.administrator
-        )
+        let waiting = site.clinic.node.outbox.status.waiting
+        let administrator = site.clinic.administrator
         #expect(waiting >= 5)
         for path in ["/", "/patients/ada", "/inbox", "/patients/nobody"] {
             let page = try await site.doctor.get(path, headers: ["Accept": "text/html"])

@@ -26,8 +26,10 @@ struct OfflineRevocationTests {
 
     @Test func endsHereAtOnceAndOnTheLedgerLater() async throws {
         try await OfflineSite.with { site in
-            let (clinic, doctor) = (site.clinic, site.doctor)
-            let (chief, deputy) = (clinic.administrator, try await clinic.enrol(.administrator))
+            let clinic = site.clinic
+            let doctor = site.doctor
+            let chief = clinic.administrator
+            let deputy = try await clinic.enrol(.administrator)
             let nurse = try await clinic.enrol(.nurse)
             try await site.network.channel("own", [clinic])
             try await site.cut()
@@ -80,7 +82,8 @@ struct OfflineRevocationTests {
 
     @Test func aRefusedOneStaysInEffectButLocksNoMemberOut() async throws {
         try await OfflineSite.with { site in
-            let (chief, doctor) = (site.clinic.administrator, site.doctor)
+            let chief = site.clinic.administrator
+            let doctor = site.doctor
             let deputy = try await site.clinic.enrol(.administrator)
             try await site.cut()
             let dismissal = PeopleCommand.leave(person: doctor.id, reason: "left")
@@ -101,8 +104,10 @@ struct OfflineRevocationTests {
 
     @Test func aPasskeyRevokesAndReleasesHoweverOftenItIsUsedMeanwhile() async throws {
         try await OfflineSite.with { site in
-            let (clinic, passkey) = (site.clinic, try SoftAuthenticator())
-            let (owner, key) = (Fresh.identifier(), try passkey.publicKey())
+            let clinic = site.clinic
+            let passkey = try SoftAuthenticator()
+            let owner = Fresh.identifier()
+            let key = try passkey.publicKey()
             let enrolment = PeopleCommand.enrol(
                 person: owner, member: clinic.id, keys: [key],
                 roles: ["administrator", "privacy-officer"])

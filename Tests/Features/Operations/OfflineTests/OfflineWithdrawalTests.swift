@@ -17,7 +17,8 @@ struct OfflineWithdrawalTests {
 
     @Test func endsHereAtOnceAndOnTheLedgerLater() async throws {
         try await OfflineSite.with { site in
-            let (clinic, ada) = (site.clinic, site.ada)
+            let clinic = site.clinic
+            let ada = site.ada
             let stranger = try await clinic.enrolPatient("ben")
             let shared = try await site.sign("permit", to: site.hospital)
             let local = try await site.sign("permit", to: clinic)

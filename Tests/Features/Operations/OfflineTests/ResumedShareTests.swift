@@ -16,7 +16,8 @@ struct ResumedShareTests {
 
     @Test func batchesLargerThanTheLinkCarriesArriveBothWays() async throws {
         try await OfflineSite.with { site in
-            let (hospital, clinic) = (site.hospital, site.clinic)
+            let hospital = site.hospital
+            let clinic = site.clinic
             func cutLink(from: TestMember, to: TestMember) throws -> Relay {
                 let relay = try Relay(to: try #require(URL(string: to.peerURL)?.port))
                 relay.cut()
@@ -58,11 +59,16 @@ struct ResumedShareTests {
     }
 
     @Test func keysComeLastAndPartsMayRepeatOrGetLost() throws {
-        var (batch, version, segment) = (WireShareBatch(), WireSharedVersion(), WireSealedSegment())
+        var batch = WireShareBatch()
+        var version = WireSharedVersion()
+        var segment = WireSealedSegment()
         segment.sealed = Data((0..<70_000).map { UInt8($0 % 251) })
-        (version.segments, version.slot) = ([segment], Data([1]))
-        (batch.share, batch.versions) = (Data(Digest.sha256([]).bytes), [version])
-        let (member, partials) = (Fresh.identifier(), PartialBatches())
+        version.segments = [segment]
+        version.slot = Data([1])
+        batch.share = Data(Digest.sha256([]).bytes)
+        batch.versions = [version]
+        let member = Fresh.identifier()
+        let partials = PartialBatches()
         func next() throws -> SharePart {
             let part = try SharePart(
                 of: Wire.encode(batch), after: partials.arrived(from: member), budget: 40_000)

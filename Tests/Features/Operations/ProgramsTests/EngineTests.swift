@@ -136,7 +136,8 @@ struct EngineTests {
                 (func $more (memory.fill (memory.grow (global.get 0)) (i32.const 1) (i32.const 9)))
                 """)
         for await item in Soak.cases(usual: 1_000, long: 1_000_000) {
-            var (code, random) = (whole, item.random)
+            var code = whole
+            var random = item.random
             for _ in 0...Int.random(in: 0...1, using: &random) {
                 code[.random(in: code.indices, using: &random)] =
                     .random(in: Bool.random(using: &random) ? 0...16 : 0...255, using: &random)

@@ -73,9 +73,8 @@ final class ProgramContractTests {
 
     @Test func aQuerySeesNoHalfOfATransfer() throws {
         let store = MemoryLedgerStore()
-        let (from, to) = (
-            StateKey.programValue("a", key: [0]), StateKey.programValue("a", key: [1])
-        )
+        let from = StateKey.programValue("a", key: [0])
+        let to = StateKey.programValue("a", key: [1])
         var moved: UInt8 = 0
         func transfer() throws {
             var commit = LedgerCommit(

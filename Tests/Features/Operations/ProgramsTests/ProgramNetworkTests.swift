@@ -71,7 +71,8 @@ struct ProgramNetworkTests {
     }
 
     private func badModulesAreRefused(_ network: TestNetwork) async throws {
-        let (first, second) = (network[0].administrator, network[1].administrator)
+        let first = network[0].administrator
+        let second = network[1].administrator
         let whole = try Guest.faulty()
         for code in [[], Array(whole.dropLast()), whole + whole] {
             #expect(try await second.submit(.upload(code: code)) == .programInvalid)
@@ -98,7 +99,8 @@ struct ProgramNetworkTests {
     }
 
     private func theMajorityDecides(_ network: TestNetwork) async throws {
-        let (first, second) = (network[1].administrator, network[2].administrator)
+        let first = network[1].administrator
+        let second = network[2].administrator
         let code = try Guest.faulty()
         #expect(try await first.submit(.upload(code: code)) == nil)
         let steps: [(ProgramCommand, before: RefusalReason)] = [
@@ -136,7 +138,8 @@ struct ProgramNetworkTests {
     }
 
     private func aChannelHasItsOwnVotesAndState(_ network: TestNetwork) async throws {
-        let (first, second) = (network[1].administrator, network[2].administrator)
+        let first = network[1].administrator
+        let second = network[2].administrator
         let ledgers = try await network.channel("trade", [network[1], network[2]])
         let code = try Guest.faulty()
         try await first.stamp("programs", ProgramCommand.upload(code: code).bytes, on: "trade")

@@ -46,7 +46,8 @@ import Testing
     @Test func anchorsThroughAPrunedThrottledOrStaleEndpoint() async throws {
         try await TestChain.with { chain in
             try await TestNetwork.with(["North"]) { network in
-                let (member, service) = (network[0], chain.connect(network[0], minutes: 60))
+                let member = network[0]
+                let service = chain.connect(network[0], minutes: 60)
                 for (status, words) in [(429, "rate-limiting"), (402, "quota")] {
                     try await chain("set", "down", status)
                     #expect(await service.problem().contains(words))
@@ -83,7 +84,8 @@ import Testing
     ) async throws -> String {
         let folder = try TestFolder()
         defer { withExtendedLifetime(folder) {} }
-        let (proof, url) = (folder.path + "/proof", folder.path + "/url")
+        let proof = folder.path + "/proof"
+        let url = folder.path + "/url"
         let reply = try await member.administrator.get("/api/v1/proofs/Patient/\(id)")
         try FileWriting.write(reply.bytes, to: proof)
         try FileWriting.write(Array(service.client.endpoint.url.utf8), to: url)
@@ -145,8 +147,11 @@ import Testing
 
     /// On a second contract, which the test anchors on leaf by leaf.
     private func forks(_ chain: TestChain, _ member: TestMember) async throws {
-        let (key, client, node) = (EVMKey(), chain.client, member.node)
-        let (owner, service) = (try key.address(), node.services[AnchorService.self])
+        let key = EVMKey()
+        let client = chain.client
+        let node = member.node
+        let owner = try key.address()
+        let service = node.services[AnchorService.self]
         let id: UInt64 = try await client.number("eth_chainId")
         var nonce: UInt64 = 0
         func send(_ call: EVMCall) async throws {
@@ -180,7 +185,8 @@ import Testing
         #expect(try await !chain.accepts(call(10, 10), from: owner))
 
         // A log that is consistent in itself, and begins otherwise.
-        let (other, size) = (try await deploy(), try #require(service.anchoredSize))
+        let other = try await deploy()
+        let size = try #require(service.anchoredSize)
         try await send(other.anchoring(size: size, root: .sha256([1]), path: []))
         var extending = try call(size, size + 1)
         extending.to = other.address

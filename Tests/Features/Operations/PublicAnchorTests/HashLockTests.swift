@@ -89,9 +89,8 @@ private struct PaymentStage {
             return try await network[0].administrator.post(
                 "/api/v1/claims/\(id)/confirmation", json: "{}")
         }
-        let (id, other) = (
-            try await approved("X", by: officer), try await approved("Y", by: officer)
-        )
+        let id = try await approved("X", by: officer)
+        let other = try await approved("Y", by: officer)
         try await chain("freeze")
         let invoice = try await lock("2", claim: id)
         #expect(try await lock("2.0", claim: id) == invoice)
@@ -140,8 +139,11 @@ private struct PaymentStage {
 
     private func study() async throws -> Identifier {
         var terms = WireStudyTerms()
-        (terms.title, terms.purpose, terms.classes) = ("Genes", "To count", ["gdis"])
-        (terms.untilMs, terms.budget) = (network.nowMs + 86_400_000, 1_000)
+        terms.title = "Genes"
+        terms.purpose = "To count"
+        terms.classes = ["gdis"]
+        terms.untilMs = network.nowMs + 86_400_000
+        terms.budget = 1_000
         terms.members = [network[0].id.bytes.field]
         let proposal = try await network[1].enrol(.researcher)
             .stamp("studies", StudyContractCommand.propose(terms).bytes)
@@ -165,7 +167,8 @@ private struct PaymentStage {
     }
 
     func genome() async throws {
-        let (study, studies) = (try await study(), network[0].node.services[StudyService.self])
+        let study = try await study()
+        let studies = network[0].node.services[StudyService.self]
         #expect(try await patient.post(invoices, json: offer("1")).shows("no genome"))
         let file = """
             ##fileformat=VCFv4.2
@@ -238,7 +241,8 @@ private struct PaymentStage {
     }
 
     func withdrawal() async throws {
-        let (receiver, administrator) = (try EVMKey().address(), network[0].administrator)
+        let receiver = try EVMKey().address()
+        let administrator = network[0].administrator
         try await administrator.anchor("withdraw", "3", "--to=\(receiver)")
         let again = #"{"amount":"3","receiver":"\#(receiver)","id":"\#(patient.id)"}"#
         let reply = try await administrator.byOwnKey.post("/api/v1/anchor/withdrawals", json: again)

@@ -25,9 +25,13 @@ struct TestChain {
     private static func start(_ program: String, _ arguments: [String]) throws
         -> (line: String, input: Pipe)
     {
-        let (process, input, output) = (Process(), Pipe(), Pipe())
-        (process.executableURL, process.arguments) = (URL(filePath: program), arguments)
-        (process.standardInput, process.standardOutput) = (input, output)
+        let process = Process()
+        let input = Pipe()
+        let output = Pipe()
+        process.executableURL = URL(filePath: program)
+        process.arguments = arguments
+        process.standardInput = input
+        process.standardOutput = output
         try process.run()
         let line = output.fileHandleForReading.availableData.prefix { $0 != 10 }
         return (String(decoding: line, as: UTF8.self), input)

@@ -56,7 +56,8 @@ private struct Trip {
     let gtin = "09521234543213"
 
     init(_ home: TestNetwork, _ abroad: TestNetwork) async throws {
-        (self.home, self.abroad) = (home, abroad)
+        self.home = home
+        self.abroad = abroad
         ada = try await home[1].enrolPatient(
             "ada", #","name":[{"text":"Ada Quill"}],"birthDate":"1980-05-17""#)
         doctor = try await home[1].enrol(.practitioner, name: "Okafor")
@@ -231,7 +232,8 @@ private struct Trip {
     func misdirectRelay() async throws {
         try await abroad.relayed()
         var terms = WireBridgeTerms()
-        (terms.name, terms.network) = ("abroad", abroad.id.bytes.field)
+        terms.name = "abroad"
+        terms.network = abroad.id.bytes.field
         terms.validators = try abroad[0].node.engine.state.overlay.validators()
         terms.urls = [home[0].url]
         try await home.vote(BridgeCommand.bytes(.add(terms)))
@@ -274,9 +276,8 @@ private struct Trip {
 
     /// Returns a pack of another lot.
     func recalling() async throws -> String {
-        let (packs, spare) = try await (
-            commission("L7", in: abroad), commission("L8", in: abroad)[0]
-        )
+        let packs = try await commission("L7", in: abroad)
+        let spare = try await commission("L8", in: abroad)[0]
         let token = try await prescribe("packed")
         func scan(_ pack: String) async throws -> TestReply {
             try await foreign.ask(dispenses, ["token": token, "quantity": "10", "pack": pack])

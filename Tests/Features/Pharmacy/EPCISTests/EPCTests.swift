@@ -18,7 +18,8 @@ import Testing
         ("id:gsrn:0614141.1234567890", "8018/061414112345678902"),
     ])
     func aURNEqualsItsDigitalLink(urn: String, path: String) {
-        let (urn, link) = ("urn:epc:" + urn, "https://example.com/" + path)
+        let urn = "urn:epc:" + urn
+        let link = "https://example.com/" + path
         #expect(GS1Key.text(urn) == GS1Key.text(link))
         #expect(GS1Key.text(EPC(urn).uri) == GS1Key.text(urn))
     }

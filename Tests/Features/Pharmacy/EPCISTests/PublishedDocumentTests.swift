@@ -16,10 +16,12 @@ import Testing
     private static func run(_ path: String, _ arguments: [String]) throws -> (
         status: Int32, output: String
     ) {
-        let (process, pipe) = (Process(), Pipe())
+        let process = Process()
+        let pipe = Pipe()
         process.executableURL = URL(filePath: path)
         process.arguments = arguments
-        (process.standardOutput, process.standardError) = (pipe, pipe)
+        process.standardOutput = pipe
+        process.standardError = pipe
         try process.run()
         let output = pipe.fileHandleForReading.readDataToEndOfFile()
         process.waitUntilExit()
@@ -32,7 +34,8 @@ import Testing
             if: python != nil || ProcessInfo.processInfo.environment["CI"]?.isEmpty == false,
             "Scripts/check-openapi.sh cannot install schemathesis"))
     func everyDocumentComesBackUnchangedInValidResponses() async throws {
-        let (root, python) = (try #require(SharedData.root), try #require(Self.python))
+        let root = try #require(SharedData.root)
+        let python = try #require(Self.python)
         let files = try FileManager.default.contentsOfDirectory(
             at: root.appending(path: "epcis"), includingPropertiesForKeys: nil
         ).map(\.path).sorted()

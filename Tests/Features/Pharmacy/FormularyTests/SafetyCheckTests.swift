@@ -31,7 +31,8 @@ import Testing
         let kinds = Set(
             report.alerts.map { $0.kind.rawValue + ($0.severity == .severe ? "!" : "") })
         let gaps = report.notChecked.filter { withDose || $0.contains("\"") }.joined()
-        let (alerts, gap) = (row[row.count - 2], row[row.count - 1])
+        let alerts = row[row.count - 2]
+        let gap = row[row.count - 1]
         let isRight =
             (kinds.isEmpty ? "-" : kinds.sorted().joined(separator: " ")) == alerts
             && (gap == "-" ? gaps.isEmpty : gap == "*" || gaps.contains(gap))

@@ -25,7 +25,8 @@ struct SevereRuleTests {
 
     @Test(arguments: [SafetyAlert.Kind.interaction, .allergy])
     func eachInterruptsInBothDirections(kind: SafetyAlert.Kind) throws {
-        let (knowledge, isAllergy) = (try DrugKnowledge.starter(), kind == .allergy)
+        let knowledge = try DrugKnowledge.starter()
+        let isAllergy = kind == .allergy
         var random = SystemRandomNumberGenerator()
         for row in (isAllergy ? Self.crossReactions : Self.interactions).split(separator: ",") {
             let names = row.split(whereSeparator: \.isWhitespace).map(String.init)

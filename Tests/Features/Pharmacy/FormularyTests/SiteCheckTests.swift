@@ -197,9 +197,9 @@ import Testing
     }
 
     private func clientJWT(_ site: TestMember, _ doctor: TestPerson) async throws {
-        let (key, issuer, path) = (
-            P384.Signing.PrivateKey(), "https://ehr.example/", "/cds-services/repeat-orders"
-        )
+        let key = P384.Signing.PrivateKey()
+        let issuer = "https://ehr.example/"
+        let path = "/cds-services/repeat-orders"
         let jwk = SignedJWT.jwk(key.publicKey.x963Representation, "P-384")
         try write(
             "clients.json",
@@ -219,7 +219,8 @@ import Testing
                     + #""iat":\#(now),"exp":\#(now + seconds)}"#
             ) { [UInt8](try (signer ?? key).signature(for: $0).rawRepresentation) }
             var request = HTTPClientRequest(url: site.url + (target ?? path))
-            (request.method, request.body) = (.POST, .bytes(Array(body.utf8)))
+            request.method = .POST
+            request.body = .bytes(Array(body.utf8))
             request.headers = [
                 "authorization": "Bearer \(token)", "content-type": "application/json",
                 "connection": "close",

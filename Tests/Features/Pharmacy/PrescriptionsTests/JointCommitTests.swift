@@ -14,7 +14,8 @@ import Testing
 @Suite struct JointCommitTests {
     @Test func aFillAndItsRecordAreAcceptedOrRefusedTogether() async throws {
         try await PrescriptionStage.with([]) { stage in
-            let (node, pharmacist) = (stage.net[0].node, stage.pharmacists[0])
+            let node = stage.net[0].node
+            let pharmacist = stage.pharmacists[0]
             let text = try await stage.prescribe("a")
 
             let accepted = try await pair(at: node) {
@@ -32,7 +33,8 @@ import Testing
             #expect(try await pharmacist.find("MedicationDispense").count == 1)
 
             // A stale write takes a valid fill with it.
-            let (pharmacy, caller) = (stage.net[0].pharmacy, try pharmacist.caller)
+            let pharmacy = stage.net[0].pharmacy
+            let caller = try pharmacist.caller
             let token = try PrescriptionToken(text: text)
             let fill = token.fill(by: stage.net[0].id, key: "k")
             var command = WirePrescriptionCommand()

@@ -8,10 +8,10 @@ struct LineageTests {
 
     @Test func quotesOfAnotherMembersMedicineFollowIt() async throws {
         try await TestNetwork.with(["Clinic", "Hospital"]) { net in
-            let (patient, officer) = (
-                try await net[0].enrolPatient("41"), try await net[0].enrol(.privacyOfficer)
-            )
-            let (doctor, nurse) = (net[1].administrator, try await net[1].enrol(.nurse))
+            let patient = try await net[0].enrolPatient("41")
+            let officer = try await net[0].enrol(.privacyOfficer)
+            let doctor = net[1].administrator
+            let nurse = try await net[1].enrol(.nurse)
             try await net.agree()
             let medicine = subject + #","medicationCodeableConcept":{"text":"Zopiclone"}"#
             let id = try await net[0].put(
@@ -59,7 +59,8 @@ struct LineageTests {
 
     @Test func dispensesAndAnswersFollow() async throws {
         try await PrescriptionStage.with(["Pharmacy"]) { stage in
-            let (hospital, officer) = (stage.net[0], try await stage.net[0].enrol(.privacyOfficer))
+            let hospital = stage.net[0]
+            let officer = try await stage.net[0].enrol(.privacyOfficer)
             #expect(
                 try await stage.pharmacists[1].dispense(stage.prescribe("p"), "10").status < 300)
             try await officer.label("MedicationRequest", "p", as: "hiv")

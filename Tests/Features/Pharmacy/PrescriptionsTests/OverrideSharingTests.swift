@@ -11,9 +11,8 @@ struct OverrideSharingTests {
     @Test(arguments: [true, false]) func anIssueFollowsWhatItQuotes(isByName: Bool) async throws {
         try await TestNetwork.with(["Hospital", "Clinic"]) { net in
             let patient = try await net[0].enrolPatient("41")
-            let (local, reader) = (
-                try await net[0].enrol(.practitioner), try await net[1].enrol(.practitioner)
-            )
+            let local = try await net[0].enrol(.practitioner)
+            let reader = try await net[1].enrol(.practitioner)
             let names = ["early", "later", "old", "kept"]
             for name in names {
                 try await net[0].put(

@@ -305,7 +305,8 @@ struct PatientContextTests {
             #","abatementPeriod":{"end":"2003"}"#,
         ]
         try await PrescriptionStage.with([]) { stage in
-            var (current, number) = (Set<String>(), 100)
+            var current = Set<String>()
+            var number = 100
             for status in concept(
                 "clinicalStatus", "clinical", ["active", "relapse", "remission", "resolved"])
             {

@@ -71,7 +71,8 @@ struct PrescriptionContractTests {
         ) {
             let fillID = identifier(.random(in: 100..<124, using: &random))
             var fill = WireFillPrescription()
-            (fill.prescription, fill.fill) = (id.bytes.field, fillID.bytes.field)
+            fill.prescription = id.bytes.field
+            fill.fill = fillID.bytes.field
             fill.quantity = [0, 1, 1, 2, 3, 5, 13, .max].randomElement(using: &random) ?? 1
             // Without the token, or with a signature that was seen on another member's fill.
             let fraud = Int.random(in: 0..<10, using: &random)
@@ -122,7 +123,8 @@ struct PrescriptionContractTests {
         var fills: [Fill] = []
         let cases = Soak.cases(usual: 100, long: 100_000, pinned: 1)
         for await one in cases {
-            var (random, model) = (one.random, Model())
+            var random = one.random
+            var model = Model()
             for step in 0..<60 {
                 model.nowMs += .random(in: 0...2, using: &random) * dayMs
                 let member = model.members[Int.random(in: 0..<3, using: &random)]
@@ -146,13 +148,17 @@ struct PrescriptionContractTests {
 
     @Test func aRefusedFillOrUndoNamesItsReason() throws {
         typealias Command = WirePrescriptionCommand.OneOf_Command
-        var (model, issue, cancel) = (Model(), WireIssuePrescription(), WireCancelPrescription())
+        var model = Model()
+        var issue = WireIssuePrescription()
+        var cancel = WireCancelPrescription()
         let member = model.members[0]
-        (issue.key, issue.terms.quantity) = (model.publicKey.field, 3)
+        issue.key = model.publicKey.field
+        issue.terms.quantity = 3
         cancel.prescription = model.id.bytes.field
         func fill(_ number: UInt64, quantity: UInt64 = 1, hasToken: Bool = true) throws -> Command {
             var fill = WireFillPrescription()
-            (fill.prescription, fill.fill) = (model.id.bytes.field, identifier(number).bytes.field)
+            fill.prescription = model.id.bytes.field
+            fill.fill = identifier(number).bytes.field
             fill.quantity = quantity
             fill.signature = try (hasToken ? model.key : .init()).signature(
                 for: PrescriptionContract.message(fill, by: member, network: .zero))
@@ -185,9 +191,14 @@ struct PrescriptionContractTests {
     }
 
     @Test func eachFillErasesOneOwnRecordAfterAnErasureOfItsIssuer() throws {
-        var (model, issue, fill) = (Model(), WireIssuePrescription(), WireFillState())
-        let (issuer, pharmacy, other) = (model.members[0], model.members[1], model.members[2])
-        (issue.key, issue.terms.quantity) = (model.publicKey.field, 1)
+        var model = Model()
+        var issue = WireIssuePrescription()
+        var fill = WireFillState()
+        let issuer = model.members[0]
+        let pharmacy = model.members[1]
+        let other = model.members[2]
+        issue.key = model.publicKey.field
+        issue.terms.quantity = 1
         #expect(try model.accepts(.issue(issue), by: issuer))
         fill.prescription = model.id.bytes.field
         model.state.set(.fill(identifier(10), of: pharmacy), fill)
@@ -202,10 +213,13 @@ struct PrescriptionContractTests {
         func erases(_ record: UInt64, after member: Identifier, isApproved: Bool = true) throws
             -> Bool
         {
-            var (cause, erase) = (WireErasureState(), WireEraseDispenses())
-            (cause.member, cause.standing) = (member.bytes.field, isApproved ? .approved : .asked)
+            var cause = WireErasureState()
+            var erase = WireEraseDispenses()
+            cause.member = member.bytes.field
+            cause.standing = isApproved ? .approved : .asked
             model.state.set(.erasure(model.id), cause)
-            (erase.cause, erase.dispenses) = (fill.prescription, [WireDispenseRecord()])
+            erase.cause = fill.prescription
+            erase.dispenses = [WireDispenseRecord()]
             erase.dispenses[0].fill = identifier(10).bytes.field
             erase.dispenses[0].record = identifier(record).bytes.field
             return try model.accepts(.erase(erase), by: pharmacy)

@@ -102,10 +102,12 @@ extension PrescriptionStage {
 
     fileprivate func substitute() async throws {
         let id = try await sign("/prescribe/41", ["medication": "Doxycycline 100 mg tablet"])
-        let (own, text) = (pharmacists[0], try await token(id))
+        let own = pharmacists[0]
+        let text = try await token(id)
         var form = ["token": text, "quantity": "1", "product": "Doxycycline"]
         expect(try await own.post("/pharmacy", form: form), "could not be compared", "strength")
-        (form["product"], form["substitution"]) = ("Amoxicillin 250 mg tablet", "Out of stock")
+        form["product"] = "Amoxicillin 250 mg tablet"
+        form["substitution"] = "Out of stock"
         let named = try await own.post("/pharmacy", form: form)
         expect(named, "the pack is Amoxicillin", "Penicillin")
         for name in ["named", "alerts"] { form[name] = try named.value(name) }
@@ -118,7 +120,8 @@ extension PrescriptionStage {
         )
 
         // What a request leaves behind if its node dies right after the fill.
-        let (pharmacy, caller) = (net[1].pharmacy, try pharmacists[1].caller)
+        let pharmacy = net[1].pharmacy
+        let caller = try pharmacists[1].caller
         let token = try PrescriptionToken(text: text)
         let fill = token.fill(by: net[1].id, key: "k")
         let redeemed = try await pharmacy.redeem(token, as: caller)
@@ -181,7 +184,8 @@ extension PrescriptionStage {
         var form = ["token": try await token("syrup"), "quantity": "1"]
         form["product"] = "Paracetamol 500 mg/5 mL syrup"
         expect(try await linden.ask("dispense", form), "nothing was dispensed", "300 mg")
-        (form["product"], form["step"]) = (nil, "dispense")
+        form["product"] = nil
+        form["step"] = "dispense"
         let asked = try await linden.post("/pharmacy", form: form)
         expect(asked, "Not dispensed yet. Scan the pack")
         form["named"] = try asked.value("named")
@@ -245,7 +249,8 @@ extension PrescriptionStage {
         try await net[0].put("AllergyIntolerance", "labelled", own + Self.restricted)
         try await allergy("moved")
         _ = try await net[0].share(patient: "9", with: net[1])
-        let (reader, path) = (try await net[1].enrol(.practitioner), "/fhir/DetectedIssue")
+        let reader = try await net[1].enrol(.practitioner)
+        let path = "/fhir/DetectedIssue"
         _ = try await reader.wait(path, for: "Quotes later")
         #expect(try await reader.get(path).text.ranges(of: "Quotes").count == 1)
         try await net[0].put("AllergyIntolerance", "later", own + Self.restricted)

@@ -108,7 +108,8 @@ extension PrescriptionStage {
     }
 
     private func dispenseInSpanish(_ token: String) async throws {
-        let (pharmacist, path) = (pharmacists[1], "/pharmacy")
+        let pharmacist = pharmacists[1]
+        let path = "/pharmacy"
         try await pharmacist.see(path, ["token": "RX"], texts: "no es un código de receta")
         var form = ["token": token]
         try await pharmacist.see(

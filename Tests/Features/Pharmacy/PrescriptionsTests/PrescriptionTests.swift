@@ -23,9 +23,9 @@ import Vault
 struct PrescriptionTests {
     @Test func pharmaciesShareOneQuantityAndOneWinsARace() async throws {
         try await PrescriptionStage.with(["Linden", "Birch"]) { stage in
-            let (own, linden, birch) = (
-                stage.pharmacists[0], stage.pharmacists[1], stage.pharmacists[2]
-            )
+            let own = stage.pharmacists[0]
+            let linden = stage.pharmacists[1]
+            let birch = stage.pharmacists[2]
             let token = try await stage.prescribe(
                 "a", #""numberOfRepeatsAllowed":1,"quantity":{"value":30,"unit":"capsules"}"#)
             #expect(
@@ -73,7 +73,8 @@ struct PrescriptionTests {
     }
 
     private func auditAndObject(_ stage: PrescriptionStage) async throws {
-        let (linden, birch) = (stage.pharmacists[1], stage.pharmacists[2])
+        let linden = stage.pharmacists[1]
+        let birch = stage.pharmacists[2]
         let token = try await stage.prescribe("b")
         let reader = try await stage.net[1].enrol(.pharmacist)
         let dispense = try #require(try await linden.dispense(token, "1").json.at("dispense"))
@@ -85,8 +86,10 @@ struct PrescriptionTests {
             }
         }
 
-        var (draft, command) = (ConsentDraft(), WireBasisCommand())
-        (draft.forbids, draft.grantee) = (true, stage.net[1].id)
+        var draft = ConsentDraft()
+        var command = WireBasisCommand()
+        draft.forbids = true
+        draft.grantee = stage.net[1].id
         command.open = try await stage.net[0].node.access.consents.prepare(
             draft, of: "41", by: stage.patient.id
         ).command
@@ -103,7 +106,8 @@ struct PrescriptionTests {
 
     @Test func refusesWhatWasNotPrescribedAndWhoMayNotAsk() async throws {
         try await PrescriptionStage.with([]) { stage in
-            let (hospital, pharmacist) = (stage.net[0], stage.pharmacists[0])
+            let hospital = stage.net[0]
+            let pharmacist = stage.pharmacists[0]
             let token = try await stage.prescribe("a")
             let nurse = try await hospital.enrol(.nurse)
             let stranger = try await hospital.enrolPatient("42")
@@ -155,7 +159,8 @@ struct PrescriptionTests {
 
     @Test func laterEditsChangeNeitherTheMedicineNorWhatIsLeft() async throws {
         try await PrescriptionStage.with([]) { stage in
-            let (hospital, pharmacist) = (stage.net[0], stage.pharmacists[0])
+            let hospital = stage.net[0]
+            let pharmacist = stage.pharmacists[0]
             func token(for patient: String) async throws -> TestReply {
                 try await hospital.put("Patient", patient, "")
                 try await hospital.put(
@@ -181,7 +186,8 @@ struct PrescriptionTests {
 
     @Test func aCrashBetweenTheStepsLosesNothing() async throws {
         try await PrescriptionStage.with(["Linden"]) { stage in
-            let (net, pharmacist) = (stage.net, stage.pharmacists[1])
+            let net = stage.net
+            let pharmacist = stage.pharmacists[1]
             var tokens: [String] = []
             for id in ["a", "b", "c", "d"] { tokens.append(try await stage.prescribe(id)) }
             func isCancelled(_ place: Int) throws -> Bool {
@@ -198,7 +204,8 @@ struct PrescriptionTests {
             try await stage.write("c", status: "stopped")
             #expect(try await pharmacist.dispense(tokens[2], "1").shows("cancelled"))
             try await stage.write("d", status: "cancelled")
-            let (token, pharmacy) = (try PrescriptionToken(text: tokens[0]), net[1].pharmacy)
+            let token = try PrescriptionToken(text: tokens[0])
+            let pharmacy = net[1].pharmacy
             let fill = token.fill(by: net[1].id, key: "\(pharmacist.id)/k")
             let command = try pharmacy.command(
                 fill, token, Amount(30_000), nil,
@@ -220,8 +227,10 @@ struct PrescriptionTests {
 
     @Test func erasingThePatientDestroysThePharmacysKeys() async throws {
         try await PrescriptionStage.with(["Linden"]) { stage in
-            let (net, pharmacist) = (stage.net, stage.pharmacists[1])
-            let (records, token) = (net[1].node.records, try await stage.prescribe("a"))
+            let net = stage.net
+            let pharmacist = stage.pharmacists[1]
+            let records = net[1].node.records
+            let token = try await stage.prescribe("a")
             var rows: [VersionRow] = []
             for _ in 0..<3 {
                 let name = try #require(
@@ -231,11 +240,13 @@ struct PrescriptionTests {
             try await net.eventually("the dispenses arrive") {
                 try await stage.doctor.find("MedicationDispense?patient=41").count == 3
             }
-            let (deleted, held) = (rows[1], rows[2])
+            let deleted = rows[1]
+            let held = rows[2]
             #expect(try await pharmacist.send("DELETE", "/fhir/\(deleted.reference)").status < 300)
             let officer = try await net[1].enrol(.privacyOfficer)
             var command = WireErasureCommand()
-            (command.hold.records, command.hold.reason) = ([held.record.bytes.field], "lawsuit")
+            command.hold.records = [held.record.bytes.field]
+            command.hold.reason = "lawsuit"
             let hold = try await officer.stamp("erasure", Wire.encode(command))
             func awaitErasure(_ row: VersionRow) async throws {
                 try await net.eventually("the pharmacy reports the erasure") {
@@ -255,7 +266,8 @@ struct PrescriptionTests {
                     try net[0].node.records.index.current(record: $0.record) == nil
                 }
             }
-            (command.lift.hold, command.lift.reason) = (hold.bytes.field, "settled")
+            command.lift.hold = hold.bytes.field
+            command.lift.reason = "settled"
             _ = try await officer.stamp("erasure", Wire.encode(command))
             try await awaitErasure(held)
             #expect(try !records.vault.keystore.keeps(held.locator))
@@ -270,11 +282,13 @@ struct PrescriptionTests {
 
     @Test func aPackGoesWithItsFillAndItsRecallReachesThePatient() async throws {
         try await PrescriptionStage.with(["Linden"]) { stage in
-            let (net, pharmacist, gtin) = (stage.net, stage.pharmacists[1], "09521234543213")
+            let net = stage.net
+            let pharmacist = stage.pharmacists[1]
+            let gtin = "09521234543213"
             func step(_ change: (inout WirePackStep) -> Void) async throws {
-                var (command, step, random) = (
-                    WirePacksCommand(), WirePackStep(), SystemRandomNumberGenerator()
-                )
+                var command = WirePacksCommand()
+                var step = WirePackStep()
+                var random = SystemRandomNumberGenerator()
                 step.id = Identifier(using: &random).bytes.field
                 change(&step)
                 command.steps = [step]
@@ -282,12 +296,14 @@ struct PrescriptionTests {
                     .packs, Wire.encode(command), nowMs: net.nowMs)
                 try #require(done.refusal == nil)
             }
-            let (product, expiry) = (
-                PackToken.product(gtin).bytes.field, try #require(ExpiryDate("991231"))
-            )
-            try await step { ($0.register.product, $0.register.facts) = (product, product) }
+            let product = PackToken.product(gtin).bytes.field
+            let expiry = try #require(ExpiryDate("991231"))
+            try await step { 
+                             $0.register.product = product
+                             $0.register.facts = product }
             try await step {
-                ($0.commission.product, $0.commission.expiryDay) = (product, expiry.day)
+                $0.commission.product = product
+                $0.commission.expiryDay = expiry.day
                 $0.commission.lot = PackToken.lotHash(gtin, "L7").bytes.field
                 $0.commission.serials =
                     ["S1", "S2"].flatMap { PackToken.serialHash(gtin, $0).bytes }.field
@@ -328,7 +344,9 @@ struct PrescriptionTests {
 
     @Test func theConsoleWarnsSignsAndDispenses() async throws {
         try await PrescriptionStage.with(["Clinic"]) { stage in
-            let (net, doctor, pharmacist) = (stage.net, stage.doctor, stage.pharmacists[1])
+            let net = stage.net
+            let doctor = stage.doctor
+            let pharmacist = stage.pharmacists[1]
             let national =
                 #""identifier":[{"system":"http://hl7.org/fhir/sid/us-ssn","value":"999-41-7302"}]"#
             let person =
@@ -358,7 +376,8 @@ struct PrescriptionTests {
             let stamp = try EStamp(
                 intent: try #require(Digest(hex: try review.value("intent"))), purpose: .author,
                 signingWith: doctor.wallet.defaultKey.signingKey)
-            (form["override"], form["stamp"]) = ("Mild", Hex.encode(Wire.encode(stamp.wire)))
+            form["override"] = "Mild"
+            form["stamp"] = Hex.encode(Wire.encode(stamp.wire))
             let changed = form.merging(["quantity": "200"]) { $1 }
             #expect(try await doctor.post("/prescribe/7", form: changed).status == 403)
             let path = try await doctor.save("/prescribe/7", form)

@@ -5,7 +5,8 @@ import Testing
 struct SharedHoldTests {
     @Test func anHL7OrderAgainstAnAllergyIsOnHoldAtBothMembers() async throws {
         try await TestNetwork.with(["Clinic", "Hospital"]) { net in
-            let (doctor, other) = (net[0].administrator, net[1].administrator)
+            let doctor = net[0].administrator
+            let other = net[1].administrator
             func send(_ type: String, _ segments: String...) async throws {
                 let header =
                     #"MSH|^~\&|HIS|HIS|CAIRN|CAIRN|20250301080000+0000||"#

@@ -35,7 +35,8 @@ struct PackLedger {
         var step = WirePackStep()
         step.id = PackToken.hash("step", "\(steps)").bytes.field
         fill(&step)
-        let (nowMs, name) = (nowMs, name)
+        let nowMs = nowMs
+        let name = name
         do {
             try state.attempt {
                 try Packs.apply(step, by: Self.members[member], atMs: nowMs, on: name, state: &$0)

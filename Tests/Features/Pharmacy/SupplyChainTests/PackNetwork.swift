@@ -32,12 +32,16 @@ struct PackNetwork {
         client.validators.members = [PackLedger.members[0].bytes.field]
         client.validators.keys = [try key.publicKey().bytes.field]
         for (name, places) in Self.channels {
-            var (terms, channel) = (WireChannelState(), main)
+            var terms = WireChannelState()
+            var channel = main
             let members = places.map { PackLedger.members[$0] }
-            (terms.name, terms.foundedMs, terms.challengeMs) = (name, 1, Self.challengeMs)
+            terms.name = name
+            terms.foundedMs = 1
+            terms.challengeMs = Self.challengeMs
             terms.members = members.map(\.bytes.field)
             main.state.set(.channel(name), terms)
-            (channel.name, channel.state) = (name, .empty)
+            channel.name = name
+            channel.state = .empty
             channel.state.set(.lightClient, client)
             for member in members { channel.state.set(.member(member), WireMemberState()) }
             ledgers[name] = channel
@@ -102,7 +106,8 @@ struct PackNetwork {
 
     /// - Parameter height: of an anchor; without it the frozen one, or else the last.
     func proof(_ keys: [StateKey], of name: String, at height: Int? = nil) throws -> Data {
-        let (all, exit) = (anchors[name] ?? [], try self["main"].packLink(name).exit)
+        let all = anchors[name] ?? []
+        let exit = try self["main"].packLink(name).exit
         var proof = WireEntriesProof()
         proof.height = UInt64(height ?? (exit.frozen ? Int(exit.height) : all.count - 1))
         proof.entries = try keys.map(all[Int(proof.height)].entry)
@@ -111,9 +116,8 @@ struct PackNetwork {
 
     func proofOfMain(_ entry: StateKey) throws -> Data {
         let sealed = try SealedState(self["main"], of: "main")
-        let (origin, log) = (
-            Checkpoint.origin(network: .zero, channel: "main"), sealed.block.tip.log
-        )
+        let origin = Checkpoint.origin(network: .zero, channel: "main")
+        let log = sealed.block.tip.log
         var checkpoint = Checkpoint(origin: origin, size: log.size, root: log.root)
         let signer = NoteKey(
             name: "\(origin)/\(PackLedger.members[0])", algorithm: .cosignature,

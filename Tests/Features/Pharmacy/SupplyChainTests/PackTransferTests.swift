@@ -53,7 +53,8 @@ import Testing
         {
             var step = WireBindPack()
             step.pack = PackLedger.pack("4")
-            (step.previous, step.binding) = (Data(previous.utf8), Data(new.utf8))
+            step.previous = Data(previous.utf8)
+            step.binding = Data(new.utf8)
             return try net.cross("a", on: name, by: member, .bind(step))
         }
         #expect(try bind("", "x", on: "main") == .malformed)
@@ -96,7 +97,8 @@ import Testing
             transfer.groups.append(group)
         }
         transfer.spoilt = Self.packs.packed.field
-        let (before, key) = (try Self.packs.map(net["main"].pack), StateKey.packTransfer("b", 1))
+        let before = try Self.packs.map(net["main"].pack)
+        let key = StateKey.packTransfer("b", 1)
         net.forge(key, transfer, on: "b")
         try net.anchor("b")
         #expect(try net.cross("b", .deliver(net.proof([key], of: "b"))) == nil)
@@ -120,7 +122,8 @@ import Testing
         let start = try PackNetwork()
         var accepted: [String: Int] = [:]
         for await seeded in Soak.cases(usual: 30, long: 20_000, pinned: 1) {
-            var (net, random) = (start, seeded.random)
+            var net = start
+            var random = seeded.random
             var before = try places(net)
             for _ in 0..<150 {
                 guard let kind = try act(&net, &random) else { continue }
@@ -148,7 +151,8 @@ import Testing
         }
         let main = net["main"]
         for name in Self.names {
-            let (state, isFrozen) = try (net.binding(name), main.packLink(name).exit.frozen)
+            let state = try net.binding(name)
+            let isFrozen = try main.packLink(name).exit.frozen
             for token in Self.packs {
                 guard let pack = try state.pack(token), pack.away.isEmpty,
                     try !isFrozen || main.pack(token)?.away ?? name == name
@@ -156,7 +160,8 @@ import Testing
                 try add(token, pack)
             }
             for (source, target) in [(main, state), (state, main)] {
-                let (next, end) = try (target.packLink(name).received, source.packLink(name).sent)
+                let next = try target.packLink(name).received
+                let end = try source.packLink(name).sent
                 try #require(next <= end, "more transfers arrived than were sent")
                 for number in next..<end {
                     let sent = try source.value(
@@ -183,7 +188,8 @@ import Testing
         let party = try net[name].pack(token)?.members.last.flatMap(PackLedger.members.firstIndex)
         let members = PackNetwork.channels[name] ?? [0, 1, 2]
         let actor = pick([party, party, party, nil]) ?? pick(members)
-        let (channel, unit) = (name == "main" ? pick(["a", "b"]) : name, token.bytes.field)
+        let channel = name == "main" ? pick(["a", "b"]) : name
+        let unit = token.bytes.field
         let height = pick([nil, pick(Array((net.anchors[channel] ?? []).indices))])
         let old = StateKey.packTransfer(channel, pick([0, 1, 2, 3]))
         var step = WirePackStep()
@@ -212,17 +218,29 @@ import Testing
             return try net.withdraw(token, from: channel, by: actor, at: height) == nil
                 ? "withdraw" : nil
         case 60..<69:
-            (kind, step.aggregate.units, step.aggregate.isContainer) = ("pack", unit, true)
+            kind = "pack"
+            step.aggregate.units = unit
+            step.aggregate.isContainer = true
             step.aggregate.parent = pick(Self.boxNames).bytes.field
         case 69..<79:
-            (kind, step.ship.units) = ("ship", unit)
+            kind = "ship"
+            step.ship.units = unit
             step.ship.recipient = PackLedger.members[pick(members)].bytes.field
-        case 79..<94: (kind, step.receive) = ("receive", unit)
-        case 94: (kind, step.dispense) = ("dispense", unit)
-        case 95: (kind, step.destroy) = ("destroy", unit)
-        case 96: (kind, step.recall) = ("recall", pick(Self.lots).bytes.field)
+        case 79..<94: 
+                      kind = "receive"
+                      step.receive = unit
+        case 94: 
+                 kind = "dispense"
+                 step.dispense = unit
+        case 95: 
+                 kind = "destroy"
+                 step.destroy = unit
+        case 96: 
+                 kind = "recall"
+                 step.recall = pick(Self.lots).bytes.field
         default:
-            (kind, step.breakColdChain.units) = ("spoil", unit)
+            kind = "spoil"
+            step.breakColdChain.units = unit
             step.breakColdChain.products = PackToken.product(PackLedger.gtin).bytes.field
         }
         return try net.apply(on: name, by: actor) { $0.step = step.step } == nil ? kind : nil

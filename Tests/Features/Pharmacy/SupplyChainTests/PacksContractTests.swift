@@ -26,8 +26,10 @@ import Testing
     @Test func aDispenseIsUndoneWithinTenDaysByWhoeverMadeIt() throws {
         var ledger = try PackLedger()
         try ledger.commission(["1", "2"], lot: "A", expiry: "2030-01")
-        let (first, second) = (PackLedger.pack("1"), PackToken.pack(PackLedger.gtin, "2"))
-        let (owner, startMs) = (PackLedger.members[0], ledger.nowMs)
+        let first = PackLedger.pack("1")
+        let second = PackToken.pack(PackLedger.gtin, "2")
+        let owner = PackLedger.members[0]
+        let startMs = ledger.nowMs
         #expect(try ledger.apply(by: 0) { $0.dispense = first } == nil)
         try Packs.dispense(pack: second, fill: [7], by: owner, atMs: startMs, state: &ledger.state)
         #expect(try ledger.apply(by: 0) { $0.undoDispense = second.bytes.field } == .packOtherFill)
@@ -44,9 +46,12 @@ import Testing
         var ledger = try PackLedger()
         try ledger.commission(["1", "2", "3", "4"], lot: "A", expiry: "2030-01")
         try ledger.commission(["old"], lot: "B", expiry: "2026-12")
-        let (pack, box) = (PackLedger.pack, PackToken.container(Self.names[0]).bytes.field)
-        var (shipping, excursion) = (WireShipPacks(), WireBreakColdChain())
-        (shipping.recipient, shipping.units) = (PackLedger.members[1].bytes.field, pack("3"))
+        let pack = PackLedger.pack
+        let box = PackToken.container(Self.names[0]).bytes.field
+        var shipping = WireShipPacks()
+        var excursion = WireBreakColdChain()
+        shipping.recipient = PackLedger.members[1].bytes.field
+        shipping.units = pack("3")
         excursion.products = PackToken.product(PackLedger.gtin).bytes.field
         excursion.units = pack("4")
         var unregistered = WireCommissionPacks()
@@ -90,7 +95,9 @@ import Testing
     /// Puts units into the first container.
     private static func packing(_ units: Data) -> WirePackStep.OneOf_Step {
         var packing = WireAggregatePacks()
-        (packing.parent, packing.isContainer, packing.units) = (names[0].bytes.field, true, units)
+        packing.parent = names[0].bytes.field
+        packing.isContainer = true
+        packing.units = units
         return .aggregate(packing)
     }
 
@@ -100,7 +107,8 @@ import Testing
         (0..<8).map { PackToken.pack(PackLedger.gtin, "\($0)") } + names.map(PackToken.container)
 
     @Test func eachPackHasOneHolderWhateverMembersTry() async throws {
-        var (handOvers, dispenses) = (0, 0)
+        var handOvers = 0
+        var dispenses = 0
         for await seeded in Soak.cases(usual: 12, long: 5_000, pinned: 1) {
             var random = seeded.random
             var ledger = try PackLedger()
@@ -109,7 +117,8 @@ import Testing
             var before = try units(ledger)
             for _ in 0..<120 {
                 let actor = try act(&ledger, &random)
-                let (member, after) = (PackLedger.members[actor].bytes.field, try units(ledger))
+                let member = PackLedger.members[actor].bytes.field
+                let after = try units(ledger)
                 for (token, old) in before {
                     let new = try #require(after[token])
                     if new.holder != old.holder {
@@ -152,17 +161,20 @@ import Testing
         let parties = PackLedger.members + involved + involved + involved.suffix(1)
         let actor =
             PackLedger.members.firstIndex(of: pick(parties)) ?? 0
-        var (packing, unpacking) = (WireAggregatePacks(), WireDisaggregatePacks())
-        var (shipping, excursion) = (WireShipPacks(), WireBreakColdChain())
-        (packing.parent, packing.isContainer, packing.units) = (
-            pick(Self.names).bytes.field, true, units
-        )
+        var packing = WireAggregatePacks()
+        var unpacking = WireDisaggregatePacks()
+        var shipping = WireShipPacks()
+        var excursion = WireBreakColdChain()
+        packing.parent = pick(Self.names).bytes.field
+        packing.isContainer = true
+        packing.units = units
         unpacking.parent = token.bytes.field
-        (shipping.recipient, shipping.units) = (pick(PackLedger.members).bytes.field, units)
-        (excursion.products, excursion.units) = (
-            PackToken.product(PackLedger.gtin).bytes.field, units
-        )
-        let (kind, lot) = (pick(Array(0..<100)), pick(Self.lots).bytes.field)
+        shipping.recipient = pick(PackLedger.members).bytes.field
+        shipping.units = units
+        excursion.products = PackToken.product(PackLedger.gtin).bytes.field
+        excursion.units = units
+        let kind = pick(Array(0..<100))
+        let lot = pick(Self.lots).bytes.field
         ledger.nowMs += Duration.hours(12).ms
         try ledger.apply(by: actor) {
             switch kind {

@@ -139,7 +139,8 @@ struct Trade {
 
     /// The pharmacy is restored to before a dispense, while the ordering node is away.
     func distrustAnOldCopy() async throws {
-        let (files, folder) = (FileManager.default, net[2].directory.channel("trade"))
+        let files = FileManager.default
+        let folder = net[2].directory.channel("trade")
         let backup = net[2].directory.path + "-chain"
         try await dispenseTheLastPack { try files.copyItem(atPath: folder.chain, toPath: backup) }
         let order = #"\#(gtin),"expiry":"2099-01","count":1,"lot":"S""#
@@ -223,13 +224,15 @@ struct Trade {
 
     private func send(_ code: String) throws -> WireCrossChannel {
         var step = WireCrossChannel()
-        (step.channel, step.send) = ("trade", try PackCode(code).token.bytes.field)
+        step.channel = "trade"
+        step.send = try PackCode(code).token.bytes.field
         return step
     }
 
     /// The first transaction of a command, which is all that a node leaves if it is killed then.
     func begin(on name: String, _ fill: (inout WirePackStep) throws -> Void) async throws {
-        var (step, command) = (WirePackStep(), WirePacksCommand())
+        var step = WirePackStep()
+        var command = WirePacksCommand()
         try fill(&step)
         step.id = PackToken.hash("step", "\(UUID())").bytes.field
         command.steps = [step]

@@ -16,7 +16,8 @@ import Testing
 /// Packs on their way through three members, over HTTP.
 @Suite struct SupplyChainTests {
     private static let gtin = PackLedger.gtin
-    private static let (box, pallet) = ("095212340000000013", "095212340000000020")
+    private static let box = "095212340000000013"
+    private static let pallet = "095212340000000020"
     private static let product =
         #"{"gtin":"\#(gtin)","name":"Insulin \#(TestPerson.markup)","minCelsius":2,"maxCelsius":8}"#
 
@@ -155,7 +156,8 @@ import Testing
             #expect(
                 try await pharmacist.get("/api/v1/packs/shipments").json.items("shipments").isEmpty)
 
-            let (first, third) = (#""epcList":["\#(epcs[0])"]"#, #"["\#(epcs[2])"]"#)
+            let first = #""epcList":["\#(epcs[0])"]"#
+            let third = #"["\#(epcs[2])"]"#
             let recall = event("holding", "OBSERVE", first + #","disposition":"recalled""#)
             try await maker.capture([recall], fails: "by lot")
             try await pharmacist.capture([
@@ -176,7 +178,8 @@ import Testing
     /// Neither a changed record nor a person's own transaction counts.
     private func tamper(as maker: TestPerson, in network: TestNetwork) async throws {
         var step = WirePackStep()
-        (step.id, step.destroy) = (maker.id.bytes.field, PackLedger.pack("S3"))
+        step.id = maker.id.bytes.field
+        step.destroy = PackLedger.pack("S3")
         var command = WirePacksCommand()
         command.steps = [step]
         await #expect(throws: SharingParty.Refused.self) {

@@ -54,7 +54,8 @@ extension Trade {
             try await net[0].node.memberCalls.ask(net[1].id, ForwardedCalls.name, envelope)
         }
         var forged = try envelope(of: 0)
-        let (full, empty) = try await (forward(envelope(of: 2)), forward(forged))
+        let full = try await forward(envelope(of: 2))
+        let empty = try await forward(forged)
         #expect(full.count == empty.count)
         forged.sender = "\(net[2].id)"
         let error = await #expect(throws: NodeError.self) { try await forward(forged) }

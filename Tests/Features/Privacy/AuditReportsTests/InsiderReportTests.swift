@@ -68,7 +68,8 @@ import Testing
     /// more for the copies that another member shares.
     @Test func aMistakeIsCountedByItsRequests() {
         var random = SystemRandomNumberGenerator()
-        let (reader, subject) = (Identifier(using: &random), Identifier(using: &random))
+        let reader = Identifier(using: &random)
+        let subject = Identifier(using: &random)
         for requests in 1...3 {
             var report = InsiderReport()
             for number in 0..<requests * 5 {
@@ -77,7 +78,8 @@ import Testing
                 receipt.atMs = UInt64(number / 5)
                 receipt.person = Data(reader.bytes)
                 receipt.subject = Data(subject.bytes)
-                (receipt.kind, receipt.rule) = ("opening", number % 5 < 4 ? "own-care" : "share")
+                receipt.kind = "opening"
+                receipt.rule = number % 5 < 4 ? "own-care" : "share"
                 receipt.records = Array(repeating: Data(), count: number % 5 < 3 ? 64 : 1)
                 report.add(receipt) { _, _, _ in false }
             }
@@ -137,7 +139,8 @@ import Testing
             nurses.append(try await Speaking(.nurse, at: hospital))
             try await hospital.put("Practitioner", "\(place)", nurses[place].identifier)
         }
-        let (past, about) = (#""period":{"end":"2020"}"#, #""subject":{"reference":"Patient/41"}"#)
+        let past = #""period":{"end":"2020"}"#
+        let about = #""subject":{"reference":"Patient/41"}"#
         for word in ["before", "after"] {
             try await hospital.put(
                 "CareTeam", "t",
@@ -176,7 +179,8 @@ import Testing
                 receipt.number = UInt64(number)
                 receipt.person = Data(reader.bytes)
                 receipt.subject = Data(subjects[number / 5].bytes)
-                (receipt.kind, receipt.rule) = (kind, rule)
+                receipt.kind = kind
+                receipt.rule = rule
                 report.add(receipt) { _, _, _ in false }
             }
             return report.suspicions(staff: [:], patients: [:])
@@ -214,10 +218,12 @@ import Testing
             receipt.number = number
             receipt.person = Data(reader.bytes)
             receipt.subject = Data(subject.bytes)
-            (receipt.kind, receipt.rule) = (kind, "own-care")
+            receipt.kind = kind
+            receipt.rule = "own-care"
             report.add(receipt) { _, _, _ in false }
         }
-        let (clerk, target) = (Identifier(using: &random), Identifier(using: &random))
+        let clerk = Identifier(using: &random)
+        let target = Identifier(using: &random)
         for _ in 0..<500 { read("listing", by: clerk, of: Identifier(using: &random)) }
         for _ in 0..<3 { read("opening", by: clerk, of: target) }
         let ward = (0..<60).map { _ in Identifier(using: &random) }

@@ -94,7 +94,8 @@ struct LeastPrivilegeTests {
         let everything = try await person.get("/fhir/Patient/ann/$everything?_count=100").json
             .items("entry").map { [$0.at("resource.resourceType"), $0.at("resource.id")] }
         for (type, id, more, readers) in Self.records {
-            let (reads, what) = (readers.contains(letter), "\(letter): \(type)/\(id)")
+            let reads = readers.contains(letter)
+            let what = "\(letter): \(type)/\(id)"
             let status = try await person.get("/fhir/\(type)/\(id)").status
             #expect(status == (reads ? 200 : 404), "\(what)")
             guard more.contains("Patient/ann"), type != "Linkage" else { continue }

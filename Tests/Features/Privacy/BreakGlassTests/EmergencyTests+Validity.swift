@@ -103,7 +103,8 @@ extension EmergencyTests {
         _ = try await clinic.create("Patient", Self.named("4716"))
         clock.set(30 * Self.dayMs)
         _ = try await Self.breakGlass(clinic, "4716")
-        let (person, number) = (clinic.caller.person, "4716")
+        let person = clinic.caller.person
+        let number = "4716"
         #expect(try Self.decide(clinic, number, person: person).isPermitted)
         clock.set(0)
         #expect(try !Self.decide(clinic, number, person: person).isPermitted)

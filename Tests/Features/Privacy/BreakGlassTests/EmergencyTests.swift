@@ -114,7 +114,8 @@ struct EmergencyTests {
         }
 
         // Nobody looked at it for days: who broke the glass does nothing else with records.
-        let (access, desk) = (clinic.node.access, clinic.node.access.emergencies)
+        let access = clinic.node.access
+        let desk = clinic.node.access.emergencies
         let place = try access.newestPlace()
         #expect(desk.hold(on: clinic.caller.person) == nil)
         #expect(try await clinic.served("Patient", "\(own)") != nil)
@@ -205,7 +206,8 @@ struct EmergencyTests {
         #expect(!batch.file && batch.versions.count == 1)
         // Asked from both sides at once it may get two keys, and each goes with what it opens.
         let glass = try required(desk.asking().first { $0.id == opened.id })
-        let (keystore, there) = (hospital.records.vault.keystore, hospital.node.access.emergencies)
+        let keystore = hospital.records.vault.keystore
+        let there = hospital.node.access.emergencies
         let terms = try required(Digest(glass.event.terms))
         try keystore.forgetTerms(terms)
         try await TwoNodes.eventually("it gets another key") {
@@ -228,7 +230,8 @@ struct EmergencyTests {
         let share = try await clinic.share("\(own)", with: hospital.member)
         try await nodes.agree()
         let (progress, peer) = try clinic.question(share, by: hospital)
-        let (desk, sender) = (clinic.node.access.emergencies, clinic.node.sharing.sender)
+        let desk = clinic.node.access.emergencies
+        let sender = clinic.node.sharing.sender
         nodes.link.isSilent = true
         async let opened = Self.breakGlass(clinic, "4720", at: hospital.member)
         try await TwoNodes.eventually("somebody waits") { desk.isUrgent }

@@ -31,7 +31,8 @@ struct ConsentStatementTests {
 
         var basis = WireBasisState()
         basis.custodian = [UInt8](repeating: 1, count: 16).field
-        let (before, after): (UInt64, UInt64) = (1_767_225_600_000, 1_775_001_600_000)
+        let before: UInt64 = 1_767_225_600_000
+        let after: UInt64 = 1_775_001_600_000
         for (capacity, sinceMs, time, performer) in [
             (.witnessed, after, "2026-03-02", "RelatedPerson/7"),
             (.patient, before, "2026-01-01T00:00:00.000Z", "Patient/41"),

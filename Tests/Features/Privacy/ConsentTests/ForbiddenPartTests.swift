@@ -29,7 +29,8 @@ struct ForbiddenPartTests {
         let (hospital, clinic) = try await nodes.parties()
         let ada = try await Speaking(.patient, at: hospital)
         try await hospital.put("Patient", "41", ada.identifier)
-        let (plain, mental) = ("38341003", "35489007")
+        let plain = "38341003"
+        let mental = "35489007"
         let open = try await Self.add(plain, of: "2024", at: hospital)
         let old = try await Self.add(plain, of: "2018", at: hospital)
         let hidden = try await Self.add(mental, of: "2024", at: hospital)
@@ -110,11 +111,13 @@ struct ForbiddenPartTests {
         try await Self.aReadIsLogged(of: joint, at: clinic, for: "41", at: hospital)
 
         var objection = ConsentDraft()
-        (objection.forbids, objection.grantee) = (true, clinic.member)
+        objection.forbids = true
+        objection.grantee = clinic.member
         let id = try await LaterConsentTests.give(objection, ada)
         try await LaterConsentTests.wait(
             "it is hidden", for: [doctor], [joint, left], areRead: false)
-        let (later, alone) = try await (book("42", "41"), book("42"))
+        let later = try await book("42", "41")
+        let alone = try await book("42")
         try await LaterConsentTests.wait("the rest comes", for: [doctor], [alone], areRead: true)
         let name = String(later.trimmingPrefix("Appointment/"))
         #expect(try clinic.records.index.current(type: "Appointment", fhirID: name) == nil)
@@ -145,7 +148,8 @@ struct ForbiddenPartTests {
     private static func itIsToldOnceMore(
         _ hospital: SharingParty, _ clinic: SharingParty
     ) async throws {
-        let (sender, receiver) = (hospital.node.sharing.sender, clinic.node.sharing.receiver)
+        let sender = hospital.node.sharing.sender
+        let receiver = clinic.node.sharing.receiver
         let peer = try required(hospital.node.peers.nodes().first { $0.member == clinic.member })
         var progress = try receiver.progress(for: hospital.member)
         while try await !sender.answer(Wire.encode(progress), to: peer).share.isEmpty {

@@ -121,7 +121,8 @@ struct GuardianScopeTests {
     }
 
     private static func whatWasSaidEndsWhereItSaidMore(_ stage: Stage) async throws {
-        let (hospital, mother) = (stage.hospital, stage.mother)
+        let hospital = stage.hospital
+        let mother = stage.mother
         try await relate(mother, "mother", nil, at: hospital)
         var said: [Digest] = []
         for classes in [[], ["psy"]] {
@@ -156,7 +157,8 @@ struct GuardianScopeTests {
 
     /// Somebody reads both, one by one.
     private static func hears(_ stage: Stage) async throws {
-        let (node, reader) = (stage.hospital.node, try stage.reader)
+        let node = stage.hospital.node
+        let reader = try stage.reader
         let subject = try required(reader.request.own.first)
         for record in [stage.plain, stage.hidden] {
             var note = AccessNote(.opening, of: subject, nil)
@@ -188,7 +190,8 @@ struct GuardianScopeTests {
     }
 
     private static func says(_ stage: Stage) async throws {
-        let (consents, mother) = (stage.consents, stage.mother)
+        let consents = stage.consents
+        let mother = stage.mother
         var draft = ConsentDraft()
         draft.provision.sensitivity = ["psy"]
         await #expect(throws: NodeError.self) {
@@ -245,7 +248,8 @@ struct GuardianScopeTests {
     }
 
     private static func agreesAndErases(_ stage: Stage) async throws {
-        let (hospital, mother) = (stage.hospital, stage.mother)
+        let hospital = stage.hospital
+        let mother = stage.mother
         let policy = SignaturePolicy.and([.role(.guardian), .role(.administrator)])
         _ = try await hospital.stamp(
             "release", ReleaseContractCommand.policy(policy, openMs: 0).bytes)
@@ -273,7 +277,8 @@ struct GuardianScopeTests {
     }
 
     private static func whatWasSaidEndsWithoutThePatient(_ stage: Stage) async throws {
-        let (hospital, mother) = (stage.hospital, stage.mother.person)
+        let hospital = stage.hospital
+        let mother = stage.mother.person
         let state = hospital.node.engine.state
         let patient = try required(hospital.records.index.current(type: "Patient", fhirID: "41"))
         let said = try stage.consents.given(about: patient.record).filter {
@@ -292,7 +297,8 @@ struct GuardianScopeTests {
     /// She would lift her limit where she is named no more, or the RelatedPerson is gone.
     private static func othersSaySo(_ mother: Viewer, _ hospital: SharingParty) async throws {
         let records = hospital.records
-        let (type, id) = (GuardianMark.type, "mother")
+        let type = GuardianMark.type
+        let id = "mother"
         let unnamed = Array(
             #"{"resourceType":"\#(type)","id":"\#(id)","patient":{"reference":"Patient/41"}}"#.utf8)
         let change = await #expect(throws: NodeError.self) {

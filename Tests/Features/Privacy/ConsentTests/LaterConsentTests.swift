@@ -75,7 +75,8 @@ struct LaterConsentTests {
 
     /// Forgets what somebody said, as a node does that comes from an older backup.
     private static func lose(_ id: Digest, at party: SharingParty) async throws {
-        let (node, access) = (party.node, party.node.access)
+        let node = party.node
+        let access = party.node.access
         let basis = try required(node.engine.state.basis(id))
         try node.vault.keystore.forgetTerms(required(Digest(basis.opened.terms)))
         try access.rules.remove(id)
@@ -126,9 +127,8 @@ struct LaterConsentTests {
                 + #""content":[{"attachment":{"url":"Binary/\#(file)"}}]"#)
         let copies = ["Patient/\(patient)", "DocumentReference/\(letter)", "Binary/\(file)"]
         let excepted = try await Self.writtenByAnother(at: hospital)
-        let (doctor, nurse) = (
-            Viewer(clinic.node, [.practitioner]), Viewer(clinic.node, [.nurse])
-        )
+        let doctor = Viewer(clinic.node, [.practitioner])
+        let nurse = Viewer(clinic.node, [.nurse])
 
         var draft = ConsentDraft()
         draft.grantee = clinic.member
@@ -187,9 +187,8 @@ struct LaterConsentTests {
         try await hospital.put("Patient", "41", ada.identifier)
         var copies: [String] = []
         for _ in 0..<2 { copies.append(try await Self.writtenByAnother(at: hospital)) }
-        let (doctor, nurse) = (
-            Viewer(clinic.node, [.practitioner]), Viewer(clinic.node, [.nurse])
-        )
+        let doctor = Viewer(clinic.node, [.practitioner])
+        let nurse = Viewer(clinic.node, [.nurse])
         var draft = ConsentDraft()
         draft.grantee = clinic.member
         draft.provision.role = Role.practitioner.rawValue
@@ -259,7 +258,8 @@ struct LaterConsentTests {
         _ = try await clinic.share("41", with: hospital.member)
         let doctor = Viewer(hospital.node, [.practitioner])
         try await Self.wait("the doctor reads", for: [doctor], [copy], areRead: true)
-        let (data, keys) = (nodes.folder.path + "/copy", nodes.folder.path + "/keys")
+        let data = nodes.folder.path + "/copy"
+        let keys = nodes.folder.path + "/keys"
         _ = try BackupWriter(of: nodes.directory, to: data, keys: keys, clock: { TestNode.clock() })
             .run(passphrase: "long", cost: .minimum)
         var objection = ConsentDraft()

@@ -260,7 +260,8 @@ struct ErasureTests {
     /// The same backup may be needed twice, and must not bring back what was erased between.
     @Test func aRestoredNodeTellsItsBackupWhatItErases() async throws {
         let folder = try TestFolder()
-        let (copy, keys) = (folder.path + "/copy", folder.path + "/keys")
+        let copy = folder.path + "/copy"
+        let keys = folder.path + "/keys"
         let first = try await ErasureStage(folder.path + "/data")
         let id = try await first.create("Patient")
         _ = try BackupWriter(

@@ -124,7 +124,8 @@ struct WholePatientStage {
     /// Subscribes somebody by mail, which this network cannot send.
     func subscribe(_ person: TestPerson, to patient: String? = nil) throws {
         var draft = WireSubscription()
-        (draft.channel, draft.endpoint) = (SubscriptionDocument.mail, "mailto:a@home.example")
+        draft.channel = SubscriptionDocument.mail
+        draft.endpoint = "mailto:a@home.example"
         draft.patient = patient ?? ""
         let node = person.member.node
         _ = try node.subscriptions.add(

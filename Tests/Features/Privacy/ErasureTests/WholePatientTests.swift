@@ -22,7 +22,8 @@ struct WholePatientTests {
 
     @Test func eachHolderSignsAndWhatRemainsIsNamed() async throws {
         try await Stage.with { stage in
-            let (hospital, clinic) = (stage.hospital, stage.clinic)
+            let hospital = stage.hospital
+            let clinic = stage.clinic
             let linked = try await stage.link()
             try await stage.insure()
             let dispense = try await stage.dispense()
@@ -145,7 +146,8 @@ struct WholePatientTests {
 
     private func expectAGuardianSeesNoList(_ id: Digest, _ stage: Stage) async throws {
         var command = WirePeopleCommand()
-        (command.grantRole.person, command.grantRole.role) = (stage.ada.id.bytes.field, "guardian")
+        command.grantRole.person = stage.ada.id.bytes.field
+        command.grantRole.role = "guardian"
         try await stage.hospital.administrator.stamp("people", Wire.encode(command))
         let page = try await stage.ada.get("/erasures/\(id)")
         #expect(page.shows("Other records may remain") && !page.shows("Linden"), "\(page.text)")

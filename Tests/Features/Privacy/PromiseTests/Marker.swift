@@ -47,7 +47,8 @@ struct Marker: Hashable, CustomStringConvertible {
     private static func places(of needle: [UInt8], in bytes: [UInt8]) -> [Int] {
         bytes.withUnsafeBytes { buffer in
             guard let base = buffer.baseAddress else { return [] }
-            var (places, next) = ([Int](), 0)
+            var places = [Int]()
+            var next = 0
             while let hit = findBytes(base + next, buffer.count - next, needle, needle.count) {
                 places.append(hit - base)
                 next = hit - base + 1

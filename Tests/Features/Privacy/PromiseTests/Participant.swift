@@ -83,13 +83,16 @@ struct Participant: Sendable {
         _ feature: any Feature.Type, stores: [String] = [], idleRoutes: [String] = [],
         give: @escaping @Sendable (Story) async throws -> Void
     ) {
-        (self.feature, self.stores) = (feature, stores)
-        (self.idleRoutes, self.give) = (idleRoutes, give)
+        self.feature = feature
+        self.stores = stores
+        self.idleRoutes = idleRoutes
+        self.give = give
     }
 
     /// For a feature that keeps and shows no patient data. Its routes are asked all the same.
     init(withoutPatientData feature: any Feature.Type, stores: [String] = []) {
-        (self.feature, self.stores) = (feature, stores)
+        self.feature = feature
+        self.stores = stores
     }
 
     /// The GET routes that must answer somebody; otherwise they were read in vain.

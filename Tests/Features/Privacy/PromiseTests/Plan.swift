@@ -104,7 +104,8 @@ struct Plan {
         let readers = story.readers
         var covered: Set<String> = []
         return story.seen.compactMap { response in
-            let (reader, route) = (response.request.reader, response.request.route)
+            let reader = response.request.reader
+            let route = response.request.route
             let lost = response.markers.filter { readers[$0]?.contains(reader) == false }
             let new = lost.filter {
                 covered.insert("\($0) \(reader.place.rawValue) \(route)").inserted

@@ -4,7 +4,8 @@ import Testing
 extension Story {
     /// The invitation is never used, so the guardian's name is stored nowhere else.
     func inviteGuardian() async throws {
-        let (marker, chart) = (marker("an invited guardian"), "/patients/\(ada)/accounts")
+        let marker = marker("an invited guardian")
+        let chart = "/patients/\(ada)/accounts"
         let fields = ["name": "\(marker)", "relationship": "GUARD", "until": "2999-01-01"]
         let page = try await doctor.post("\(chart)/guardian", form: fields).text
         let id = try #require(page.firstMatch(of: /\/invitations\/(\w+)/), "\(page)").1

@@ -32,7 +32,8 @@ extension Story {
     }
 
     func registerPatients() async throws {
-        let (name, street) = (marker("her name"), marker("her address"))
+        let name = marker("her name")
+        let street = marker("her address")
         self.name = "\(name)"
         let patient = try await create(
             "Patient",
@@ -294,14 +295,16 @@ extension Story {
         var command = WireReleaseCommand()
         command.ask.holder = hospital.id.bytes.field
         command.ask.terms = try #require(try reply.json.at("terms").flatMap(Hex.decode)).field
-        (command.ask.purpose, command.ask.untilMs) = ("treat", network.nowMs + 3_600_000)
+        command.ask.purpose = "treat"
+        command.ask.untilMs = network.nowMs + 3_600_000
         try await doctor.stamp("release", Wire.encode(command))
     }
 
     /// By mail, which this network cannot send; the route would therefore refuse it.
     func subscribe() async throws {
         var draft = WireSubscription()
-        (draft.channel, draft.endpoint) = (SubscriptionDocument.mail, "mailto:a@home.example")
+        draft.channel = SubscriptionDocument.mail
+        draft.endpoint = "mailto:a@home.example"
         draft.patient = ada
         _ = try hospital.node.subscriptions.add(
             draft, about: try hospital.node.subject(ofPatient: ada),

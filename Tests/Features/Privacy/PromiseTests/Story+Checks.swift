@@ -100,7 +100,8 @@ extension Story {
 
     /// Without this, a sweep that found nothing would pass. Gives the responses.
     private func expectShown(_ plan: Plan, _ sweep: Sweep) async throws -> [Sweep.Response] {
-        var (open, responses) = ([Sighting](), [String: Sweep.Response]())
+        var open = [Sighting]()
+        var responses = [String: Sweep.Response]()
         for promise in promises where !promise.isBens(after: step) {
             let readers = promise.readers(after: step)
             for (reader, path) in promise.shown where readers.contains(reader) {
@@ -239,7 +240,8 @@ private struct PatientsLog {
     private var newest: Int
 
     init(of id: String, readBy patient: TestPerson) async throws {
-        (query, self.patient) = ("AuditEvent?patient=\(id)", patient)
+        query = "AuditEvent?patient=\(id)"
+        self.patient = patient
         newest = try await patient.find(query + "&_count=1").map(Self.number).first ?? 0
     }
 
@@ -248,7 +250,8 @@ private struct PatientsLog {
     }
 
     mutating func readOn() async throws {
-        var (next, known) = (Optional("/fhir/\(query)&_count=200"), newest)
+        var next = Optional("/fhir/\(query)&_count=200")
+        var known = newest
         while let path = next {
             let page = try JSONDocument(parsing: Array(try await patient.page(path).utf8)).root
             next = page.items("link").first { $0.at("relation") == "next" }?.at("url")

@@ -3,8 +3,10 @@
 extension Story {
     /// The front desk's, cash desk's and ward's pages show what `chart` has written.
     func spendDay() async throws {
-        let (doctor, chart) = (self[.doctor], "/care/patients/\(ada)")
-        let (visit, booked) = try await (newest("Encounter").id, newest("Appointment").id)
+        let doctor = self[.doctor]
+        let chart = "/care/patients/\(ada)"
+        let visit = try await newest("Encounter").id
+        let booked = try await newest("Appointment").id
         try await doctor.save("/care/visits/\(visit)/draft", ["note": "Unsigned"])
         let invoice = try await create("Invoice", #""status":"issued",\#(subject)"#)
         let recall = try await doctor.save(

@@ -24,7 +24,8 @@ extension Story {
     /// The pharmacy gets the medicine, but not the note. Its dispense returns to the prescriber.
     func prescribe() async throws {
         for fate in [Marker.Fate.kept, .labelled] {
-            let (medicine, note) = (marker("a medicine", fate), marker("a prescription", fate))
+            let medicine = marker("a medicine", fate)
+            let note = marker("a prescription", fate)
             let record = try await create(
                 "MedicationRequest",
                 subject + #","status":"active","intent":"order","note":[{"text":"\#(note)"}],"#
@@ -159,7 +160,8 @@ extension Story {
 
     /// Only she and the other patient read her profile and her message.
     func writeToPeer() async throws {
-        let (about, message) = (marker("a peer profile"), marker("a peer message"))
+        let about = marker("a peer profile")
+        let message = marker("a peer message")
         let illness = #""code":{"coding":[{"system":"http://snomed.info/sct","code":"44054006"}]}"#
         let peer = try await create(
             "Patient", String(self[.peer].identifier.dropFirst()), as: .specialist)
@@ -167,11 +169,10 @@ extension Story {
             "Condition", #""subject":{"reference":"\#(peer)"},"# + illness, as: .specialist)
         let record = try await create("Condition", subject + "," + illness)
         let api = "/api/v1/peer-support"
-        let (own, other) = (
-            try await post(api, #"{"condition":"44054006","about":"\#(about)"}"#, as: .ada),
-            try await post(api, #"{"condition":"44054006","about":"Hello"}"#, as: .peer)
-        )
-        let (hers, his) = (try #require(own.at("pseudonym")), try #require(other.at("pseudonym")))
+        let own = try await post(api, #"{"condition":"44054006","about":"\#(about)"}"#, as: .ada)
+        let other = try await post(api, #"{"condition":"44054006","about":"Hello"}"#, as: .peer)
+        let hers = try #require(own.at("pseudonym"))
+        let his = try #require(other.at("pseudonym"))
         try await post("\(api)/\(hers)/peers/\(his)", #"{"text":"\#(message)"}"#, as: .ada)
         for (marker, shown) in [
             (about, [(Reader.peer, "\(api)/\(his)/peers"), (.ada, api)]),
@@ -194,7 +195,8 @@ extension Story {
     func getSurveyToken() async throws {
         let survey = try await self[.ada].member.administrator.post(
             "/api/v1/surveys", json: #"{"title":"Stay","effects":[],"batch":5}"#)
-        let (id, blinded) = (try #require(survey.json.at("id")), String(repeating: "1", count: 512))
+        let id = try #require(survey.json.at("id"))
+        let blinded = String(repeating: "1", count: 512)
         try await post(
             "/api/v1/surveys/tokens", #"{"survey":"\#(id)","blinded":"\#(blinded)"}"#, as: .ada)
     }
@@ -214,9 +216,11 @@ extension Story {
     func openStudy() async throws {
         try await post("/api/v1/research-forms", #"{"answer":"in","patients":["\#(ada)"]}"#)
         var terms = WireStudyTerms()
-        (terms.title, terms.purpose) = ("Walking", "To walk")
+        terms.title = "Walking"
+        terms.purpose = "To walk"
         terms.types = ["Condition", "MedicationRequest", "Observation", "Patient"]
-        (terms.untilMs, terms.budget) = (network.nowMs + 86_400_000, 1_000)
+        terms.untilMs = network.nowMs + 86_400_000
+        terms.budget = 1_000
         terms.members = network.members.map(\.id).sorted().map { $0.bytes.field }
         terms.protocolDigest = Digest.sha256(Self.trialProtocol).bytes.field
         let proposal = try await self[.researcher].stamp(

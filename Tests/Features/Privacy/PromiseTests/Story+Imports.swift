@@ -132,7 +132,8 @@ extension Story {
     func provideDocuments() async throws {
         for marker in markers("a document by MHD") {
             let urls = (1...3).map { _ in "urn:uuid:\(UUID().uuidString.lowercased())" }
-            let (about, oid) = (subject + #","status":"current""#, "urn:oid:2.999.\(marker.number)")
+            let about = subject + #","status":"current""#
+            let oid = "urn:oid:2.999.\(marker.number)"
             let members = [
                 """
                 \(about),"mode":"working","entry":[{"item":{"reference":"\(urls[1])"}}],

@@ -64,7 +64,8 @@ final class Story {
         TestMember.noticeHosts.withLock { _ = $0.insert("127.0.0.1:\(receiver.port)") }
         try await TestNetwork.with(["Hospital", "Clinic", "Office"]) { configuration in
             configuration.etcd.endpoints = etcd.endpoints
-            (configuration.etcd.authority, configuration.etcd.key) = (etcd.authority, etcd.key)
+            configuration.etcd.authority = etcd.authority
+            configuration.etcd.key = etcd.key
             configuration.etcd.certificate = etcd.certificate
             guard configuration.founding.member == "Hospital" else { return }
             configuration.founding.etcd = etcd.endpoints
@@ -84,8 +85,10 @@ final class Story {
     private init(
         _ network: TestNetwork, _ abroad: TestNetwork, _ receiver: NoticeReceiver, folder: String
     ) async throws {
-        (self.abroad, self.receiver) = (abroad, receiver)
-        (self.network, self.folder) = (network, folder)
+        self.abroad = abroad
+        self.receiver = receiver
+        self.network = network
+        self.folder = folder
         for reader in Reader.all {
             people[reader] = try await self[reader.place].enrol(
                 reader.role, name: reader.role == .practitioner ? "Dr. \(reader.place)" : nil)
@@ -107,7 +110,8 @@ final class Story {
     /// Adds a promise. Its record is read through all general routes too.
     func add(_ promise: Promise) {
         promises.append(promise)
-        let (record, type) = (promise.record, promise.record.type)
+        let record = promise.record
+        let type = promise.record.type
         let page = "/patients/\(ada)/records/\(record)"
         paths += [
             "/fhir/\(record)", "/fhir/\(record)/_history", "/fhir/\(record)/_history/1",

@@ -91,10 +91,8 @@ struct ApprovalTests {
     ) async throws -> WireProposalState? {
         try await nodes.agree()
         let id = Intent.id(of: intent.bytes)
-        let (one, other) = (
-            try nodes.first.node.engine.state.proposal(id),
-            try nodes.node.engine.state.proposal(id)
-        )
+        let one = try nodes.first.node.engine.state.proposal(id)
+        let other = try nodes.node.engine.state.proposal(id)
         #expect(one == other)
         return one
     }

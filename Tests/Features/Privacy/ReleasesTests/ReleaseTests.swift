@@ -80,7 +80,8 @@ struct ReleaseTests {
         ofListing record: Identifier, at party: SharingParty
     ) async throws -> String? {
         let other = try await Speaking(.administrator, at: party)
-        let (access, trail) = (party.node.access, party.node.access.trail())
+        let access = party.node.access
+        let trail = party.node.access.trail()
         let request = AccessRequest(try other.caller, purpose: .hoperat, workstation: "test")
         let reader = try access.reader(request, trail, party.records)
         #expect(try await reader.access.releases.all(shownTo: reader).count == 1)
@@ -92,7 +93,8 @@ struct ReleaseTests {
 
     /// Looks at what they are asked about.
     private static func look(_ person: Speaking) async throws {
-        let (access, trail) = (person.party.node.access, person.party.node.access.trail())
+        let access = person.party.node.access
+        let trail = person.party.node.access.trail()
         let reader = try access.reader(
             AccessRequest(try person.caller, purpose: .patrqt, workstation: "test"), trail,
             person.party.records)
@@ -320,7 +322,8 @@ struct ReleaseTests {
             _ = try await hospital.stamp("release", answer.bytes)
             return id
         }
-        let (first, second) = (try await agreed(), try await agreed())
+        let first = try await agreed()
+        let second = try await agreed()
         #expect(try await Self.refusal(first, at: hospital, by: clinic) == nil)
         _ = try await clinic.stamp("members", Act.strike(clinic.member), version: 3)
         try await TwoNodes.eventually("the clinic has left") {
@@ -359,7 +362,8 @@ struct ReleaseTests {
         await #expect(throws: NodeError.self) { try await agree(id, patient) }
         #expect(try await refusal(id, at: hospital) == .conflict)
         // An inbox does not read what was over before the time that it goes back to.
-        let (acts, dayMs) = (hospital.node.access.acts, UInt64(86_400_000))
+        let acts = hospital.node.access.acts
+        let dayMs = UInt64(86_400_000)
         #expect(acts.all(sinceMs: TestNode.clock() - dayMs).map { $0.id }.contains(id))
         #expect(acts.all(sinceMs: TestNode.clock() + 2 * dayMs).isEmpty)
 

@@ -36,7 +36,8 @@ struct RelationshipTests {
     /// so until another visit.
     @Test func whomAVisitNamesReadsTheHistoryAndNobodyElse() async throws {
         let stage = try await RelationshipStage()
-        let (hospital, clinic) = (stage.hospital, stage.clinic)
+        let hospital = stage.hospital
+        let clinic = stage.clinic
         let patient = try await hospital.put("Patient", "41")
         let sensitive = try await hospital.create("Observation", Self.finding("41", Self.hiv))
         let finding = try await hospital.create("Observation", Self.finding("41"))
@@ -54,7 +55,8 @@ struct RelationshipTests {
         #expect(try stage.opened().count == 1)
         // The clinic's officer does not ask why he read.
         var note = AccessNote(.opening, of: try clinic.records.index.subject(of: patient), nil)
-        (note.step, note.source) = (.relationship, share)
+        note.step = .relationship
+        note.source = share
         try await clinic.node.access.log.keep(
             AccessRequest(try stage.doctor.caller, purpose: .treat, workstation: "ward 3"),
             Array(repeating: note, count: 3))
@@ -87,7 +89,8 @@ struct RelationshipTests {
 
     @Test func itEndsSomeDaysAfterTheLastVisit() async throws {
         let stage = try await RelationshipStage()
-        let (hospital, clocks) = (stage.hospital, stage.nodes.clocks)
+        let hospital = stage.hospital
+        let clocks = stage.nodes.clocks
         var policy = WireBasisCommand()
         policy.policy.relationshipDays = 1
         try await Speaking(.privacyOfficer, at: hospital).stamp("basis", Wire.encode(policy))
@@ -197,7 +200,8 @@ struct RelationshipTests {
         try await stage.visit("a", of: "41")
         try await TwoNodes.eventually("it is opened") { try !stage.opened().isEmpty }
         let share = try #require(try stage.opened().first)
-        let (data, keys) = (nodes.folder.path + "/copy", nodes.folder.path + "/keys")
+        let data = nodes.folder.path + "/copy"
+        let keys = nodes.folder.path + "/keys"
         _ = try BackupWriter(of: nodes.directory, to: data, keys: keys, clock: { TestNode.clock() })
             .run(passphrase: "long", cost: .minimum)
         var objection = ConsentDraft()

@@ -159,7 +159,8 @@ struct SharedFilesTests {
         nodes.link.isSilent = true
         let share = try await hospital.share("\(patient)", with: clinic.member)
         try await nodes.agree()
-        let (keystore, receiver) = (clinic.node.vault.keystore, clinic.node.sharing.receiver)
+        let keystore = clinic.node.vault.keystore
+        let receiver = clinic.node.sharing.receiver
         let peer = try required(
             hospital.node.peers.nodes().first { $0.member == clinic.member })
         var isBegun = false

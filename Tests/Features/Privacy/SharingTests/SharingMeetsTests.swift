@@ -112,7 +112,8 @@ struct SharingMeetsTests {
         _ = try await hospital.share("\(patient)", with: clinic.member)
         _ = try await clinic.wait(for: "Patient", patient)
         try await nodes.stopSecond()
-        let (index, older) = (nodes.directory.index, nodes.folder.path + "/older")
+        let index = nodes.directory.index
+        let older = nodes.folder.path + "/older"
         try FileManager.default.copyItem(atPath: index, toPath: older)
         try await nodes.startSecond()
         let finding = try await hospital.create("Observation", Self.about(patient))
@@ -247,7 +248,9 @@ struct SharingMeetsTests {
             shares.append(try await hospital.share("\(patient)", with: clinic.member))
             _ = try await clinic.wait(for: "Patient", patient)
         }
-        let (ended, other, keystore) = (shares[0], shares[1], clinic.node.vault.keystore)
+        let ended = shares[0]
+        let other = shares[1]
+        let keystore = clinic.node.vault.keystore
         try await TwoNodes.eventually("the clinic notes how far it is") {
             try keystore.kept(other)?.progress.height ?? 0 > 0
         }
@@ -274,7 +277,8 @@ struct SharingMeetsTests {
         for _ in 0..<2 {
             shares.append(try await hospital.share("\(patient)", with: clinic.member))
         }
-        let (keystore, receiver) = (clinic.node.vault.keystore, clinic.node.sharing.receiver)
+        let keystore = clinic.node.vault.keystore
+        let receiver = clinic.node.sharing.receiver
         try await TwoNodes.eventually("the clinic has gone through both") {
             try shares.allSatisfy { try keystore.kept($0)?.progress.height ?? 0 > 0 }
         }

@@ -33,7 +33,8 @@ struct SharingTests {
         for (number, pair) in [(hospital, clinic), (clinic, hospital)].enumerated() {
             let (sender, reader) = pair
             // An id of its own that means somebody else at the other member.
-            let (id, name) = ("4\(number)", "Quetzal\(number)")
+            let id = "4\(number)"
+            let name = "Quetzal\(number)"
             let patient = try await sender.put("Patient", id, #","name":[{"family":"\#(name)"}]"#)
             try await reader.put("Patient", id, #","name":[{"family":"Other"}]"#)
             let other = try await sender.create("Patient")

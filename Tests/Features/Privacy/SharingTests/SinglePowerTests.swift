@@ -24,7 +24,8 @@ struct SinglePowerTests {
         try await TestNetwork.with(["Clinic", "Insurer"]) { net in
             let patient = try await net[0].enrolPatient("41", identifiers: #",{"value":"4711"}"#)
             try await net[0].put("Condition", "c", subject + #","code":{"text":"Gout"}"#)
-            let (first, other) = (net[0].administrator, net[1].administrator)
+            let first = net[0].administrator
+            let other = net[1].administrator
             #expect(try await first.get("/api/v1/checks").shows("even an insurer"))
             let vote = PeopleCommand.nameAuthorities(
                 attribute: CareProviders.attribute, members: [net[0].id])
@@ -58,12 +59,11 @@ struct SinglePowerTests {
 
     @Test func aLinkTakesTwoAndSheIsTold() async throws {
         try await TestNetwork.with(["Clinic"]) { net in
-            let (patient, stranger) = (
-                try await net[0].enrolPatient("41"), try await net[0].enrol(.patient)
-            )
-            let (nurse, clerk, mother) = try await (
-                net[0].enrol(.nurse), net[0].enrol(.registrationClerk), net[0].enrol(.guardian)
-            )
+            let patient = try await net[0].enrolPatient("41")
+            let stranger = try await net[0].enrol(.patient)
+            let nurse = try await net[0].enrol(.nurse)
+            let clerk = try await net[0].enrol(.registrationClerk)
+            let mother = try await net[0].enrol(.guardian)
             try await net[0].put("Condition", "c", subject)
             let both = patient.identifier.dropLast() + "," + stranger.identifier.drop { $0 != "{" }
             #expect(try await put("Patient/41", String(both), as: clerk) == 403)
@@ -119,9 +119,8 @@ struct SinglePowerTests {
     @Test func anOrderCarriesNoOlderResultAndNoAttachmentPastAnObjection() async throws {
         try await TestNetwork.with(["Clinic", "Laboratory"]) { net in
             let patient = try await net[0].enrolPatient("41")
-            let (result, technician) = (
-                subject + #","status":"final","code":{"text":"Swab"}"#, net[1].administrator
-            )
+            let result = subject + #","status":"final","code":{"text":"Swab"}"#
+            let technician = net[1].administrator
             #expect(try await put("Observation/old", result, as: technician) == 201)
             try await net[0].put("Condition", "c", subject + #","code":{"text":"Gout"}"#)
             try await net[0].put(

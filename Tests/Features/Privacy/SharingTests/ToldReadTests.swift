@@ -208,7 +208,8 @@ struct ToldReadTests {
     @Test func anotherMemberBuriesNoRead() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path, configure: { $0.accessCommitMs = nil })
-        let (node, log) = (test.node, test.node.access.log)
+        let node = test.node
+        let log = test.node.access.log
         let patient = try await SharingParty(node, test.caller).create("Patient")
         let subject = try required(node.records.index.subject(of: patient))
         let staff = AccessRequest(test.caller, purpose: .treat, workstation: "test")
@@ -252,7 +253,8 @@ struct ToldReadTests {
         let test = try await TestNode(folder.path, configure: { $0.accessCommitMs = nil })
         let log = test.node.access.log
         var random = SystemRandomNumberGenerator()
-        let (subject, member) = (Identifier(using: &random), Identifier(using: &random))
+        let subject = Identifier(using: &random)
+        let member = Identifier(using: &random)
         let guest = Caller(
             person: Identifier(using: &random), member: member, roles: [.nurse], tier: .ownKey,
             key: nil, evidence: .zero)

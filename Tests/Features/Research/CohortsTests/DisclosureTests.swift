@@ -21,7 +21,8 @@ import Testing
             try await people.study(budget: 100)
             people.protect(addsNoise: addsNoise)
             let all = try await people.count(.init(criteria: [diabetes])).total
-            var (byDifference, byZero) = (0, 0)
+            var byDifference = 0
+            var byZero = 0
             let victims = people.subjects.filter(\.consents).prefix(addsNoise ? 36 : 10)
             for victim in victims {
                 let named = victim.singledOut
@@ -40,9 +41,8 @@ import Testing
     @Test func noiseAveragesAwayOnlyWithoutReuseAndBudget() async throws {
         try await TestNetwork.with(["North"]) { network in
             let people = try await StudyPopulation(network, patients: 42)
-            let (large, small) = (
-                try await people.study(budget: 500), try await people.study(budget: 3)
-            )
+            let large = try await people.study(budget: 500)
+            let small = try await people.study(budget: 3)
             func totals(_ study: Identifier, _ rounds: Int, _ wording: (Int) -> String) async throws
                 -> [Int64]
             {

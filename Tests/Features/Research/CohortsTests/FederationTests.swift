@@ -130,7 +130,8 @@ import Testing
 
     /// The researcher's node asks a member directly.
     private func membersCheckThePayment(_ people: StudyPopulation, _ id: Identifier) async throws {
-        let (node, member) = (people.network[0].node, people.network[1].id)
+        let node = people.network[0].node
+        let member = people.network[1].id
         let study = try node.studies.study(id)
         let total = Statistic(kind: .count)
         let honest = try CohortQuestion(statistics: [total], milliEpsilon: 500).sumQuestion
@@ -172,12 +173,14 @@ import Testing
     }
 
     private func withdrawalAndSilence(_ people: StudyPopulation, _ id: Identifier) async throws {
-        let (query, leaver) = (CohortRequest(criteria: [diabetes]), people.subjects[4])
+        let query = CohortRequest(criteria: [diabetes])
+        let leaver = people.subjects[4]
         let again = try await people.count(query)
         #expect(again.privacy.epsilonSpent == 0)
         try await people.record(.no, [leaver], at: people.home(of: leaver))
         #expect(try await people.count(query).total == people.expected(\.hasDiabetes) - 1)
-        let (node, silent) = (people.network[0].node, people.network[2])
+        let node = people.network[0].node
+        let silent = people.network[2]
         let round = await node.secureSums.open(try node.studies.study(id))
         try await people.network.stop(silent)
         let question = CohortQuestion(statistics: [Statistic(kind: .count)], milliEpsilon: 1)

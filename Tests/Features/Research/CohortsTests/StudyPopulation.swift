@@ -102,9 +102,11 @@ struct StudyPopulation {
     func study(budget: UInt64) async throws -> Identifier {
         try await network.setYearlyResearchBudget()
         var terms = WireStudyTerms()
-        (terms.title, terms.purpose) = ("Diabetes \(budget)", "To count")
+        terms.title = "Diabetes \(budget)"
+        terms.purpose = "To count"
         terms.types = ["Condition", "Observation", "Patient"]
-        (terms.untilMs, terms.budget) = (network.nowMs + 86_400_000, 1_000 * budget)
+        terms.untilMs = network.nowMs + 86_400_000
+        terms.budget = 1_000 * budget
         terms.members = network.members.map(\.id).sorted().map { $0.bytes.field }
         return try await approve(StudyContractCommand.propose(terms).bytes)
     }

@@ -102,7 +102,8 @@ func json(_ text: String) throws -> JSONView { try JSONDocument(parsing: text).r
                 continue
             }
             let deidentifier = Deidentifier(patient: patient, records: [], key: key, nowMs: nowMs)
-            var (secrets, output) = (Set<String>(), Set<String>())
+            var secrets = Set<String>()
+            var output = Set<String>()
             for resource in resources {
                 Self.collect(resource, only: Self.identifying, into: &secrets)
                 guard let bytes = deidentifier.resource(resource)?.bytes else { continue }

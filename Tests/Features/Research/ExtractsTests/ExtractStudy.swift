@@ -43,9 +43,11 @@ struct ExtractStudy {
         self.network = network
         researcher = try await network[0].enrol(.researcher)
         var terms = WireStudyTerms()
-        (terms.title, terms.purpose) = ("Diabetes", "To compare")
+        terms.title = "Diabetes"
+        terms.purpose = "To compare"
         terms.types = ["Condition", "MedicationRequest", "Observation", "Patient"]
-        (terms.untilMs, terms.budget) = (network.nowMs + 86_400_000, 1_000)
+        terms.untilMs = network.nowMs + 86_400_000
+        terms.budget = 1_000
         terms.members = network.members.map(\.id).sorted().map { $0.bytes.field }
         let proposal = try await researcher.stamp(
             "studies", StudyContractCommand.propose(terms).bytes)

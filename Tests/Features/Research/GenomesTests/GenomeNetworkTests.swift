@@ -109,7 +109,8 @@ extension JSONView {
     }
 
     private func record(_ member: TestMember) async throws {
-        let (doctor, patient) = (member.administrator, try await member.enrolPatient("exome"))
+        let doctor = member.administrator
+        let patient = try await member.enrolPatient("exome")
         let records = (1...4_100).map {
             "\($0 <= 3_000 ? "chr1" : "chr2") \($0 * 10) . A G . . . GT 0/1"
         }
@@ -170,9 +171,11 @@ extension JSONView {
     }
 
     private func copy(at member: TestMember, in network: TestNetwork) async throws {
-        let (doctor, patient) = (member.administrator, try await network[0].enrolPatient("p0"))
+        let doctor = member.administrator
+        let patient = try await network[0].enrolPatient("p0")
         var consent = ConsentDraft()
-        (consent.grantee, consent.provision.sensitivity) = (member.id, ["gdis"])
+        consent.grantee = member.id
+        consent.provision.sensitivity = ["gdis"]
         let prepared = try await network[0].node.access.consents.prepare(
             consent, of: "p0", by: patient.id)
         try await patient.stamp("basis", ConsentContractCommand.open(prepared.command).bytes)
@@ -203,8 +206,11 @@ extension JSONView {
     ) async throws {
         try await network.setYearlyResearchBudget()
         var terms = WireStudyTerms()
-        (terms.title, terms.purpose, terms.classes) = (title, "To count", classes)
-        (terms.untilMs, terms.budget) = (network.nowMs + 86_400_000, 20_000)
+        terms.title = title
+        terms.purpose = "To count"
+        terms.classes = classes
+        terms.untilMs = network.nowMs + 86_400_000
+        terms.budget = 20_000
         terms.members = network.members.map(\.id).sorted().map { $0.bytes.field }
         let proposal = try await researcher.stamp(
             "studies", StudyContractCommand.propose(terms).bytes)

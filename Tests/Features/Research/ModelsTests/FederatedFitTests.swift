@@ -143,7 +143,8 @@ import Testing
         var sizes: Set<Int> = []
         for step in 1...8 {
             var request = risk
-            (request.criteria, request.epsilon) = (["Condition?code=none\(step)"], 0.001)
+            request.criteria = ["Condition?code=none\(step)"]
+            request.epsilon = 0.001
             let model = try await people.fit(request)
             model.expectFiguresOrReason()
             sizes.insert(model.patients)

@@ -26,7 +26,8 @@ struct Subject {
     init(_ number: Int, _ random: inout SeededGenerator) {
         func draw() -> Double { .random(in: 0..<1, using: &random) }
         self.number = number
-        (age, isMale) = ((25 + 60 * draw()).rounded(), draw() < 0.5)
+        age = (25 + 60 * draw()).rounded()
+        isMale = draw() < 0.5
         pressure = number % 11 == 5 ? nil : number % 13 == 0 ? 280 : 100 + 80 * draw()
         hasDiabetes = draw() < logistic((age - 55) / 20 + (isMale ? 0.5 : -0.5))
         level = 5 + age / 50 + (number % 2 == 0 ? 0 : 0.8) + draw()
@@ -48,7 +49,8 @@ struct Subject {
                 + #""valueQuantity":{"value":\#(value),"system":"http://unitsofmeasure.org","#
                 + #""code":"\#(unit)"}"#
         }
-        let (drug, active) = ("medicationCodeableConcept", #","status":"active""#)
+        let drug = "medicationCodeableConcept"
+        let active = #","status":"active""#
         let person =
             #""gender":"\#(isMale ? "male" : "female")","birthDate":"\#(year - Int(age))-01-01""#
         let records: [(String, String?)] = [
@@ -100,9 +102,11 @@ struct ModelPopulation {
         }
         try await network.setYearlyResearchBudget()
         var terms = WireStudyTerms()
-        (terms.title, terms.purpose) = ("Diabetes", "To learn")
+        terms.title = "Diabetes"
+        terms.purpose = "To learn"
         terms.types = ["Condition", "MedicationRequest", "MedicationStatement", "Observation"]
-        (terms.untilMs, terms.budget) = (network.nowMs + 86_400_000, 1_000 * budget)
+        terms.untilMs = network.nowMs + 86_400_000
+        terms.budget = 1_000 * budget
         terms.members = network.members.map(\.id).sorted().map { $0.bytes.field }
         let proposal = try await researcher.stamp(
             "studies", StudyContractCommand.propose(terms).bytes)

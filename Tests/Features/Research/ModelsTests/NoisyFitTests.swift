@@ -18,7 +18,8 @@ import Testing
             (0..<3).compactMap { _ in values.randomElement(using: &random) }
         }
         for _ in 0..<200 {
-            let (row, at) = (draw([-1, 1, 1e9, -1e9]), draw([0, 0.3, -1e4, 1e4]))
+            let row = draw([-1, 1, 1e9, -1e9])
+            let at = draw([0, 0.3, -1e4, 1e4])
             let change = layout.sums(of: [row], at: at).map(abs).reduce(0, +)
             #expect(change <= Int64(layout.length) * NewtonSums.one)
         }
@@ -27,17 +28,18 @@ import Testing
     /// The noise is more than twice the sampling error here, so intervals without it would fail.
     @Test(arguments: [Specification.Family.linear, .logistic])
     func intervalsHoldTheTruthNineteenTimesInTwenty(family: Specification.Family) {
-        let (layout, truth) = (NewtonSums(family, covariates.prefix(1)), [-0.4, 0.3])
+        let layout = NewtonSums(family, covariates.prefix(1))
+        let truth = [-0.4, 0.3]
         let noise = layout.noise(milliEpsilon: 1_000)
         let shares = (0..<3).map { NoiseShare(members: 3, coversAll: $0 == 0) }
         var random = SeededGenerator(seed: 1)
-        var (covered, trials) = (0, 0)
+        var covered = 0
+        var trials = 0
         for _ in 0..<Soak.times(100, long: 1_000) {
             let rows = (0..<300).map { number -> [Double] in
                 let x: Double = number % 2 == 0 ? 1 : -1
-                let (mean, draw) = (
-                    truth[0] + truth[1] * x, Double.random(in: 0..<1, using: &random)
-                )
+                let mean = truth[0] + truth[1] * x
+                let draw = Double.random(in: 0..<1, using: &random)
                 return [
                     family == .linear ? mean + draw / 2 - 0.25 : draw < logistic(mean) ? 1 : -1, x,
                 ]

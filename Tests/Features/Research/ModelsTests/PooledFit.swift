@@ -17,12 +17,15 @@ struct PooledFit: Decodable {
     let coefficients, errors: [Double]
 
     static func all(_ inputs: [Input]) throws -> [PooledFit] {
-        let (process, input, output) = (Process(), Pipe(), Pipe())
+        let process = Process()
+        let input = Pipe()
+        let output = Pipe()
         process.executableURL = URL(filePath: "/usr/bin/python3")
         let folder = URL(filePath: #filePath).deletingLastPathComponent()
         process.arguments = [folder.path + "/../../../Interop/regression.py"]
         process.environment = ["OPENBLAS_NUM_THREADS": "1"]
-        (process.standardInput, process.standardOutput) = (input, output)
+        process.standardInput = input
+        process.standardOutput = output
         try process.run()
         try input.fileHandleForWriting.write(contentsOf: JSONEncoder().encode(inputs))
         try input.fileHandleForWriting.close()

@@ -17,8 +17,11 @@ struct SecondOpinionSteps {
     private let doctor: TestPerson
 
     init(_ people: ModelPopulation, _ models: [FittedModel]) async throws {
-        (self.people, member) = (people, people.network[1])
-        (risk, level, comparison) = (models[0], models[1], models[2])
+        self.people = people
+        member = people.network[1]
+        risk = models[0]
+        level = models[1]
+        comparison = models[2]
         doctor = try await member.enrol(.practitioner, name: "Dr. Roy")
     }
 
@@ -52,8 +55,10 @@ struct SecondOpinionSteps {
         func read(_ name: String) async throws -> JSONView {
             try await doctor.get("/fhir/" + (try reply.json.at(name) ?? "")).json
         }
-        let (opinion, provenance) = (try await read("opinion"), try await read("provenance"))
-        let (device, agents) = (try reply.json.at("device"), provenance.items("agent"))
+        let opinion = try await read("opinion")
+        let provenance = try await read("provenance")
+        let device = try reply.json.at("device")
+        let agents = provenance.items("agent")
         #expect(device?.hasPrefix("Device/") == true)
         #expect(opinion.at("performer.reference") ?? opinion.at("device.reference") == device)
         #expect(agents.map { $0.at("who.reference") } == [device, "Practitioner/\(doctor.id)"])

@@ -35,9 +35,9 @@ import Testing
 
     @Test func migratedValuesAreErasedForGoodAlsoFromAnOldBackup() async throws {
         var stage = try await ErasureStage(path)
-        let (ann, bob, cy) = (
-            try await patient(stage), try await patient(stage), try await patient(stage)
-        )
+        let ann = try await patient(stage)
+        let bob = try await patient(stage)
+        let cy = try await patient(stage)
         _ = try await stage.erase(.subject("\(cy)"))
         try await stage.node.stop()
         for patient in [ann, bob, cy] { try plant(patient, stage) }
@@ -103,11 +103,11 @@ import Testing
         }
         var command = WireMembersCommand()
         var version = WireContractVersion()
-        (version.contract, version.version) = ("records", 4)
+        version.contract = "records"
+        version.version = 4
         command.activate.versions = [version]
-        (command.activate.height, command.activate.release) = (
-            node.engine.head.tip.height + 20, "1"
-        )
+        command.activate.height = node.engine.head.tip.height + 20
+        command.activate.release = "1"
         let intent = stage.authoring.intent("members", Wire.encode(command), version: 2).bytes
         let stamp = try EStamp(
             intent: Intent.id(of: intent), purpose: .author,
@@ -156,7 +156,8 @@ import Testing
 
     /// Writes a patient's files as release 0.5.0 did.
     private func plant(_ id: Identifier, _ stage: ErasureStage) throws {
-        let (member, now) = (stage.node.caller.member, TestNode.clock())
+        let member = stage.node.caller.member
+        let now = TestNode.clock()
         let conversation = Digest.sha256(Array("\(Self.pseudonym(id))/\(Self.peer)".utf8))
         let files = [
             """

@@ -155,7 +155,8 @@ private struct PeerStage {
 
     /// No general route has Ann's profile or message, and the ledger does not say who wrote them.
     func secrecy() async throws {
-        let (node, found) = (network[0].node, try records(of: ann))
+        let node = network[0].node
+        let found = try records(of: ann)
         try #require(found.count == 2)
         let officer = try await network[0].enrol(.privacyOfficer, .auditor)
         try await network[0].share(patient: ann.name, with: network[1])
@@ -194,7 +195,8 @@ private struct PeerStage {
             #expect(logged.receipts.map { Identifier($0.person) } == [ann.person.id])
         }
         // Her log names the recipient as she knows him, and to her alone.
-        let (patient, events) = ("/patients/\(ann.name)", "/fhir/AuditEvent?patient=\(ann.name)")
+        let patient = "/patients/\(ann.name)"
+        let events = "/fhir/AuditEvent?patient=\(ann.name)"
         for path in [patient + "/access", patient + "/access-log", events + "&_count=500"] {
             let text = try await ann.person.page(path)
             #expect(text.contains("\(bob.pseudonym) (peer support)"), "\(path)")

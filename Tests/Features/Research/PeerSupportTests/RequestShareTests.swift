@@ -34,7 +34,9 @@ private struct RequestStage {
     let doctor, officer: TestPerson
 
     init(_ network: TestNetwork) async throws {
-        (self.network, clinic, hospital) = (network, network[0], network[1])
+        self.network = network
+        clinic = network[0]
+        hospital = network[1]
         doctor = try await hospital.enrol(.practitioner)
         officer = try await clinic.enrol(.privacyOfficer)
     }
@@ -89,7 +91,8 @@ private struct RequestStage {
 
     func accessRequest() async throws {
         for (name, erasing) in [("ann", clinic), ("bob", hospital)] {
-            let (near, request) = (try await hospital.put("Patient", name), try await request(name))
+            let near = try await hospital.put("Patient", name)
+            let request = try await request(name)
             try await hospital.node.recordsRequests.add(request, patient: near)
             try await officer.wait(request.path, for: "Waiting")
             try await expectLogged(name, readBy: officer)
@@ -116,7 +119,8 @@ private struct RequestStage {
     func objection() async throws {
         let cy = try await hospital.enrolPatient("cy")
         var objection = ConsentDraft()
-        (objection.forbids, objection.grantee) = (true, clinic.id)
+        objection.forbids = true
+        objection.grantee = clinic.id
         try await say(objection, of: "cy", by: cy)
         let request = try await request("cy")
         try await hospital.node.recordsRequests.add(
@@ -127,9 +131,8 @@ private struct RequestStage {
     }
 
     func correctionRequest() async throws {
-        let (here, there) = (
-            try await hospital.enrolPatient("di"), try await clinic.enrolPatient("di")
-        )
+        let here = try await hospital.enrolPatient("di")
+        let there = try await clinic.enrolPatient("di")
         let home = try record("di", at: hospital)
         var disputed: [Identifier] = []
         for id in ["first", "second"] {
@@ -156,7 +159,8 @@ private struct RequestStage {
         #expect(try await here.post(forms[0], form: ["text": "Again"]).shows("already requested"))
         #expect(try kept(home, at: hospital).count == 1)
 
-        let (staff, retraction) = (clinic.administrator, "/corrections/Condition/first/error")
+        let staff = clinic.administrator
+        let retraction = "/corrections/Condition/first/error"
         try await staff.wait(retraction, for: "Never had gout")
         try await expectLogged("di", readBy: staff)
         #expect(try await here.get("/patients/di/access-log").shows("received copies of requests"))

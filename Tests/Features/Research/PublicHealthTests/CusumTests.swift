@@ -20,7 +20,8 @@ import Testing
         /// By inversion.
         func draw(_ day: Int, _ random: inout SeededGenerator) -> Int {
             let mean = level(on: day) * (hasWeek ? Self.week[day % 7] : 1)
-            var (count, term) = (0, exp(-mean))
+            var count = 0
+            var term = exp(-mean)
             var rest = Double.random(in: 0..<1, using: &random) - term
             while rest > 0, term > 0 {
                 count += 1

@@ -18,7 +18,8 @@ import Testing
             where row.contract == "records" { configuration.founding.contracts[place].version = 3 }
         }
         try await TestNetwork.with(["Office"], configure: asReleased) { network in
-            let (member, reports) = (network[0], network[0].node.caseRegister.reports)
+            let member = network[0]
+            let reports = network[0].node.caseRegister.reports
             let privacy = try await member.enrol(.privacyOfficer)
             let source = try await member.put("Patient", "ada")
             let empty = try JSONDocument(parsing: Array("{}".utf8)).root
@@ -30,7 +31,8 @@ import Testing
             let act = ErasureContractCommand.request(
                 records: [source], ground: "unlawful", reason: "checked")
             let erasure = try await privacy.stamp("erasure", act.bytes)
-            let (outcome, page) = ("/api/v1/erasures/\(erasure)/outcome", "/erasures/\(erasure)")
+            let outcome = "/api/v1/erasures/\(erasure)/outcome"
+            let page = "/erasures/\(erasure)"
             for path in [outcome, page] {
                 try await privacy.wait(
                     path, for: "1 dependent record", "NOT erased", "network activate")
@@ -49,8 +51,10 @@ import Testing
     }
 
     private func activate(_ member: TestMember) async throws {
-        var (command, version) = (WireMembersCommand(), WireContractVersion())
-        (version.contract, version.version) = ("records", 4)
+        var command = WireMembersCommand()
+        var version = WireContractVersion()
+        version.contract = "records"
+        version.version = 4
         command.activate.versions = [version]
         command.activate.height = member.node.engine.head.tip.height + 20
         command.activate.release = "1"

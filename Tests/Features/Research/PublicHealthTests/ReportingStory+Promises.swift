@@ -53,7 +53,8 @@ extension ReportingStory {
         #expect(try await !ada.page("/fhir/AuditEvent?patient=ada").contains(PrivateRecord.type))
         // The statute's delay hides the disclosure and the reads, and no notice gives it away.
         var delay = WireDutyDelay()
-        (delay.statute, delay.days) = ("ifsg-6", 30)
+        delay.statute = "ifsg-6"
+        delay.days = 30
         try await setPolicy(by: privacy) { $0.dutyDelays = [delay] }
         for kind in ["export", "opening", "listing"] { #expect(try await events(kind).isEmpty) }
         #expect(try await !ada.page("/patients/ada/access").contains("Office"))
@@ -105,7 +106,8 @@ extension ReportingStory {
     @discardableResult
     private func plantReport(_ id: String, isLogged: Bool = true) async throws -> String {
         try await diagnose(id, measles)
-        let (source, node) = (try record(id), hospital.node)
+        let source = try record(id)
+        let node = hospital.node
         let duty = try required(try node.reportingDuties.all().first)
         if isLogged {
             let subject = try required(try node.records.index.subject(of: source))

@@ -63,7 +63,9 @@ struct ReportingStory {
 
     init(_ network: TestNetwork) async throws {
         self.network = network
-        (hospital, clinic, office) = (network[0], network[1], network[2])
+        hospital = network[0]
+        clinic = network[1]
+        office = network[2]
         privacy = try await hospital.enrol(.privacyOfficer)
         officer = try await office.enrol(.practitioner)
         ada = try await hospital.enrolPatient(

@@ -40,14 +40,18 @@ struct StudyContractTests {
 
         mutating func grant(_ roles: [Role], to party: Party) {
             var person = WirePersonState()
-            (person.member, person.roles) = (party.member.bytes.field, roles.map(\.rawValue))
+            person.member = party.member.bytes.field
+            person.roles = roles.map(\.rawValue)
             state.set(.person(party.person), person)
         }
 
         func terms(_ change: (inout WireStudyTerms) -> Void = { _ in }) -> WireStudyTerms {
             var terms = WireStudyTerms()
-            (terms.title, terms.purpose) = ("Diabetes", "Prevalence by age")
-            (terms.fromMs, terms.untilMs, terms.budget) = (nowMs + 20, nowMs + 300, 1_000)
+            terms.title = "Diabetes"
+            terms.purpose = "Prevalence by age"
+            terms.fromMs = nowMs + 20
+            terms.untilMs = nowMs + 300
+            terms.budget = 1_000
             terms.members = members.dropFirst().map { $0.bytes.field }
             change(&terms)
             return terms
@@ -92,7 +96,9 @@ struct StudyContractTests {
     @Test func spendingNeverPassesBudgetPeriodOrApproval() async throws {
         var seen = Set<RefusalReason?>()
         for await seeded in Soak.cases(usual: 30, long: 20_000, pinned: 1) {
-            var (ledger, random, model) = (Ledger(), seeded.random, Model())
+            var ledger = Ledger()
+            var random = seeded.random
+            var model = Model()
             let terms = ledger.terms()
             try #require(try ledger.refusal(.propose(terms), by: researcher) == nil)
             let study = ledger.studies[0]
@@ -104,7 +110,9 @@ struct StudyContractTests {
                     role: roles[.random(in: roles.indices, using: &random)])
                 let isOfficer = [.administrator, .privacyOfficer].contains(party.role)
                 let isOpen = !model.isClosed && ledger.nowMs + 1 < terms.untilMs
-                var (act, isAllowed, next) = (StudyContractCommand.close(study), false, model)
+                var act = StudyContractCommand.close(study)
+                var isAllowed = false
+                var next = model
                 if roll < 2 {
                     isAllowed =
                         !model.isClosed && (party == researcher || isOfficer && party.place == 1)
@@ -150,14 +158,19 @@ struct StudyContractTests {
 
     @Test(arguments: [1, 2] as [UInt32])
     func aMembersBudgetsOfAYearAreCappedFromVersionTwoOn(version: UInt32) throws {
-        var (ledger, table) = (Ledger(), WireContractsState())
+        var ledger = Ledger()
+        var table = WireContractsState()
         var row = WireActiveContract()
-        (row.name, row.oldest, row.newest) = ("studies", 1, version)
+        row.name = "studies"
+        row.oldest = 1
+        row.newest = version
         table.contracts = [row]
         ledger.state.set(.contracts, table)
         let over: RefusalReason? = version == 2 ? .yearlyBudgetExceeded : nil
         func propose(_ budget: UInt64, at place: UInt8 = 1) throws -> RefusalReason? {
-            let terms = ledger.terms { ($0.budget, $0.untilMs) = (budget, StudyContract.timeMsMax) }
+            let terms = ledger.terms { 
+                                       $0.budget = budget
+                                       $0.untilMs = StudyContract.timeMsMax }
             return try ledger.refusal(.propose(terms), by: Party(place: place, role: .researcher))
         }
         func decide(_ study: Int, at place: UInt8, _ approves: Bool = true) throws -> RefusalReason?
@@ -194,7 +207,8 @@ struct StudyContractTests {
     @Test func staffNeverReplaceWhatAPatientSigned() async throws {
         let tokens = (1...4).map { id(7, $0) }
         for await seeded in Soak.cases(usual: 10, long: 20_000, pinned: 1) {
-            var (ledger, random) = (Ledger(), seeded.random)
+            var ledger = Ledger()
+            var random = seeded.random
             var own: [StateKey: WireResearchAnswer] = [:]
             var recorded: [StateKey: WireResearchAnswer] = [:]
             for _ in 0..<100 {
@@ -211,7 +225,9 @@ struct StudyContractTests {
                 for key in some.map({ StateKey.choice($0, of: person.member) }) where refusal == nil
                 {
                     let kept = answer == .unspecified ? nil : answer
-                    if !isRecorded { (own[key], recorded[key]) = (kept, nil) }
+                    if !isRecorded { 
+                                     own[key] = kept
+                                     recorded[key] = nil }
                     if isRecorded, own[key] == nil { recorded[key] = kept }
                 }
                 for member in ledger.members {
@@ -230,7 +246,9 @@ struct StudyContractTests {
             { $0.title = "" }, { $0.title = "a\u{1b}[2J" }, { $0.title = "a\u{202e}b" },
             { $0.purpose = String(repeating: "é", count: 1_001) }, { $0.budget = 0 },
             { $0.budget = .max }, { $0.untilMs = .max }, { $0.untilMs = $0.fromMs },
-            { ($0.fromMs, $0.untilMs) = (0, 1) }, { $0.members = [] }, { $0.members.reverse() },
+            { 
+              $0.fromMs = 0
+              $0.untilMs = 1 }, { $0.members = [] }, { $0.members.reverse() },
             { $0.types = ["Patient", "Patient"] }, { $0.types = ["a b"] },
             { $0.classes = ["none"] }, { $0.protocolDigest = Data([1]) },
         ]
@@ -246,7 +264,8 @@ struct StudyContractTests {
     @Test func aStudyStopsWhenItsResearcherLosesTheRole() throws {
         var ledger = Ledger()
         _ = try ledger.refusal(.propose(ledger.terms { $0.fromMs = 0 }), by: researcher)
-        let (study, node) = (ledger.studies[0], Party(place: 1, role: nil))
+        let study = ledger.studies[0]
+        let node = Party(place: 1, role: nil)
         _ = try ledger.refusal(
             .decide(study, approves: true), by: Party(place: 2, role: .administrator))
         let spend = StudyContractCommand.spend(study, query: .zero, epsilon: 1)
@@ -272,8 +291,10 @@ struct StudyContractTests {
 
     @Test func anEnrolmentCountsOnlyForAnEarlierProtocol() throws {
         var ledger = Ledger()
-        let (patient, node) = (Party(place: 2, role: .patient), Party(place: 2, role: nil))
-        let (token, nurse) = (id(7, 1), Party(place: 2, role: .nurse).person)
+        let patient = Party(place: 2, role: .patient)
+        let node = Party(place: 2, role: nil)
+        let token = id(7, 1)
+        let nurse = Party(place: 2, role: .nurse).person
         let trial = ledger.terms { $0.protocolDigest = Digest.sha256([1]).bytes.field }
         func counts() throws -> [Bool] {
             let entry = try #require(try ledger.entry(.enrolment(token, of: patient.member)))

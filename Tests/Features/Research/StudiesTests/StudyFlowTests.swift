@@ -85,7 +85,8 @@ struct StudyFlowTests {
 
         /// All steps of a query.
         func query(_ number: UInt8, _ epsilon: UInt64, of id: Identifier) async throws {
-            let (query, there) = (Digest.sha256([number]), hospital.node.studies)
+            let query = Digest.sha256([number])
+            let there = hospital.node.studies
             let height = try await institute.node.studies.spend(id, query: query, epsilon: epsilon)
             let study = try await there.admit(
                 id, askedBy: institute.id, query: query, epsilon: epsilon, height: height)
@@ -128,7 +129,8 @@ struct StudyFlowTests {
 
     @Test func eachChoiceAppliesToTheNextQuery() async throws {
         try await with { stage in
-            let (study, hospital) = (try await stage.approvedStudy(), stage.hospital)
+            let study = try await stage.approvedStudy()
+            let hospital = stage.hospital
             #expect(try stage.patients(study) == [])
             try await stage.choose("out")
             #expect(try await stage.paper("in", ["ann", "bob"]) == ["ann"])
@@ -163,7 +165,8 @@ struct StudyFlowTests {
             #expect(try stage.participants(study).subjects.count == 2)
 
             var draft = ConsentDraft()
-            (draft.forbids, draft.provision.purposes) = (true, ["hresch"])
+            draft.forbids = true
+            draft.provision.purposes = ["hresch"]
             let objection = try await stage.ann.stamp(
                 "basis",
                 ConsentContractCommand.open(
@@ -190,7 +193,8 @@ struct StudyFlowTests {
     @Test func queriesArePaidForAndEnterTheAccessLog() async throws {
         try await with { stage in
             let study = try await stage.approvedStudy(#","types":"Condition""#)
-            let (hospital, own) = (stage.hospital, stage.institute.node.studies)
+            let hospital = stage.hospital
+            let own = stage.institute.node.studies
             let officer = try await hospital.enrol(.privacyOfficer)
             #expect(try own.study(for: stage.researcher.caller, named: nil).id == study)
             #expect(try await officer.get("/api/v1/studies/diabetes%202").shows("\(study)"))
@@ -233,7 +237,8 @@ struct StudyFlowTests {
             try await stage.act("close", study, by: stage.researcher)
             await expect("is closed") { try await stage.query(1, 400, of: study) }
 
-            let (log, index) = (hospital.node.studies.uses, hospital.node.records.index)
+            let log = hospital.node.studies.uses
+            let index = hospital.node.records.index
             let subjects = try ["ann", "bob"].compactMap {
                 try index.found(type: "Patient", fhirID: $0)?.data.subject
             }
@@ -246,7 +251,8 @@ struct StudyFlowTests {
     private func restartWithTheFilesOfVersion050(_ stage: Stage) async throws {
         let seal = AccessSeal(stage.hospital.node.identity)
         let path = stage.hospital.directory.path
-        let (former, current) = (path + "/study-uses", path + "/study-queries")
+        let former = path + "/study-uses"
+        let current = path + "/study-queries"
         try await stage.network.stop(stage.hospital)
         try FileSystem.makeDirectory(former, mode: 0o700)
         for name in try FileSystem.names(in: current).compactMap({ Identifier(hex: $0) }) {
@@ -276,7 +282,8 @@ struct StudyFlowTests {
 
     @Test func membersVoteOnTheYearlyCapAndEverybodyReadsWhatABudgetPermits() async throws {
         try await with { stage in
-            let (study, officer) = (try await stage.approvedStudy(), stage.hospital.administrator)
+            let study = try await stage.approvedStudy()
+            let officer = stage.hospital.administrator
             for (person, path) in [
                 (officer, "/studies/\(study)"), (officer, "/api/v1/studies/\(study)"),
                 (stage.ann, "/research"), (stage.ann, "/api/v1/patients/ann/research"),
@@ -307,7 +314,9 @@ struct StudyFlowTests {
 
     @Test func theConsoleTakesATrialFromProposalToWithdrawal() async throws {
         try await with { stage in
-            let (researcher, ann, hospital) = (stage.researcher, stage.ann, stage.hospital)
+            let researcher = stage.researcher
+            let ann = stage.ann
+            let hospital = stage.hospital
             var form = [
                 "title": TestPerson.markup, "purpose": "Line one\nand two", "budget": "2,5",
                 "start": "2020-01-01", "members": "\(hospital.id)", "protocol": "cHJvdG9jb2w",
@@ -318,7 +327,8 @@ struct StudyFlowTests {
             let proposal = try await researcher.sign(
                 try await researcher.post("/new-study", form: form))
             let study = try required(StudyContract.id(proposedIn: proposal[0]))
-            let (path, administrator) = ("/studies/\(study)", hospital.administrator)
+            let path = "/studies/\(study)"
+            let administrator = hospital.administrator
             #expect(try await researcher.get("/home").shows(path, "2.5 of 2.5 left"))
             let enrol = #"{"answer":"enrol","study":"\#(study)"}"#
             #expect(try await ann.post("/api/v1/patients/ann/research", json: enrol).status == 409)
@@ -336,7 +346,8 @@ struct StudyFlowTests {
             #expect(try await stage.nurse.post(page + "-form", form: paper).status == 422)
             try await stage.choose("enrol", study)
             #expect(try await ann.get(page).shows("Not taking part", "Enrolled"))
-            (paper["study"], paper["answer"]) = ("\(study)", "withdraw")
+            paper["study"] = "\(study)"
+            paper["answer"] = "withdraw"
             try await stage.nurse.save(page + "-form", paper)
             #expect(try await !ann.get(page).shows("Enrolled"))
         }

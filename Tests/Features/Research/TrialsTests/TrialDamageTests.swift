@@ -11,8 +11,11 @@ import Testing
             let researcher = try await network[0].enrol(.researcher, .practitioner)
             let file = Array("Walk daily.".utf8)
             var terms = WireStudyTerms()
-            (terms.title, terms.purpose, terms.types) = ("Walking", "To walk", ["Condition"])
-            (terms.untilMs, terms.budget) = (network.nowMs + 86_400_000, 1_000)
+            terms.title = "Walking"
+            terms.purpose = "To walk"
+            terms.types = ["Condition"]
+            terms.untilMs = network.nowMs + 86_400_000
+            terms.budget = 1_000
             terms.members = [network[0].id.bytes.field]
             terms.protocolDigest = Digest.sha256(file).bytes.field
             let proposal = try await researcher.stamp(

@@ -64,19 +64,22 @@ private struct TrialStage {
             try #require(reply.status == 200, "\(reply.text)")
         }
         var terms = WireStudyTerms()
-        (terms.title, terms.purpose, terms.types) = ("Walking", "To walk", ["Condition"])
-        (terms.untilMs, terms.budget) = (network.nowMs + 86_400_000, 1_000)
+        terms.title = "Walking"
+        terms.purpose = "To walk"
+        terms.types = ["Condition"]
+        terms.untilMs = network.nowMs + 86_400_000
+        terms.budget = 1_000
         terms.members = network.members.map(\.id).sorted().map { $0.bytes.field }
         terms.protocolDigest = Digest.sha256(Self.file).bytes.field
         study = try required(
             StudyContract.id(
                 proposedIn: try await researcher.stamp(
                     "studies", StudyContractCommand.propose(terms).bytes)))
-        var (research, record) = (ConsentDraft(), ConsentDraft())
+        var research = ConsentDraft()
+        var record = ConsentDraft()
         research.provision.purposes = ["hresch"]
-        (record.provision.person, record.records) = (
-            nurse.id.bytes.field, ["Condition/bob-44054006"]
-        )
+        record.provision.person = nurse.id.bytes.field
+        record.records = ["Condition/bob-44054006"]
         try await object(research, objector, "objector")
         try await object(record, bob, "bob")
         try await network.agree()

@@ -27,7 +27,8 @@ extension CairnNode {
     private func needed(_ changes: [MembershipChange], for first: Set<Data>) throws
         -> [WireProvenTransaction]
     {
-        var (people, recovered) = (first, Set<Data>())
+        var people = first
+        var recovered = Set<Data>()
         return try changes.reversed().filter { change in
             guard change.person.map(people.contains) != false else { return false }
             switch change.command {

@@ -26,7 +26,9 @@ struct PassGrant {
             let signer = try await access.records.authority.speaker(person, for: subject),
             signer.capacity != .witnessed
         else { return nil }
-        (self.scope, self.patient, self.clinician) = (scope, patient, clinician)
+        self.scope = scope
+        self.patient = patient
+        self.clinician = clinician
         except = signer.except
         account = Account(
             row: patient.row, subject: subject, person: person, isWard: signer.capacity != .patient)

@@ -29,7 +29,8 @@ final class PassService: BridgeCallHandler {
     private static let relayTime = Duration.milliseconds(4_500)
 
     init(_ context: NodeContext) throws {
-        (access, passes) = (context.access, PatientRecordStore(context))
+        access = context.access
+        passes = PatientRecordStore(context)
         copies = try FeatureStore(RemoteCopy.declaration, context)
         receipts = try FeatureStore(CopyReceipt.declaration, context)
         queue = RetryQueue("recall-copies-abroad", context.services)

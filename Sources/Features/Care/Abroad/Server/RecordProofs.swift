@@ -15,7 +15,8 @@ struct RecordProofs: Codable, Sendable {
     }
 
     /// In base64, they fit one call and its time.
-    static let (countMax, bytesMax) = (256, 1_300_000)
+    static let countMax = 256
+    static let bytesMax = 1_300_000
     /// Care does not wait long for a final checkpoint. Newer records stay unproven.
     private static let patience = Duration.seconds(2)
 
@@ -27,7 +28,8 @@ struct RecordProofs: Codable, Sendable {
 
     /// - Parameter mayOpen: whether a record's original content, or its intent, may leave.
     init(of rows: [VersionRow], at node: CairnNode, mayOpen: ([UInt8]) -> Bool) async throws {
-        let (main, records) = (node.main, node.records)
+        let main = node.main
+        let records = node.records
         let current = try? await withTimeout(Self.patience) {
             let final = try await main.currentFinalHead()
             return (final.wire, final.height)

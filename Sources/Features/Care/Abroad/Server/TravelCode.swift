@@ -5,7 +5,8 @@ import CairnKit
 enum TravelCode {
     private static let alphabet = Array("0123456789ABCDEFGHJKMNPQRSTVWXYZ")
     private static let lookalikes: [Character: Character] = ["O": "0", "I": "1", "L": "1"]
-    private static let (groupLength, length) = (5, 25)
+    private static let groupLength = 5
+    private static let length = 25
 
     static func prefix(_ network: Digest, _ member: Identifier) -> String {
         let digest = Digest.sha256(network.bytes + member.bytes)

@@ -6,7 +6,8 @@ struct VisitNote {
     static let bytesMax = 16 << 10
     /// Of notes and corrections. Keeps another network from flooding a chart.
     static let perPassMax: UInt32 = 100
-    static let (type, tagSystem) = ("DocumentReference", "urn:cairn:abroad")
+    static let type = "DocumentReference"
+    static let tagSystem = "urn:cairn:abroad"
 
     let resource: JSONView
 
@@ -152,7 +153,8 @@ extension PassService: RecordNoticeSource {
     private static let noticeTime = Duration.days(14)
 
     func notices(for reader: RecordReader, upTo nowMs: UInt64) throws -> [Notice] {
-        let (caller, own) = (reader.request.caller, reader.request.own)
+        let caller = reader.request.caller
+        let own = reader.request.own
         let treats = caller.holds(.practitioner) || caller.holds(.nurse)
         guard treats || !own.isEmpty, try hasBridges else { return [] }
         let whose: [IndexClause] = treats ? [] : [.subject(anyOf: own.sorted())]

@@ -41,7 +41,8 @@ final class VisitorService: Sendable {
         hint: "enter the patient's code again")
 
     init(_ context: NodeContext) {
-        (access, visitors) = (context.access, PatientRecordStore(context))
+        access = context.access
+        visitors = PatientRecordStore(context)
         queue = RetryQueue("expire-visitors", context.services)
     }
 

@@ -19,7 +19,8 @@ final class CareService: RecordNoticeSource {
 
     func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
         guard !reader.request.own.isEmpty else { return [] }
-        let (now, leadMs) = (Int64(clamping: nowMs), Duration.days(1).signedMs)
+        let now = Int64(clamping: nowMs)
+        let leadMs = Duration.days(1).signedMs
         let clauses: [IndexClause] = [
             .subject(anyOf: reader.request.own.sorted()), .status(["booked"]), CopyMark.absent,
             .date(

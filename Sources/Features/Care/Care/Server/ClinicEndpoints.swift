@@ -3,12 +3,10 @@ import CairnKit
 /// The routes of the front desk, the consultation, the cash desk, recalls and the ward.
 extension CareFeature {
     private typealias Rule = Permissions.Rule
-    private static let (desk, clinicians) = (
-        Rule.roles(CareRoles.reception), Rule.roles(CareRoles.clinicians)
-    )
-    private static let (doctors, patients) = (
-        Rule.roles(CareRoles.doctors), Rule.roles([.patient, .guardian])
-    )
+    private static let desk = Rule.roles(CareRoles.reception)
+    private static let clinicians = Rule.roles(CareRoles.clinicians)
+    private static let doctors = Rule.roles(CareRoles.doctors)
+    private static let patients = Rule.roles([.patient, .guardian])
 
     static let clinicEndpoints: [Endpoint] = pages + forms.joined()
 

@@ -49,7 +49,9 @@ struct LocalTime {
     /// How far a workstation's clock may be from the node's.
     static let toleranceMs = Duration.minutes(15).signedMs
 
-    init(ms: Int64, offsetMinutes: Int = 0) { (self.ms, self.offsetMinutes) = (ms, offsetMinutes) }
+    init(ms: Int64, offsetMinutes: Int = 0) { 
+                                              self.ms = ms
+                                              self.offsetMinutes = offsetMinutes }
 
     init?(_ text: String?) {
         guard let span = text.flatMap({ FHIRTime.span(Array($0.utf8)[...]) }) else { return nil }

@@ -69,7 +69,8 @@ struct EntryForm: Sendable {
             defer { turn.end() }
             let chart = isDeskWork ? try await Chart(handler, patient: chart.patient.id) : chart
             let entries = try await entries(chart, values)
-            let (warnings, details) = (chart.doubts.warnings, chart.doubts.details)
+            let warnings = chart.doubts.warnings
+            let details = chart.doubts.details
             if let page = await handler.confirmation(of: warnings, form, values, details: details) {
                 return page
             }

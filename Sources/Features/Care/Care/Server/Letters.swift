@@ -137,7 +137,8 @@ extension EntryForm {
             {
                 chart.confirm([localized("This is longer than three months.")])
             }
-            let (from, to) = (Local.date(first), Local.date(last))
+            let from = Local.date(first)
+            let to = Local.date(last)
             let sentence = localized("Unfit for work or school from \(from) to \(to) inclusive.")
             let text = ([sentence] + values.list("remark")).joined(separator: "\n")
             return [

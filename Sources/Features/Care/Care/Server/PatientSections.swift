@@ -90,7 +90,8 @@ extension CareHandler {
 
     /// In a record's panel: a note's text, and what can be done with the record.
     func panel(_ record: CareRecord) -> PageSection? {
-        let (notes, page) = (record.notes, ownPage(of: record))
+        let notes = record.notes
+        let page = ownPage(of: record)
         let change = StatusChange.all.first { may($0.roles) && $0.applies(to: record) }
         let isRequest = may(CareRoles.doctors) && RequestKind(record) != nil
         let isMedicine = ["MedicationRequest", "MedicationStatement"].contains(record.type)

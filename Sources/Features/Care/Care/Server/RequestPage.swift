@@ -33,7 +33,8 @@ extension CareHandler {
         let (request, kind) = try await namedRequest()
         let patient = try await patient(of: request)
         let all = try await consultations(try await group(of: request))
-        var (attachments, attached) = ([WorkItem](), [CareRecord]())
+        var attachments = [WorkItem]()
+        var attached = [CareRecord]()
         for link in ["supportingInfo", "reasonReference"].flatMap(request.json.references) {
             guard let record = try await resolve(link.literal), let patient else {
                 attachments.append(

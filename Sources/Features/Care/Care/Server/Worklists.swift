@@ -11,7 +11,8 @@ extension CareHandler {
     func home() async throws -> PageSection {
         let isDoctor = may(CareRoles.doctors)
         let mine = isDoctor ? [try namingCaller("practitioner")] : []
-        let (booked, queue) = try await (appointments(mine), queue())
+        let booked = try await appointments(mine)
+        let queue = try await queue()
         let drafts = isDoctor ? try await unsignedConsultations() : []
         let requests =
             isDoctor ? try await received().filter(\.isWaiting).map(\.item) + sent() : nil
@@ -31,7 +32,8 @@ extension CareHandler {
     /// GET /care/requests
     func requestsPage() async throws -> Response {
         try requireNoQuery()
-        let (received, sent) = (try await received().map(\.item), try await sent())
+        let received = try await received().map(\.item)
+        let sent = try await sent()
         return await page(title: "Referrals and opinions") { html in
             html.section(
                 "Received", id: "received", listing: received,
@@ -99,7 +101,8 @@ extension CareHandler {
         for one in try await consultations(
             requests.filter(\.isUrgent) + requests.filter { !$0.isUrgent })
         {
-            let (request, isWaiting) = (one.request, one.answers.isEmpty)
+            let request = one.request
+            let isWaiting = one.answers.isEmpty
             let sender = try memberName(request.stored.sidecar.origin?.custodian)
             let badge = !isWaiting ? "Answered" : request.isUrgent ? "Urgent" : "To answer"
             items.append(

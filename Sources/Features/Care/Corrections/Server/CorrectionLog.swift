@@ -118,7 +118,8 @@ final class CorrectionLog: Sendable {
 
     /// Looks for what was corrected here since the last time.
     func discover() async throws {
-        let (now, revision) = (access.clock(), try access.records.revision)
+        let now = access.clock()
+        let revision = try access.records.revision
         let last = state.withLock { $0.searched }
         if let last, last.revision == revision { return }
         let oldest = now - min(now, CorrectionLog.keptMs)
@@ -202,12 +203,14 @@ final class CorrectionLog: Sendable {
     private func scan(_ key: Key) async throws {
         guard var event = state.withLock({ $0.events[key] }) else { return }
         if event.isStale {
-            let (now, latestMs) = (access.clock(), event.entry.atMs + CorrectionLog.staleMs)
+            let now = access.clock()
+            let latestMs = event.entry.atMs + CorrectionLog.staleMs
             let copy = try index.current(record: key.record)
             event.isStale = now < latestMs && copy?.version ?? .max < key.version
             event.cutoffMs = min(now, latestMs)
         }
-        let (known, record) = (event.scanned ?? 0, key.record.bytes.field)
+        let known = event.scanned ?? 0
+        let record = key.record.bytes.field
         let kinds = [AccessNote.Kind.opening, .export].map(\.rawValue)
         var newest = known
         _ = try access.log.receipts(of: event.subject, newest: 1, until: { $0.number <= known }) {

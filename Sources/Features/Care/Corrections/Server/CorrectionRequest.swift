@@ -47,7 +47,10 @@ struct CorrectionRequest: Sendable {
         guard let id = Identifier(hex: content.id), let record = Identifier(hex: content.record),
             let person = Identifier(hex: content.person)
         else { throw NodeError(.badRequest, "a correction request has a malformed id") }
-        (self.id, self.record, self.person, self.content) = (id, record, person, content)
+        self.id = id
+        self.record = record
+        self.person = person
+        self.content = content
     }
 
     /// Whether this member has to answer it.

@@ -58,7 +58,9 @@ extension CorrectionRequests {
             throw NodeError(
                 .unavailable, "the keeper's node must be upgraded before it can take this request")
         }
-        (note.text, note.home, note.isUnsent) = (request.content.text, "\(home.record)", true)
+        note.text = request.content.text
+        note.home = "\(home.record)"
+        note.isUnsent = true
         try await store.update(note.id) { $0 == nil ? note : nil }
         do { try await send(request.id) } catch { jobs.add(.send(request.id)) }
     }

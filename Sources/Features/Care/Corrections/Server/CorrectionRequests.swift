@@ -29,7 +29,8 @@ final class CorrectionRequests: Sendable {
     private let turns = KeyedMutex()
 
     init(_ context: NodeContext) throws {
-        (access, store) = (context.access, PatientRecordStore(context))
+        access = context.access
+        store = PatientRecordStore(context)
         jobs = RetryQueue("correction-requests", context.services)
         try store.migrate(Self.formerFolder, context) {
             [self] (_, content: CorrectionRequest.Content) in
@@ -190,7 +191,8 @@ final class CorrectionRequests: Sendable {
         }
         try await store.update("\(id)") { known in
             guard var content = known, content.answer == nil else { return nil }
-            (content.answer, content.text) = ("\(task.row.record)", "")
+            content.answer = "\(task.row.record)"
+            content.text = ""
             return content
         }
     }

@@ -30,7 +30,8 @@ struct Corrector {
         _ correction: Correction, type: String, id: String, _ reader: RecordReader,
         _ node: CairnNode
     ) async throws {
-        (self.node, self.reader) = (node, reader)
+        self.node = node
+        self.reader = reader
         stored = try await reader.read(type: type, id: id)
         if let origin = stored.sidecar.origin {
             throw NodeError(

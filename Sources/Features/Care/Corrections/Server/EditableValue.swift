@@ -95,7 +95,8 @@ struct EditableValue {
         else { return nil }
         let isLong = text.count > EditableValue.lineCharactersMax || text.contains("\n")
         var label = label
-        var (control, hint): (Field.Kind, String) = (isLong ? .lines : .text, "")
+        var control: Field.Kind = isLong ? .lines : .text
+        var hint: String = ""
         switch kind {
         case .decimal: label += QuantityView(parent)?.unitText.map { " (\($0))" } ?? ""
         case .integer: control = .integer(Int(Int32.min)...Int(Int32.max))
@@ -117,7 +118,9 @@ struct EditableValue {
         field = Field(
             path.joined(separator: "-"), label, control, isRequired: !isNote, hint: hint,
             initial: String(text))
-        (self.kind, self.path, self.value) = (kind, path, value)
+        self.kind = kind
+        self.path = path
+        self.value = value
     }
 
     private static func text(of value: JSONView, _ kind: Kind) -> String? {

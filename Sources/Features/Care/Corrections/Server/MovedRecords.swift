@@ -70,7 +70,8 @@ struct MovedRecords: MoveRule {
     /// A result's share with whoever ordered it would follow the record to its new patient.
     func endResultShares(of moved: Set<Identifier>, openedBefore height: UInt64 = .max) async throws
     {
-        let (now, keystore) = (access.clock(), records.vault.keystore)
+        let now = access.clock()
+        let keystore = records.vault.keystore
         for (id, share) in access.shares.given(where: { $0.untilMs == 0 && !$0.isOver(atMs: now) })
         {
             guard let terms = try keystore.shareTerms(share.terms), terms.isOfOne,
@@ -169,7 +170,8 @@ extension MovedRecords: RecordMover {
         let all =
             try await versions
             + reader.withoutRoleLimits().corrections.provenances(of: versions.map(\.row))
-        let (rows, caller) = (all.map(\.row), reader.request.caller)
+        let rows = all.map(\.row)
+        let caller = reader.request.caller
         let words = Reassignment.words(
             of: try await records.open(former).parsed(),
             besides: try await records.open(patient).parsed())

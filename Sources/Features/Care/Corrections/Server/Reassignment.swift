@@ -134,7 +134,8 @@ struct Reassignment {
         if view["contentType"] != nil, let data = view["data"]?.string {
             return (attachment(view, data: data), false)
         }
-        var (result, hasLost) = (JSONObject(), false)
+        var result = JSONObject()
+        var hasLost = false
         for (key, value) in view.members {
             guard let name = key.string, !Self.numbers.contains(name) || !isEarlier(value["value"])
             else { continue }

@@ -20,7 +20,8 @@ struct DirectoryCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let (text, asJSON) = (text ?? "", output.json)
+        let text = text ?? ""
+        let asJSON = output.json
         try await server.withClient { client, _ in
             let found = try await client.grantees().filter { TextSearch.finds(text, in: $0.line) }
             guard asJSON else {

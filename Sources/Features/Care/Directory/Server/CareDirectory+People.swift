@@ -102,7 +102,8 @@ extension CareDirectory {
                 }
                 return Array(all.prefix(CareDirectory.namesMax))
             }
-            let (family, given) = (texts("family").first, texts("given"))
+            let family = texts("family").first
+            let given = texts("given")
             let whole = (given + [family].compactMap { $0 }).joined(separator: " ")
             guard let text = whole.isEmpty ? texts("name").first : whole else { continue }
             for entry in entries where entry.parameter == "identifier" {

@@ -31,7 +31,8 @@ package struct CareDirectory: Sendable {
             _ type: String, _ id: Identifier, _ system: String,
             _ members: KeyValuePairs<String, (any JSONWritable)?>
         ) {
-            (self.type, self.id) = (type, id)
+            self.type = type
+            self.id = id
             let identified = JSONObject(["identifier": [JSONObject.identifier(system, "\(id)")]])
             json = .resource(type, id: "\(id)", identified.adding(members))
         }

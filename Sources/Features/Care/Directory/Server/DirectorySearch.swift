@@ -47,7 +47,9 @@ struct DirectorySearch {
         _ includes: [SearchInclude], with matches: [Indexed]
     ) async throws -> [Indexed] {
         var known = Set(matches.map(\.entry.reference))
-        var (all, newest, steps) = ([Indexed](), matches, includes)
+        var all = [Indexed]()
+        var newest = matches
+        var steps = includes
         while !newest.isEmpty, !steps.isEmpty {
             var next: [Indexed] = []
             for step in steps {
@@ -66,7 +68,8 @@ struct DirectorySearch {
                     .badRequest, message, hint: "search for the included type itself",
                     issues: [Issue(.tooCostly, message)])
             }
-            (newest, steps) = (next, steps.filter(\.isIterative))
+            newest = next
+            steps = steps.filter(\.isIterative)
         }
         return all
     }

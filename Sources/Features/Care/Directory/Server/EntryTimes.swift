@@ -38,7 +38,9 @@ final class EntryTimes: Sendable {
 
     /// Reads what there is. A file that does not open counts as none.
     init(_ path: String, _ seal: AccessSeal, clock: @escaping @Sendable () -> UInt64) {
-        (self.path, self.seal, self.clock) = (path, seal, clock)
+        self.path = path
+        self.seal = seal
+        self.clock = clock
         let stored = FailureLog.attempt("reading the directory's timestamps") {
             FileSystem.exists(path) ? try EntryTimes.read(path, seal) : nil
         }

@@ -74,7 +74,8 @@ package final class Listings: Sendable {
     /// The address of a FHIR service, as it may be shown: https, a host with or without a port, and
     /// nothing that leads elsewhere; `nil` for any other text.
     package static func address(_ text: String) -> String? {
-        let (start, end) = ("https://", "/fhir")
+        let start = "https://"
+        let end = "/fhir"
         guard text.utf8.count <= addressBytesMax, text.hasPrefix(start), text.hasSuffix(end) else {
             return nil
         }

@@ -25,7 +25,8 @@ struct InboxCommand: RouteCommand {
     }
 
     private static func line(_ notice: NoticeList.Item) -> String {
-        let (kind, about) = (notice.kind, notice.about)
+        let kind = notice.kind
+        let about = notice.about
         let known = Installation.current.all((any NoticeKindProvider.Type).self).flatMap {
             $0.noticeKinds
         }

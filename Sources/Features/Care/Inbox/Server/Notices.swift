@@ -151,7 +151,8 @@ extension AccessControl {
         let classes = request.unseen[subject, default: .none]
         var reads = [Notice]()
         var others = [Identifier: Int]()
-        var (looked, before) = (0, UInt64?.none)
+        var looked = 0
+        var before = UInt64?.none
         // Between others' reads lie the patient's own, of which nobody is told.
         repeat {
             let page = try log.receipts(

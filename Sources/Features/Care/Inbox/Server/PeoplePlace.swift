@@ -18,7 +18,8 @@ struct PeoplePlace: Sendable {
     private let formerPath: String
 
     init(_ context: NodeContext) throws {
-        (store, name) = (try FeatureStore(Self.declaration, context), context.identity.member)
+        store = try FeatureStore(Self.declaration, context)
+        name = context.identity.member
         formerPath = "\(context.configuration.directory.notices)/\(Self.formerFileName)"
     }
 

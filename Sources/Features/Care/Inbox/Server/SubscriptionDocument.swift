@@ -70,7 +70,8 @@ package enum SubscriptionDocument {
             ], in: resource)
         let criteria = resource["criteria"]?.string ?? ""
         let topic = Topic(rawValue: criteria)
-        var (draft, options) = (WireSubscription(), SubscriptionOptions())
+        var draft = WireSubscription()
+        var options = SubscriptionOptions()
         options.isPaused = resource["status"]?.string == "off"
         let filters = try extensions(resource["_criteria"], [filter])
         if topic == nil {
@@ -253,7 +254,8 @@ package enum SubscriptionDocument {
 
     /// The resource, without its headers.
     package static func json(_ known: Subscriptions.Known) -> [UInt8] {
-        let (kept, options) = (known.kept, known.options)
+        let kept = known.kept
+        let options = known.options
         let mediaType = kept.channel == mail ? "text/plain" : NoticeCall.mediaType
         func extended(_ url: String, _ element: String, _ value: String) -> JSONObject {
             JSONObject(["extension": [JSONObject(["url": url, element: value])]])

@@ -31,7 +31,8 @@ extension Subscriptions {
         async throws
     {
         guard let entry = entry(id) else { return }
-        let (kept, now) = (entry.kept, access.clock())
+        let kept = entry.kept
+        let now = access.clock()
         guard !kept.isOver(atMs: now) else {
             // Undelivered matches stay in sight until their subscriber deletes them.
             guard entry.options.search == nil || kept.newest == kept.confirmed else {
@@ -62,7 +63,8 @@ extension Subscriptions {
     private func lookForNotices(_ id: Identifier, _ entry: Entry, upTo newest: NoticePlace)
         async throws
     {
-        let (kept, now) = (entry.kept, access.clock())
+        let kept = entry.kept
+        let now = access.clock()
         let place = NoticePlace(
             height: kept.height, receipts: kept.receipts, seenMs: kept.seenMs)
         let subject = Identifier(kept.subject)
@@ -106,7 +108,8 @@ extension Subscriptions {
             !news.isEmpty || found.place.height >= entry.savedHeight + Subscriptions.savedBlocks
         try change(id, saves: saves) { [news, copies] entry in
             entry.kept.note(found.place)
-            (entry.options.ahead, entry.revision) = (ahead, revision)
+            entry.options.ahead = ahead
+            entry.revision = revision
             if looksForCopies { entry.copiesMs = now + Subscriptions.copiesMs }
             for row in copies {
                 entry.kept.copies.removeAll { $0.record == row.record.bytes.field }
@@ -200,7 +203,9 @@ extension WireSubscription {
 
     /// Everything up to there was looked at.
     mutating func note(_ place: NoticePlace) {
-        (height, receipts, seenMs) = (place.height, place.receipts, place.seenMs)
+        height = place.height
+        receipts = place.receipts
+        seenMs = place.seenMs
     }
 
     mutating func append(_ news: PatientNotification) {

@@ -3,9 +3,8 @@ import CairnKit
 /// The subscriptions that this node delivers. The primary keeps the member's in a store that
 /// replicas copy. Each node has its own single mails, and what releases up to 0.6.0 stored.
 struct SubscriptionFiles: Sendable {
-    static let (own, shared) = (
-        StoreDeclaration("notices", .perNode), StoreDeclaration("subscriptions")
-    )
+    static let own = StoreDeclaration("notices", .perNode)
+    static let shared = StoreDeclaration("subscriptions")
 
     let role: (any NodeRole)?
     private let own, shared: FeatureStore<StoredSubscription>
@@ -17,7 +16,9 @@ struct SubscriptionFiles: Sendable {
                 declaration, context, encode: { try $0.encoded() },
                 decode: { try StoredSubscription.decode($0) })
         }
-        (own, shared, access) = (try open(Self.own), try open(Self.shared), context.access)
+        own = try open(Self.own)
+        shared = try open(Self.shared)
+        access = context.access
         role = context.services.all((any NodeRole).self).first
     }
 

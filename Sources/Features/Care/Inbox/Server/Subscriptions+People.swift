@@ -27,7 +27,8 @@ extension Subscriptions {
 
     /// Looks through what is new on the ledger.
     func writeAboutPeople(_ progress: inout PeopleProgress) async throws {
-        let (known, now) = (progress.height, access.clock())
+        let known = progress.height
+        let now = access.clock()
         let newest = try access.newestPlace().height
         let kept = try known == nil ? peoplePlace.read() : nil
         if let kept { progress.escalatedMs = kept.escalatedMs }

@@ -5,7 +5,8 @@ extension Subscriptions {
     /// Between two looks at what is new.
     private static let pauseMs = 250
     /// The same without a subscription or an event. Time alone brings escalations to mail.
-    private static let (idleMs, idleWithMailMs) = (30_000, 5_000)
+    private static let idleMs = 30_000
+    private static let idleWithMailMs = 5_000
     /// After a failure, and after many.
     private static let retryMs: UInt64 = 100
     private static let retryMsMax = Duration.minutes(1).ms
@@ -86,7 +87,9 @@ extension Subscriptions {
             return ones[person, default: 0] <= Subscriptions.onesSendingMax
         }.prefix(max(0, free)).map(\.0)
         for id in due {
-            changeInMemory(id) { ($0.isSending, $0.round) = (true, round) }
+            changeInMemory(id) { 
+                                 $0.isSending = true
+                                 $0.round = round }
         }
         return due
     }
@@ -101,7 +104,9 @@ extension Subscriptions {
                 try await deliver(id, transport)
                 retries.clear("\(id)")
                 return changeInMemory(id) {
-                    ($0.isSending, $0.failures, $0.problem) = (false, 0, nil)
+                    $0.isSending = false
+                    $0.failures = 0
+                    $0.problem = nil
                 }
             }
             let waiting = kept.active ? kept.events.filter { $0.number > kept.confirmed } : []
@@ -121,7 +126,9 @@ extension Subscriptions {
             let withheld = Set(next.map(\.number)).subtracting(told.map(\.number))
             let now = access.clock()
             try change(id, saves: !kept.active || !next.isEmpty) { entry in
-                (entry.isSending, entry.failures, entry.problem) = (false, 0, nil)
+                entry.isSending = false
+                entry.failures = 0
+                entry.problem = nil
                 if next.isEmpty || !told.isEmpty { entry.reachedMs = now }
                 if kept.isMail, kept.once || !told.isEmpty {
                     entry.nextMs = now + Subscriptions.mailMs
@@ -144,7 +151,8 @@ extension Subscriptions {
                 let pause = Subscriptions.retryMs << UInt64(min(entry.failures, 16))
                 entry.nextMs = now + min(pause, Subscriptions.retryMsMax)
                 entry.failures += 1
-                (entry.isSending, entry.problem) = (false, words)
+                entry.isSending = false
+                entry.problem = words
             }
         }
     }
@@ -164,7 +172,8 @@ extension Subscriptions {
         _ kind: SubscriptionDocument.Message, _ events: [SubscriptionDocument.Event],
         _ entry: Entry, _ transport: NoticeTransport
     ) async throws {
-        let (kept, options) = (entry.kept, entry.options)
+        let kept = entry.kept
+        let options = entry.options
         if kept.isMail {
             do {
                 guard let mail = transport.mail else {
@@ -182,7 +191,8 @@ extension Subscriptions {
                 throw error
             }
         }
-        var (url, body) = (kept.endpoint, [UInt8]())
+        var url = kept.endpoint
+        var body = [UInt8]()
         if !options.isPlain {
             body = SubscriptionDocument.message(
                 kind, Known(kept: kept, problem: nil, options: options), events,
@@ -191,7 +201,8 @@ extension Subscriptions {
             return
         } else if let resource = events.first?.resource, let name = events.first?.reference {
             // R4 takes the endpoint for a FHIR base, and the notification for an update.
-            (url, body) = (kept.url(of: name), resource)
+            url = kept.url(of: name)
+            body = resource
         }
         try await request(
             options.isPlain && !body.isEmpty ? "PUT" : "POST", url, body, entry, transport)
@@ -201,8 +212,10 @@ extension Subscriptions {
         _ method: String, _ url: String, _ body: [UInt8], _ entry: Entry,
         _ transport: NoticeTransport
     ) async throws {
-        let (kept, options) = (entry.kept, entry.options)
-        let (identity, seconds) = (access.identity, Int64(access.clock() / 1_000))
+        let kept = entry.kept
+        let options = entry.options
+        let identity = access.identity
+        let seconds = Int64(access.clock() / 1_000)
         var call = NoticeCall(
             url: url, body: body, authorization: kept.authorization,
             seconds: kept.timeoutSeconds > 0 ? kept.timeoutSeconds : NoticeCall.secondsMax
@@ -278,7 +291,8 @@ extension Subscriptions {
     func countFailedMail(_ reason: String) {
         failures.withLock {
             $0.attempts += 1
-            ($0.reason, $0.last) = (reason, .now)
+            $0.reason = reason
+            $0.last = .now
         }
     }
 

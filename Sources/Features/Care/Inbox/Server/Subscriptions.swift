@@ -71,7 +71,8 @@ package final class Subscriptions: Sendable {
         store = try SubscriptionFiles(context)
         leads = Mutex(store.isPrimary)
         unread = Mutex(try store.names())
-        (peoplePlace, breakGlassMail) = (try PeoplePlace(context), try BreakGlassMailQueue(context))
+        peoplePlace = try PeoplePlace(context)
+        breakGlassMail = try BreakGlassMailQueue(context)
         retries = RetryQueue("notifications", context.services)
         await retries.attempt("load", load)
         try resumeAfterRestore(asPrimary: leads.withLock { $0 })
@@ -110,7 +111,8 @@ package final class Subscriptions: Sendable {
             guard !isLoaded else { return }
             var results = unread.withLock { $0 }.map { id in Result { try load(id) } }
             results.append(Result { try breakGlassMail.load() })
-            let (folder, seal) = (access.directory.notices, AccessSeal(access.identity))
+            let folder = access.directory.notices
+            let seal = AccessSeal(access.identity)
             if try !breakGlassMail.migrate(from: folder, seal) { countDroppedMail() }
             for result in results { try result.get() }
             isLoaded = true
@@ -181,7 +183,8 @@ package final class Subscriptions: Sendable {
         }
         if let search = options.search {
             // Only topics have a handshake.
-            (kept.active, kept.seenMs) = (search.topic == nil, access.clock())
+            kept.active = search.topic == nil
+            kept.seenMs = access.clock()
             options.keys = try keys(of: kept)
         }
         try entries.withLock { [kept, options] entries in
@@ -208,7 +211,8 @@ package final class Subscriptions: Sendable {
     /// Changes the channel, end and status of one, and keeps the events that wait.
     func update(_ old: Known, to draft: StoredSubscription) throws {
         guard let id = Identifier(old.kept.id) else { return }
-        var (new, options) = (draft.kept, draft.options)
+        var new = draft.kept
+        var options = draft.options
         let searches = [old.options.search, options.search].map {
             [$0?.topic?.url ?? $0?.type, $0?.query]
         }
@@ -222,7 +226,8 @@ package final class Subscriptions: Sendable {
                 hint: "create a new Subscription, and delete this one")
         }
         if new.authorization.isEmpty, options.headers.isEmpty {
-            (new.authorization, options.headers) = (old.kept.authorization, old.options.headers)
+            new.authorization = old.kept.authorization
+            options.headers = old.options.headers
             // Or anybody with the subscriber's session could have the secrets sent to them.
             guard isSameEndpoint || new.authorization.isEmpty && options.headers.isEmpty else {
                 throw SubscriptionDocument.problem(
@@ -231,13 +236,20 @@ package final class Subscriptions: Sendable {
         }
         if options.search != nil { options.keys = try keys(of: old.kept) }
         try change(id, saves: true) {
-            (options.search, options.ahead) = ($0.options.search, $0.options.ahead)
-            ($0.options, $0.kept.untilMs, $0.audited) = (options, new.untilMs, [])
-            ($0.kept.endpoint, $0.kept.authorization) = (new.endpoint, new.authorization)
-            ($0.kept.timeoutSeconds, $0.kept.maxCount) = (new.timeoutSeconds, new.maxCount)
+            options.search = $0.options.search
+            options.ahead = $0.options.ahead
+            $0.options = options
+            $0.kept.untilMs = new.untilMs
+            $0.audited = []
+            $0.kept.endpoint = new.endpoint
+            $0.kept.authorization = new.authorization
+            $0.kept.timeoutSeconds = new.timeoutSeconds
+            $0.kept.maxCount = new.maxCount
             $0.kept.heartbeatSeconds = new.heartbeatSeconds
             guard new.channel != SubscriptionDocument.mail else { return }
-            ($0.problem, $0.failures, $0.nextMs) = (nil, 0, 0)
+            $0.problem = nil
+            $0.failures = 0
+            $0.nextMs = 0
         }
         retries.clear("\(id)")
         work.step()

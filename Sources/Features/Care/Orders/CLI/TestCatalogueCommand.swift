@@ -81,7 +81,8 @@ struct TestCatalogueCommand: ParsableCommand {
     private static func check(_ file: String, savingTo path: String?, _ output: OutputOptions)
         throws
     {
-        var (changes, warnings) = ([String](), [String]())
+        var changes = [String]()
+        var warnings = [String]()
         let catalogue = try CommandFailure.telling {
             let bytes = try FileSystem.read(file, limitBytes: CatalogueFile.bytesMax)
             let catalogue = try CatalogueFile.read(bytes, named: file)
@@ -89,7 +90,8 @@ struct TestCatalogueCommand: ParsableCommand {
             do {
                 let difference = CatalogueChanges(
                     from: try CatalogueStore.read(path), to: catalogue)
-                (changes, warnings) = (difference.changes, difference.warnings)
+                changes = difference.changes
+                warnings = difference.warnings
             } catch {
                 warnings = ["the previous catalogue cannot be read, so no limits were compared"]
             }

@@ -132,7 +132,8 @@ final class CriticalResults: ResultSource {
         among found: [[FoundRecord]], and revised: [FoundRecord] = [], _ reader: RecordReader?,
         where counts: (Order) async throws -> Bool
     ) async throws -> Sifted {
-        var (all, parser) = ([(found: FoundRecord, path: String)](), ResultParser(access))
+        var all = [(found: FoundRecord, path: String)]()
+        var parser = ResultParser(access)
         var isComplete = true
         let start = ContinuousClock.now
         // One damaged record must not hide the others.

@@ -11,13 +11,15 @@ struct RequestedTest {
     private static let codingsMax = 16
 
     init(_ entry: CatalogueEntry) {
-        (name, codings, repeatDays) = (
-            entry.name, [(Catalogue.loinc, entry.code)], entry.repeatDays
-        )
+        name = entry.name
+        codings = [(Catalogue.loinc, entry.code)]
+        repeatDays = entry.repeatDays
     }
 
     init(text: String, codings: [(system: String?, code: String)], _ department: Department) {
-        (name, self.codings, repeatDays) = (text, codings, department.repeatDays)
+        name = text
+        self.codings = codings
+        repeatDays = department.repeatDays
     }
 
     /// Of a draft ServiceRequest; `nil` where it names no test.

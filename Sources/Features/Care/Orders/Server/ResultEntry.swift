@@ -120,7 +120,8 @@ struct ResultEntry {
             "effectiveDateTime": values["taken"], "issued": Instant.format(nowMs),
             "performer": [author],
         ])
-        var (entries, references) = ([JSONObject](), [String]())
+        var entries = [JSONObject]()
+        var references = [String]()
         func add(_ type: String, _ members: JSONObject, replacing part: ResultPart?) {
             var all = common
             all.add(contentsOf: members)
@@ -181,7 +182,8 @@ struct ResultEntry {
             members.add("valueQuantity", analyte.quantity(value.digits, value.comparator))
             members.add("interpretation", flag.map { [$0.concept] })
             if let range {
-                let (low, high) = (analyte.quantity(range.low), analyte.quantity(range.high))
+                let low = analyte.quantity(range.low)
+                let high = analyte.quantity(range.high)
                 members.add(
                     "referenceRange",
                     [JSONObject(["extension": [source], "low": low, "high": high])])

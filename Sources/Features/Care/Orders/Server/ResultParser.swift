@@ -8,7 +8,9 @@ struct ResultParser {
     private var rows: [String: VersionRow?] = [:]
     private var patients: [VersionRow: JSONView] = [:]
 
-    init(_ access: AccessControl) { (catalogue, records) = (access.testCatalogue, access.records) }
+    init(_ access: AccessControl) { 
+                                    catalogue = access.testCatalogue
+                                    records = access.records }
 
     mutating func row(ofPatient id: String?) throws -> VersionRow? {
         guard let id else { return nil }
@@ -39,7 +41,8 @@ struct ResultParser {
 
 extension AccessControl {
     func parts(_ versions: [StoredVersion]) async throws -> [ResultPart] {
-        var (parts, parser) = ([ResultPart](), ResultParser(self))
+        var parts = [ResultPart]()
+        var parser = ResultParser(self)
         for stored in versions { parts.append(try await parser.part(stored)) }
         return parts
     }

@@ -32,7 +32,9 @@ struct Conversation: PatientRecordValue {
     init(about topic: String, patient: Identifier, author: Identifier, isByGuardian: Bool) {
         let digest = Digest.sha256(author.bytes + patient.bytes + topic.utf8)
         id = Hex.encode(digest.bytes.prefix(Identifier.size))
-        (self.patient, self.author, self.isByGuardian) = (patient, author, isByGuardian)
+        self.patient = patient
+        self.author = author
+        self.isByGuardian = isByGuardian
     }
 
     static func path(_ id: String) -> String { "/patient-messages/\(id)" }

@@ -19,7 +19,9 @@ final class Conversations: Sendable {
     /// By author, while their conversations are counted.
     private let authorLocks = KeyedMutex()
 
-    init(_ context: NodeContext) { (store, access) = (PatientRecordStore(context), context.access) }
+    init(_ context: NodeContext) { 
+                                   store = PatientRecordStore(context)
+                                   access = context.access }
 
     /// What lets the caller read a conversation; `nil` if nothing does.
     ///
@@ -27,7 +29,8 @@ final class Conversations: Sendable {
     /// prescription as well. Of the patient and their guardians only the author reads it, whatever
     /// other roles they hold.
     func permit(_ conversation: Conversation, _ reader: RecordReader) throws -> AccessDecision? {
-        let (caller, index) = (reader.request.caller, access.records.index)
+        let caller = reader.request.caller
+        let index = access.records.index
         guard caller.member == access.member,
             let patient = try index.found(record: conversation.patient), !patient.row.deleted,
             let subject = patient.data.subject
@@ -46,7 +49,8 @@ final class Conversations: Sendable {
         }
         var data = AccessedData(
             record: subject, type: "Communication", subject: subject, dataMs: conversation.lastMs)
-        (data.contexts, data.entries) = ([], [])
+        data.contexts = []
+        data.entries = []
         func judge() throws -> AccessDecision {
             try reader.judge(FoundRecord(row: patient.row, data: data), .read).decision
         }

@@ -55,7 +55,8 @@ struct TestResults {
 
     private init(_ account: Account, _ patient: JSONView, _ handler: HomeHandler) throws {
         let interpreter = handler.services.all((any ResultSource).self).first?.interpreter
-        (self.account, reader) = (account, try handler.reader)
+        self.account = account
+        reader = try handler.reader
         interpret = { interpreter?.interpret($0, patient: patient) ?? Interpretation() }
     }
 
@@ -109,7 +110,8 @@ struct TestResults {
             types: types, where: [filter], atMost: Self.recordsMax)
         let (versions, unread) = try await reader.readable(
             found.rows.filter { $0.lastUpdatedMs >= sinceMs })
-        (hasOlder, hasUnread) = (found.hasOlder, unread > 0)
+        hasOlder = found.hasOlder
+        hasUnread = unread > 0
         return versions
     }
 

@@ -30,7 +30,8 @@ struct PatientCommand: ParsableCommand {
     private static func decide(_ action: LinkAction, _ patient: String, _ other: String) throws
         -> PrintedCall
     {
-        let (patient, other) = (try id(patient), try id(other))
+        let patient = try id(patient)
+        let other = try id(other)
         let decision = LinkAPI.Decision(action: action, patient: patient, other: other)
         return try LinkAPI.decide.call(body: decision).printing { _ in
             switch action {

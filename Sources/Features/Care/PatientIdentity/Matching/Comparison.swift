@@ -112,7 +112,10 @@ struct Comparison: Sendable {
                 + given.weight(6.5, close: 4.5, partial: 2.5, different: -5)
                 - (isSwapped ? 0.25 : 0)
             guard bits > best ?? -.infinity else { return }
-            (best, self.family, self.given, self.isSwapped) = (bits, family, given, isSwapped)
+            best = bits
+            self.family = family
+            self.given = given
+            self.isSwapped = isSwapped
         }
         for one in left {
             for other in right {
@@ -154,7 +157,8 @@ struct Comparison: Sendable {
 
     private static func family(_ left: [String], _ right: [String]) -> Agreement {
         guard !left.isEmpty, !right.isEmpty else { return .missing }
-        let (one, other) = (left.joined(), right.joined())
+        let one = left.joined()
+        let other = right.joined()
         if one == other { return .same }
         if Spelling.isClose(one, other) { return .close }
         // Particles such as "van" and "de" are shared by strangers.

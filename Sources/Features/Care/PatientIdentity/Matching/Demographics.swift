@@ -74,7 +74,9 @@ struct Demographics: Codable, Hashable, Sendable {
     var forOtherMembers: Demographics {
         var reduced = self
         reduced.numbers.removeAll { !$0.isNational }
-        (reduced.contacts, reduced.streets, reduced.postcodes) = ([], [], [])
+        reduced.contacts = []
+        reduced.streets = []
+        reduced.postcodes = []
         return reduced
     }
 

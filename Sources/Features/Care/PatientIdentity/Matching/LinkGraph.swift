@@ -6,7 +6,8 @@ struct PatientPair: Hashable, Comparable, Sendable {
     let second: Identifier
 
     init(_ one: Identifier, _ other: Identifier) {
-        (first, second) = (min(one, other), max(one, other))
+        first = min(one, other)
+        second = max(one, other)
     }
 
     func contains(_ record: Identifier) -> Bool { first == record || second == record }

@@ -5,7 +5,8 @@ enum Spelling {
 
     /// Whether they differ by as much as typing errors explain.
     static func isClose(_ left: String, _ right: String) -> Bool {
-        let (left, right) = (scalars(left), scalars(right))
+        let left = scalars(left)
+        let right = scalars(right)
         guard min(left.count, right.count) > 1 else { return false }
         return isWithin(max(left.count, right.count) >= longWord ? 2 : 1, left[...], right[...])
     }
@@ -28,13 +29,16 @@ enum Spelling {
         _ edits: Int, _ left: ArraySlice<Unicode.Scalar>, _ right: ArraySlice<Unicode.Scalar>
     ) -> Bool {
         guard abs(left.count - right.count) <= edits else { return false }
-        var (left, right) = (left, right)
+        var left = left
+        var right = right
         while let first = left.first, first == right.first {
-            (left, right) = (left.dropFirst(), right.dropFirst())
+            left = left.dropFirst()
+            right = right.dropFirst()
         }
         if left.isEmpty || right.isEmpty { return true }
         guard edits > 0 else { return false }
-        let (leftRest, rightRest) = (left.dropFirst(), right.dropFirst())
+        let leftRest = left.dropFirst()
+        let rightRest = right.dropFirst()
         let isTransposed = left.first == rightRest.first && right.first == leftRest.first
         return isWithin(edits - 1, leftRest, rightRest) || isWithin(edits - 1, leftRest, right)
             || isWithin(edits - 1, left, rightRest)
@@ -47,7 +51,8 @@ enum Spelling {
     /// A code after Soundex, in which digits and other scripts stand for themselves.
     static func sound(_ word: String) -> String {
         var code = String.UnicodeScalarView()
-        var (count, last) = (0, Unicode.Scalar(0 as UInt8))
+        var count = 0
+        var last = Unicode.Scalar(0 as UInt8)
         for scalar in word.unicodeScalars where count < 4 {
             let isLatin = (0x61...0x7a).contains(scalar.value)
             let sound = isLatin ? sounds[Int(scalar.value) - 0x61] : scalar

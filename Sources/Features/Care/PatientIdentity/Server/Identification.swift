@@ -17,7 +17,8 @@ package struct PatientResolver: Sendable {
     private let links: PatientLinks
 
     package init(_ reader: RecordReader) {
-        (records, links) = (reader.records, reader.access.links)
+        records = reader.records
+        links = reader.access.links
     }
 
     /// More than a registration system sends.

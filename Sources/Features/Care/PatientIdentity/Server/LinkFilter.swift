@@ -24,7 +24,8 @@ final class LinkFilter: Sendable {
         let now = ContinuousClock.now
         let known: Bool? = state.withLock { state in
             if now >= state.windowEnd {
-                (state.windowEnd, state.questions) = (now + .seconds(1), 0)
+                state.windowEnd = now + .seconds(1)
+                state.questions = 0
             }
             state.questions += 1
             guard state.questions > Self.questionsMax else { return true }
@@ -33,9 +34,13 @@ final class LinkFilter: Sendable {
         if let known { return known }
         let linkable = try index.linkable()
         let lifetime = max(.seconds(1), (ContinuousClock.now - now) * Self.lifetimeFactor)
-        state.withLock { ($0.linkable, $0.validUntil) = (linkable, .now + lifetime) }
+        state.withLock { 
+                         $0.linkable = linkable
+                         $0.validUntil = .now + lifetime }
         return linkable.contains(record)
     }
 
-    func forget() { state.withLock { ($0.linkable, $0.validUntil) = ([], .now) } }
+    func forget() { state.withLock { 
+                                     $0.linkable = []
+                                     $0.validUntil = .now } }
 }

@@ -51,7 +51,8 @@ final class PatientLinks: Sendable {
         from records: [Identifier], linksAutomatically: Bool
     ) throws -> (around: Neighbourhood, isComplete: Bool) {
         var around = Neighbourhood()
-        var (waiting, seen) = (records, Set(records))
+        var waiting = records
+        var seen = Set(records)
         var loaded: [Identifier: IndexedPatient?] = [:]
         func load(_ record: Identifier) throws -> IndexedPatient? {
             if let known = loaded[record] { return known }

@@ -56,7 +56,8 @@ final class PatientLocator: Sendable {
     private static let answersMax = 10_000
 
     init(_ access: AccessControl, _ calls: MemberCalls) {
-        (self.access, self.calls) = (access, calls)
+        self.access = access
+        self.calls = calls
     }
 
     /// Why a reader may not ask about a local Patient; `nil` if they may. It takes what sharing the
@@ -135,7 +136,8 @@ final class PatientLocator: Sendable {
         let providers = try CareProviders.all(access.state.overlay)
         let trades: [Role] =
             [.supplyChainOfficer, .insurerOfficer] + (providers == nil ? [] : [.researcher])
-        var (offices, caring) = (Set<Identifier>(), Set(providers ?? []))
+        var offices = Set<Identifier>()
+        var caring = Set(providers ?? [])
         for person in try PeopleDirectory(state: access.state).staff(and: []) {
             // Every member's first administrator is also a practitioner.
             let roles = person.knownRoles.subtracting(

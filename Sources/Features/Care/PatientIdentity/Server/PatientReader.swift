@@ -42,7 +42,8 @@ package struct PatientReader: Sendable {
     /// One candidate for each person: the best grade of their Patients, under the one in use here.
     func people(matching demographics: Demographics, atMost count: Int) throws -> [Candidate] {
         let links = links
-        var (people, seen) = ([Candidate](), Set<Identifier>())
+        var people = [Candidate]()
+        var seen = Set<Identifier>()
         for candidate in try links.index.candidates(for: demographics, in: reader.scope)
         where people.count < count && !seen.contains(candidate.patient.record) {
             let person = links.mayHaveLinks ? try links.person(of: candidate.patient.record) : []

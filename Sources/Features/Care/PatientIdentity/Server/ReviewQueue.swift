@@ -62,7 +62,8 @@ final class ReviewQueue: Sendable {
     /// appear once, however many linked Patients they have. It audits nothing.
     func pairs(for reader: RecordReader, atMost count: Int) throws -> [QueuedPair] {
         let all = state.withLock { $0.scores }.sorted { ($1.value, $0.key) < ($0.value, $1.key) }
-        var (found, places) = ([QueuedPair](), [PatientPair: Int]())
+        var found = [QueuedPair]()
+        var places = [PatientPair: Int]()
         for (pair, _) in all where found.count < count {
             let rows = try [pair.first, pair.second].compactMap {
                 try links.access.records.index.found(record: $0)
@@ -104,8 +105,10 @@ final class ReviewQueue: Sendable {
             !one.isReplaced, !other.isReplaced
         else { return nil }
         if try isSecond(one, beside: other) { swap(&one, &other) }
-        let (graph, comparison) = (around.graph, one.compared(with: other))
-        let (person, others) = (graph.person(of: one.record), graph.person(of: other.record))
+        let graph = around.graph
+        let comparison = one.compared(with: other)
+        let person = graph.person(of: one.record)
+        let others = graph.person(of: other.record)
         // Local duplicates that meet in a copy are still to be merged.
         let linked = other.isCopy ? person : graph.person(of: one.record, by: LinkBasis.manual)
         guard let grade = comparison.grade, !linked.contains(other.record),
@@ -128,7 +131,8 @@ final class ReviewQueue: Sendable {
 
     private func compareChanged() throws {
         var blocks = BlockCache(index: links.index)
-        var (query, present) = (IndexQuery(type: "Patient"), Set<Identifier>())
+        var query = IndexQuery(type: "Patient")
+        var present = Set<Identifier>()
         query.limit = IndexLimits.pageRowsMax
         repeat {
             let page = try links.access.records.index.page([query], in: .whole)
@@ -168,13 +172,16 @@ extension ReviewQueue: BackgroundWorker {
     }
 
     private func performPass() throws {
-        let (pass, start) = (state.withLock { $0.asked }, ContinuousClock.now)
+        let pass = state.withLock { $0.asked }
+        let start = ContinuousClock.now
         guard state.withLock({ $0.finished < pass || $0.hasFailed }) else { return }
         var hasFailed = true
         defer {
             let pause = min((ContinuousClock.now - start) * Self.pauseFactor, .seconds(10))
             state.change {
-                ($0.finished, $0.hasFailed, $0.recentUntil) = (pass, hasFailed, .now + pause)
+                $0.finished = pass
+                $0.hasFailed = hasFailed
+                $0.recentUntil = .now + pause
             }
         }
         try compareChanged()

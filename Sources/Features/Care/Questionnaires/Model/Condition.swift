@@ -8,7 +8,8 @@ struct Condition {
     let isNumeric: Bool
 
     init(_ json: JSONView, of item: JSONView, _ earlier: [String: Item]) throws {
-        (question, comparison) = (json["question"]?.string ?? "", json["operator"]?.string ?? "")
+        question = json["question"]?.string ?? ""
+        comparison = json["operator"]?.string ?? ""
         guard let source = earlier[question], source.isAsked else {
             throw item.unsupported("enableWhen names \"\(question)\", which is not asked before it")
         }

@@ -155,7 +155,9 @@ struct Extraction {
     private mutating func visit(_ items: [JSONView]) throws
         -> (components: [JSONObject], members: [JSONObject], derived: [Int])
     {
-        var (components, references, derived) = ([JSONObject](), [JSONObject](), [Int]())
+        var components = [JSONObject]()
+        var references = [JSONObject]()
+        var derived = [Int]()
         for item in items {
             let id = item["linkId"]?.string ?? ""
             guard let rule = rules[id] else { continue }

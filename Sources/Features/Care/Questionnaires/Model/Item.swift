@@ -35,7 +35,9 @@ struct Item {
             throw json.unsupported("the type \(typeName) is not supported")
         }
         try json.requireKnownRules()
-        (self.json, self.type, linkID) = (json, type, json["linkId"]?.string ?? "")
+        self.json = json
+        self.type = type
+        linkID = json["linkId"]?.string ?? ""
         name = linkID.wholeMatch(of: /[A-Za-z0-9-]+/) == nil ? "q\(earlier.count)" : "q-\(linkID)"
         self.options = options.enumerated().map { place, option in
             // A value set may change while the form is open, so its options go by their codes.

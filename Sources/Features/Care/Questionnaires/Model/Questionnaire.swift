@@ -16,7 +16,8 @@ struct Questionnaire {
 
     /// - Throws: `NodeError.unprocessable`, naming the item at fault.
     init(_ stored: StoredVersion, _ reader: RecordReader) async throws {
-        (row, json) = (stored.row, try stored.parsed())
+        row = stored.row
+        json = try stored.parsed()
         entryMode = try EntryMode(of: json)
         let nowMs = Int64(clamping: reader.access.clock())
         guard json["status"]?.string == "active",

@@ -67,7 +67,8 @@ extension Sheet {
             all[counter(item.name + suffix)] = ["\(max(1, found.count))"]
             for place in 0..<max(1, found.count) {
                 let suffix = item.instancesMax > 1 ? "\(suffix)_\(place + 1)" : suffix
-                let (name, one) = (item.name + suffix, found.dropFirst(place).first)
+                let name = item.name + suffix
+                let one = found.dropFirst(place).first
                 if let text = one.flatMap(item.text(of:)) {
                     all[name, default: []].append(text)
                     all[name + ".unit"] = one?["valueQuantity"].flatMap(item.unit).map { [$0] }

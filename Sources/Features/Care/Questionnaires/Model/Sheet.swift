@@ -113,7 +113,8 @@ struct Sheet {
         fields += own
         asked[item.linkID]?.fields += sources
         guard isEnabled else { return Instance(fields: own) }
-        let (texts, others) = (values.list(name), sources.dropFirst().flatMap(values.list))
+        let texts = values.list(name)
+        let others = sources.dropFirst().flatMap(values.list)
         let answers =
             texts.compactMap { item.answer($0, unit: values[name + ".unit"]) }
             + others.map { JSONObject(["valueString": $0]) }

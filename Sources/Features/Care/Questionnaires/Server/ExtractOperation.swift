@@ -58,9 +58,8 @@ struct ExtractOperation: RouteHandler {
         guard ["completed", "amended"].contains(response["status"]?.string) else {
             throw NodeError(.unprocessable, "the response's status must be completed or amended")
         }
-        let (form, validator) = try await (
-            questionnaire(of: response, input), ProfileValidator(context)
-        )
+        let form = try await questionnaire(of: response, input)
+        let validator = try await ProfileValidator(context)
         let errors = try await BlockingPool.run {
             validator.issues(of: response, against: form).filter(\.isError)
         }

@@ -40,7 +40,8 @@ struct Filling {
         let version = "\(questionnaire.row.version)"
         guard handler.call.head.method == .post else {
             var first = Sheet.values(questionnaire.items, from: earlier)
-            (first["version"], first["time"]) = ([version], [earlier?["authored"]?.string ?? "now"])
+            first["version"] = [version]
+            first["time"] = [earlier?["authored"]?.string ?? "now"]
             if questionnaire.entryMode != .random {
                 first["step"] = [
                     "\(try Sheet(questionnaire.items, FormValues(first)).step(after: -1))"
@@ -101,7 +102,8 @@ struct Filling {
         let sheet = try Sheet(questionnaire.items, values)
         let step = Self.step(in: values)
         let isLast = step == EntryMode.lastStep
-        let (form, extras) = (form(sheet, isLast: isLast), isLast ? extraFields : [])
+        let form = form(sheet, isLast: isLast)
+        let extras = isLast ? extraFields : []
         let needsReview = isLast && errors.contains { !$0.concerns(Set(extras.map(\.name))) }
         let steps = sheet.steps(at: step, needsReview ? .random : questionnaire.entryMode)
         let shown = sheet.fieldNames(in: steps).union(extras.map(\.name))

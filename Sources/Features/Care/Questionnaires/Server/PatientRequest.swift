@@ -9,12 +9,13 @@ struct PatientRequest {
     let stored: StoredVersion
     let json: JSONView
 
-    static let (system, code) = (
-        "http://hl7.org/fhir/uv/sdc/CodeSystem/temp", "complete-questionnaire"
-    )
+    static let system = "http://hl7.org/fhir/uv/sdc/CodeSystem/temp"
+    static let code = "complete-questionnaire"
     static let criterion = (name: "code", value: "\(system)|\(code)")
 
-    init(_ stored: StoredVersion) throws { (self.stored, json) = (stored, try stored.parsed()) }
+    init(_ stored: StoredVersion) throws { 
+                                           self.stored = stored
+                                           json = try stored.parsed() }
 
     static func path(_ id: String) -> String { "/questionnaire-requests/\(id)" }
 
@@ -61,7 +62,8 @@ extension QuestionnaireHandler {
     func ask() async throws -> Response {
         let values = try await FormValues(call)
         let patient = try await patient(call.resourceID(0))
-        let (form, id) = (try await questionnaire(call.resourceID(1), reader), patient.row.fhirID)
+        let form = try await questionnaire(call.resourceID(1), reader)
+        let id = patient.row.fhirID
         let json = try patient.parsed()
         guard json["deceasedDateTime"] == nil, json["deceasedBoolean"]?.bool != true else {
             throw NodeError(.conflict, "this patient has died", hint: "check the patient")
@@ -119,9 +121,8 @@ extension QuestionnaireHandler {
                 }
             }
         }
-        let (clinician, patient) = (
-            try clinician(of: request), try await patient(request.patientID)
-        )
+        let clinician = try clinician(of: request)
+        let patient = try await patient(request.patientID)
         var filling = Filling(
             handler: self, questionnaire: try await questionnaire(of: request, clinician),
             patient: patient,

@@ -120,10 +120,10 @@ struct QuestionnaireHandler: RouteHandler {
     }
 
     func page(of stored: StoredVersion) async throws -> Response {
-        let (json, name) = (try stored.parsed(), stored.row.reference)
-        let (reading, id) = (
-            Reading(resource: json), json.reference("subject")?.id(ofType: "Patient") ?? ""
-        )
+        let json = try stored.parsed()
+        let name = stored.row.reference
+        let reading = Reading(resource: json)
+        let id = json.reference("subject")?.id(ofType: "Patient") ?? ""
         let isKnown = try reader.referenced(type: "Patient", id: id) != nil
         let patient = isKnown ? try await reader.read(type: "Patient", id: id).parsed() : nil
         let plausibility = Plausibility(try reader.access, patient: patient)
@@ -192,7 +192,8 @@ struct QuestionnaireHandler: RouteHandler {
 
     private static func answers(_ parent: JSONView, in group: String?) -> [(String, String?)] {
         parent.items("item").flatMap { item -> [(String, String?)] in
-            let (given, text) = (item.items("answer"), item["text"]?.filled)
+            let given = item.items("answer")
+            let text = item["text"]?.filled
             let unit = item.setting(Sheet.unitURL).map { " " + QuantityView.plain($0.words) } ?? ""
             let words = given.compactMap {
                 $0.choiceValue.map {

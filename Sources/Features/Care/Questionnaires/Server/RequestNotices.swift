@@ -40,7 +40,8 @@ struct RequestNotices: UrgentNoticeSource {
                     kind: kind, atMs: UInt64(clamping: row.lastUpdatedMs), about: row.reference)
             }
         }
-        let (caller, own) = (reader.request.caller, reader.request.own)
+        let caller = reader.request.caller
+        let own = reader.request.own
         if !own.isEmpty {
             try add(Self.asked, [("status", "requested")]) {
                 $0.data.subject.map(own.contains) == true

@@ -116,7 +116,8 @@ extension ClinicalDocument {
         let label = JSONValue.element([
             "system": CodeSystems.hl7 + "v3-Confidentiality", "code": confidentiality,
         ])
-        var (resource, meta) = (resource, resource["meta"] ?? JSONValue.element([:]))
+        var resource = resource
+        var meta = resource["meta"] ?? JSONValue.element([:])
         meta.set("security", (meta["security"]?.items ?? []) + [label])
         resource.set("meta", meta)
         return resource

@@ -8,7 +8,8 @@ package struct DocumentError: Error, Equatable, CustomStringConvertible {
     static let unknownStatus = DocumentError("its status is not understood", needsReview: true)
 
     init(_ description: String, needsReview: Bool = false) {
-        (self.description, self.needsReview) = (description, needsReview)
+        self.description = description
+        self.needsReview = needsReview
     }
 }
 

@@ -34,17 +34,23 @@ package struct DocumentLineage: Sendable {
         guard let text = text?.string, let json = try? JSONDocument(parsing: Array(text.utf8)).root
         else { return nil }
         func texts(_ name: String) -> [String] { json.items(name).compactMap(\.string) }
-        (date, lists, problems) = (json["date"]?.string, texts("lists"), texts("problems"))
-        (senderIDs, senderName) = (texts("senderIds"), json["senderName"]?.string)
-        (ids, parents) = (texts("ids"), texts("parents"))
-        (set, version) = (json["set"]?.string, json["version"]?.integer)
+        date = json["date"]?.string
+        lists = texts("lists")
+        problems = texts("problems")
+        senderIDs = texts("senderIds")
+        senderName = json["senderName"]?.string
+        ids = texts("ids")
+        parents = texts("parents")
+        set = json["set"]?.string
+        version = json["version"]?.integer
     }
 
     /// The same for an addendum, which only adds to its parent: none of its lists is whole, and it
     /// replaces nothing even if it is numbered as the next version.
     package var asAddendum: DocumentLineage {
         var lineage = self
-        (lineage.lists, lineage.set) = ([], nil)
+        lineage.lists = []
+        lineage.set = nil
         return lineage
     }
 

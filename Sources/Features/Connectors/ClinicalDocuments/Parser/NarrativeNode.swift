@@ -53,7 +53,8 @@ package enum NarrativeNode: Sendable {
         func span(_ name: String) -> Int {
             min(max(node.attributes[name].flatMap { Int($0) } ?? 1, 1), spanMax)
         }
-        var (tag, inner) = (tags[node.name], content(of: node))
+        var tag = tags[node.name]
+        var inner = content(of: node)
         switch node.name {
         case "script", "style": return []
         case "renderMultiMedia" where node.attribute("referencedObject") != nil:

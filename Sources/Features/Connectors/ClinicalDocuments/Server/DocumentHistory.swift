@@ -125,9 +125,8 @@ package struct DocumentHistory {
         if let ending = replaced[place] { return ending }
         let identity = EntryIdentity(entry)
         for next in successors[place] where !documents[next].entries.contains(entry.reference) {
-            let (lineage, similar) = (
-                documents[next].lineage, identities[next][identity.subject] ?? []
-            )
+            let lineage = documents[next].lineage
+            let similar = identities[next][identity.subject] ?? []
             if similar.contains(where: { $0.hides(identity) }) { continue }
             if similar.contains(where: { $0.restates(identity) })
                 || !similar.isEmpty && isRepeated(entry, of: place, in: next)
@@ -247,7 +246,8 @@ package struct DocumentHistory {
 
     private func doubt(about document: ClinicalDocument, _ step: Reconciliation) throws -> String? {
         if let doubt = document.doubt { return doubt }
-        let (lineage, index) = (document.lineage, step.reader.records.index)
+        let lineage = document.lineage
+        let index = step.reader.records.index
         for (place, old) in documents.enumerated()
         where lineage.replaces(old.lineage, isNewer: false) {
             guard try index.found(record: old.row.record).map(step.reader.knows) == true else {

@@ -68,7 +68,8 @@ struct DocumentImporter: Importer {
     private static func entriesUnderOwnIDs(_ document: ClinicalDocument, _ context: ImportContext)
         async throws -> [String]
     {
-        let (reader, index) = (context.reader, context.reader.records.index)
+        let reader = context.reader
+        let index = context.reader.records.index
         guard let subject = try context.existing.flatMap({ try index.subject(of: $0.record) })
         else { return [] }
         func stored(_ reference: String) throws -> VersionRow? {

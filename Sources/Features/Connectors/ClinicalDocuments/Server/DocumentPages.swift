@@ -116,7 +116,8 @@ private struct DocumentPage: RouteHandler {
     func response() async throws -> Response {
         let reader = try reader
         let (patient, stored, document) = try await open(reader)
-        let (row, reference) = (stored.row, try stored.parsed())
+        let row = stored.row
+        let reference = try stored.parsed()
         let person = try patient.parsed()
         let path = "/patients/\(patient.row.fhirID)"
         // An import lists its entries. A document that came another way may have brought none.

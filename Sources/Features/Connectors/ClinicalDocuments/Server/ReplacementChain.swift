@@ -13,7 +13,9 @@ struct ReplacementChain {
     func superseded(byMisfiled last: VersionRow, of subject: Identifier) async throws -> [String] {
         let leftMs = (try index.version(record: last.record, last.version + 1) ?? last)
             .lastUpdatedMs
-        var (misfiled, seen, parents) = ([last], Set([last.record]), [VersionRow]())
+        var misfiled = [last]
+        var seen = Set([last.record])
+        var parents = [VersionRow]()
         while let row = misfiled.popLast() {
             guard try await documents(["replaces"], row, of: subject).isEmpty else { continue }
             for id in try await records.open(row).parsed().targets(["replaces"]) {

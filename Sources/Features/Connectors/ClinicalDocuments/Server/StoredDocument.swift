@@ -36,7 +36,9 @@ struct StoredDocument {
         guard stored != nil || !entries.isEmpty else { return nil }
         isReread = stored == nil
         if isReread { stored = try await Self.reread(json, records) }
-        (self.row, self.entries, status) = (row, Set(entries), json["status"]?.string)
+        self.row = row
+        self.entries = Set(entries)
+        status = json["status"]?.string
         isRestricted = json["securityLabel"]?.hasCode(["R", "V"]) == true
         wasMoved = try records.index.found(record: row.record).map(records.moves.wasMoved) == true
         let isAddendum = json.items("relatesTo").contains { $0["code"]?.string == "appends" }

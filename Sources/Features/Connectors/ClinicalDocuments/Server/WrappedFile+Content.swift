@@ -63,7 +63,9 @@ extension WrappedFile {
     private static func inflated(_ bytes: [UInt8], _ windowBits: Int32, _ limitBytes: Int)
         -> [UInt8]?
     {
-        var (stream, input, status) = (z_stream(), bytes, Z_OK)
+        var stream = z_stream()
+        var input = bytes
+        var status = Z_OK
         // zlib keeps the address of its stream. Pages that it does not write take no memory.
         let output = withUnsafeMutablePointer(to: &stream) { stream in
             [UInt8](unsafeUninitializedCapacity: limitBytes) { output, count in
@@ -71,12 +73,10 @@ extension WrappedFile {
                 guard inflateInit2_(stream, windowBits, ZLIB_VERSION, size) == Z_OK else { return }
                 defer { inflateEnd(stream) }
                 input.withUnsafeMutableBufferPointer {
-                    (stream.pointee.next_in, stream.pointee.avail_in) = (
-                        $0.baseAddress, uInt($0.count)
-                    )
-                    (stream.pointee.next_out, stream.pointee.avail_out) = (
-                        output.baseAddress, uInt(limitBytes)
-                    )
+                    stream.pointee.next_in = $0.baseAddress
+                    stream.pointee.avail_in = uInt($0.count)
+                    stream.pointee.next_out = output.baseAddress
+                    stream.pointee.avail_out = uInt(limitBytes)
                     status = inflate(stream, Z_FINISH)
                 }
                 count = Int(stream.pointee.total_out)

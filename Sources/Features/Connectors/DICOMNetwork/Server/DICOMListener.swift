@@ -25,10 +25,11 @@ package final class DICOMListener: Service {
 
     /// Starts to listen. Connections wait until `run` is called, which must follow.
     package init(_ settings: DICOMSettings, node: CairnNode, logger: Logger) throws {
-        (self.settings, self.node, self.logger) = (settings, node, logger)
-        (commitments, unlisted) = (
-            CommitmentReporter(settings, node), UnlistedOrders(logger: logger)
-        )
+        self.settings = settings
+        self.node = node
+        self.logger = logger
+        commitments = CommitmentReporter(settings, node)
+        unlisted = UnlistedOrders(logger: logger)
         node.services.add(unlisted, as: (any HealthSource).self)
         followers = try settings.peers.flatMap { [memory] title, peer in
             let link = PeerLink(title: title, peer: peer, settings: settings, node: node)

@@ -98,7 +98,8 @@ package struct DICOMSettings: Sendable {
         }
         guard let guest, Self.isTitle(title) else { return nil }
         var peer = Peer()
-        (peer.user, peer.services) = (guest, [.store])
+        peer.user = guest
+        peer.services = [.store]
         return peer
     }
 
@@ -119,7 +120,8 @@ package struct DICOMSettings: Sendable {
         var tls = TLSConfiguration.makeClientConfiguration()
         tls.minimumTLSVersion = .tlsv12
         tls.trustRoots = .certificates(peer.authorities)
-        (tls.certificateChain, tls.privateKey) = (chain, key)
+        tls.certificateChain = chain
+        tls.privateKey = key
         return try NIOSSLContext(configuration: tls)
     }
 

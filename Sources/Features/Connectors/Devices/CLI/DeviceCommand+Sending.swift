@@ -17,7 +17,8 @@ extension DeviceCommand {
         @Option(help: "A PEM file with the device's private key.") var key: String
 
         func signed() throws -> (device: String, message: [UInt8]) {
-            let (key, nowMs) = (try DeviceCommand.key(key), WallClock.nowMs())
+            let key = try DeviceCommand.key(key)
+            let nowMs = WallClock.nowMs()
             let pack = try FileWriting.read(file, bytesMax: DeviceLimits.packBytesMax)
             do { _ = try SenMLPack(pack, nowMs: Int64(clamping: nowMs)) } catch {
                 throw CommandFailure.usage("\(file): \(error.message)", hint: "correct the pack")

@@ -7,7 +7,8 @@ struct Fields {
 
     init(_ view: JSONView, _ place: String) throws(DeviceInputError) {
         guard view.kind == .object else { throw DeviceInputError("\(place) must be a JSON object") }
-        (self.view, self.place) = (view, place)
+        self.view = view
+        self.place = place
     }
 
     static func document(_ bytes: [UInt8], _ what: String, bytesMax: Int) throws(DeviceInputError)

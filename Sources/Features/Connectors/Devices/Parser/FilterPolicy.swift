@@ -62,10 +62,11 @@ package struct FilterPolicy: Sendable {
         guard let name = try fields.text("name"), SenMLPack.isName(name),
             !rules.contains(where: { $0.name == name })
         else { throw fields.error("name must be a SenML name that no other rule has") }
-        (rule.name, rule.unit, rule.loinc) = (
-            name, try fields.text("unit"), try fields.text("loinc")
-        )
-        (rule.below, rule.above) = (try fields.number("below"), try fields.number("above"))
+        rule.name = name
+        rule.unit = try fields.text("unit")
+        rule.loinc = try fields.text("loinc")
+        rule.below = try fields.number("below")
+        rule.above = try fields.number("above")
         if let below = rule.below, let above = rule.above, below > above {
             throw fields.error("below must not be greater than above")
         }

@@ -37,7 +37,8 @@ package enum MQTTPacket: Equatable, Sendable {
     }
 
     private static func framed(_ type: UInt8, _ body: [UInt8]) -> [UInt8] {
-        var (head, rest) = ([type], body.count)
+        var head = [type]
+        var rest = body.count
         repeat {
             head.append(UInt8(rest & 0x7F) | (rest > 0x7F ? 0x80 : 0))
             rest >>= 7
@@ -77,10 +78,12 @@ package struct MQTTFramer: Sendable {
     /// The packets that these bytes complete.
     package mutating func take(_ bytes: [UInt8]) throws(DeviceInputError) -> [MQTTPacket] {
         buffer += bytes
-        var (packets, start) = ([MQTTPacket](), 0)
+        var packets = [MQTTPacket]()
+        var start = 0
         while true {
             let skipped = min(skipBytes, buffer.count - start)
-            (start, skipBytes) = (start + skipped, skipBytes - skipped)
+            start = start + skipped
+            skipBytes = skipBytes - skipped
             let digits = buffer.dropFirst(start + 1).prefix(4)
             guard let last = digits.firstIndex(where: { $0 < 0x80 }) else {
                 if digits.count < 4 { break }
@@ -90,7 +93,8 @@ package struct MQTTFramer: Sendable {
             let kept = min(length, Self.bodyBytesMax)
             guard last + kept < buffer.count else { break }
             packets.append(try MQTTPacket(buffer[start], Array(buffer[(last + 1)...].prefix(kept))))
-            (start, skipBytes) = (last + 1 + kept, length - kept)
+            start = last + 1 + kept
+            skipBytes = length - kept
         }
         buffer.removeFirst(start)
         return packets

@@ -12,7 +12,9 @@ package struct ReadingSummary: Sendable, Equatable {
     /// A stored one; `nil` unless `times` is what `timesText` gives.
     package init?(minimum: Double, maximum: Double, sum: Double, times text: String) {
         guard [minimum, maximum, sum].allSatisfy(\.isFinite) else { return nil }
-        (self.minimum, self.maximum, self.sum) = (minimum, maximum, sum)
+        self.minimum = minimum
+        self.maximum = maximum
+        self.sum = sum
         var time: Int64 = 0
         for part in text.split(separator: " ") {
             guard let step = Int64(part), (0...Self.timeMsMax - time).contains(step) else {
@@ -41,7 +43,9 @@ package struct ReadingSummary: Sendable, Equatable {
     /// Counts a reading, unless one with this time is counted already.
     package mutating func add(_ value: Double, atMs timeMs: Int64) -> Bool {
         guard times.insert(timeMs).inserted else { return false }
-        (minimum, maximum, sum) = (min(minimum, value), max(maximum, value), sum + value)
+        minimum = min(minimum, value)
+        maximum = max(maximum, value)
+        sum = sum + value
         return true
     }
 }

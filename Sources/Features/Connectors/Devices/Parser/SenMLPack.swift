@@ -62,7 +62,8 @@ package struct SenMLPack: Sendable {
             // A record may consist of base fields alone.
             if ["n", "t", "u"].allSatisfy({ fields.view[$0] == nil }) { return }
             // Beside its base field, a missing value or sum counts as zero (section 4.5.4).
-            (value, sum) = (base.value.map { .number($0) }, base.sum)
+            value = base.value.map { .number($0) }
+            sum = base.sum
         }
         guard value != nil || sum != nil else {
             throw fields.error("it has no value; expected v, vs, vb, vd or s")

@@ -34,7 +34,8 @@ final class AlertNotices: UrgentNoticeSource {
 
     /// The newest first.
     func open() throws -> [FoundRecord] {
-        let (revision, before) = (try access.records.revision, known.withLock { $0 })
+        let revision = try access.records.revision
+        let before = known.withLock { $0 }
         guard revision != before.revision else { return before.open }
         let query = IndexQuery(
             type: "Task", clauses: Self.isOpen, sort: .lastUpdatedDescending, limit: Self.openMax)
@@ -64,7 +65,8 @@ final class AlertNotices: UrgentNoticeSource {
     /// The open alerts of the caller's own record, of their devices and of those whom they are
     /// named to treat, as far as they may read them.
     func open(for reader: RecordReader) async throws -> [FoundRecord] {
-        let (request, nowMs) = (reader.request, Int64(clamping: access.clock()))
+        let request = reader.request
+        let nowMs = Int64(clamping: access.clock())
         var mine: [FoundRecord] = []
         for found in try open() {
             guard let subject = found.data.subject else { continue }

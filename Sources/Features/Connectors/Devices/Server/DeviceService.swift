@@ -18,7 +18,8 @@ final class DeviceService: Sendable {
 
     init(_ access: AccessControl) {
         self.access = access
-        (alerts, revocations) = (AlertNotices(access), Revocations(access.records))
+        alerts = AlertNotices(access)
+        revocations = Revocations(access.records)
     }
 
     var records: Records { access.records }

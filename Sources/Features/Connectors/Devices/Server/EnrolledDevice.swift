@@ -35,8 +35,13 @@ struct EnrolledDevice: Sendable {
             let text = resource.extensionText(Self.policyExtension),
             let policy = try? FilterPolicy(Array(text.utf8))
         else { return nil }
-        (row, clinician, self.resource) = (stored.row, stored.sidecar.author, resource)
-        (self.patient, self.key, self.policy, policyText) = (patient, key, policy, text)
+        row = stored.row
+        clinician = stored.sidecar.author
+        self.resource = resource
+        self.patient = patient
+        self.key = key
+        self.policy = policy
+        policyText = text
     }
 
     /// The elements of a new one.

@@ -28,7 +28,8 @@ struct PackTransaction {
     private static let alertsMax = 64
 
     init(_ device: EnrolledDevice, _ records: Records) {
-        (self.device, self.records) = (device, records)
+        self.device = device
+        self.records = records
     }
 
     mutating func add(_ readings: [SensorReading]) async throws {

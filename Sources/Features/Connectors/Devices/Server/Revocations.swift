@@ -12,7 +12,8 @@ final class Revocations: Sendable {
     /// The device with what its earlier versions say.
     func applied(to device: EnrolledDevice) async throws -> EnrolledDevice {
         var device = device
-        let (record, version) = (device.row.record, device.row.version)
+        let record = device.row.record
+        let version = device.row.version
         let cached = activeThrough.withLock { $0[record] }
         let known = cached.flatMap { $0.patient == device.patient ? $0.version : nil } ?? 0
         guard device.isActive, known + 1 < version else { return device }

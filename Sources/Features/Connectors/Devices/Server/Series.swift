@@ -32,11 +32,14 @@ struct Series {
     ]
 
     init(of reading: SensorReading, _ device: EnrolledDevice) {
-        (self.device, name, unit) = (device, reading.name, reading.unit)
+        self.device = device
+        name = reading.name
+        unit = reading.unit
         rule = device.policy.rule(for: reading)
         let code = rule.loinc
         let known = Self.vitalSigns.first { code == nil ? reading.isNamed($0.0) : code == $0.1 }
-        (loinc, isVitalSign) = (code ?? known?.1, known != nil)
+        loinc = code ?? known?.1
+        isVitalSign = known != nil
         label = known?.2 ?? name.split(separator: ":").last.map(String.init) ?? name
     }
 
@@ -62,7 +65,8 @@ struct Series {
 
     /// Its value is the mean.
     func observation(_ summary: ReadingSummary) -> JSONObject {
-        let (first, last) = (summary.times.min() ?? 0, summary.times.max() ?? 0)
+        let first = summary.times.min() ?? 0
+        let last = summary.times.max() ?? 0
         let statistics = [
             ("minimum", quantity(summary.minimum)), ("maximum", quantity(summary.maximum)),
             ("sum", quantity(summary.sum.denoised)),

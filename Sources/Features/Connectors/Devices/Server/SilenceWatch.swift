@@ -19,12 +19,15 @@ struct SilenceWatch: PrimaryWorker {
     private static let checksMax = 128
 
     init(_ service: DeviceService, _ services: FeatureServices) {
-        (self.service, retries) = (service, RetryQueue("device-silence", services))
+        self.service = service
+        retries = RetryQueue("device-silence", services)
     }
 
     func run(_ environment: WorkerEnvironment) async {
         let startMs = service.nowMs
-        var (schedule, refreshedMs, seen) = (Schedule(), Int64(0), service.changes.height)
+        var schedule = Schedule()
+        var refreshedMs = Int64(0)
+        var seen = service.changes.height
         while (try? await Task.sleep(for: Self.pause)) != nil {
             guard environment.servesRecords() else { continue }
             let nowMs = service.nowMs
@@ -78,7 +81,8 @@ struct SilenceWatch: PrimaryWorker {
         guard let device = try await service.enrolled(id), device.isActive,
             let seconds = device.policy.silenceSeconds
         else { return .max }
-        let (silenceMs, nowMs) = (Int64(seconds) * 1_000, service.nowMs)
+        let silenceMs = Int64(seconds) * 1_000
+        let nowMs = service.nowMs
         let heardMs = try service.lastHeardMs(device)
         let dueMs = max(heardMs + silenceMs, startMs + min(silenceMs, Self.graceMs))
         guard dueMs <= nowMs else { return dueMs }

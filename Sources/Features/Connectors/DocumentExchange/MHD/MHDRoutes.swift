@@ -36,7 +36,8 @@ extension ExchangeHandler {
     }
 
     func mhdRead() async throws -> Response {
-        let (type, id) = (try call.resourceType(), try call.resourceID())
+        let type = try call.resourceType()
+        let id = try call.resourceID()
         guard type != "Binary" else {
             return try await handlers.binary(try await reader.file(id: id), call)
         }

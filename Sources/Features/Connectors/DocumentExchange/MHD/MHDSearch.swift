@@ -35,8 +35,9 @@ struct MHDSearch {
         author = type == Registry.list ? "source" : "author"
         let codes = Self.known.customParameters(of: type).map(\.code)
         let hasAuthors = [Registry.document, Registry.list].contains(type)
-        var (indexed, added, names): (SearchQuery.Pairs, SearchQuery.Pairs, SearchQuery.Pairs) =
-            ([], [], [])
+        var indexed: SearchQuery.Pairs = []
+        var added: SearchQuery.Pairs = []
+        var names: SearchQuery.Pairs = []
         let base = ServerBase(call.mhdBase)
         for pair in pairs {
             let code = String(pair.name.prefix { $0 != ":" })
@@ -85,8 +86,10 @@ extension ExchangeHandler {
     private static let emptyPagesMax = 20
 
     func mhdSearch(query: String) async throws -> Response {
-        let (type, registry) = (try call.resourceType(), Registry(reader: try reader))
-        var (asked, turn) = (query, 0)
+        let type = try call.resourceType()
+        let registry = Registry(reader: try reader)
+        var asked = query
+        var turn = 0
         while true {
             turn += 1
             let search = try records.index.parsing { known in

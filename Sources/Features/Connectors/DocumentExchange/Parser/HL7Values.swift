@@ -25,7 +25,8 @@ package enum HL7Values {
 
     /// A CX, `id^^^&authority&ISO`; `nil` if the id or the authority is missing.
     package static func identifier(_ cx: String) -> (system: String, value: String)? {
-        let (value, authority) = (component(cx, 1), component(cx, 4, 2))
+        let value = component(cx, 1)
+        let authority = component(cx, 4, 2)
         return value.isEmpty || authority.isEmpty ? nil : (OID.system(authority), value)
     }
 

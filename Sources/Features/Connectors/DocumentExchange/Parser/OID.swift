@@ -67,7 +67,8 @@ package enum UUIDName {
     /// A version 8 UUID that follows from some names.
     package static func derived(from names: String...) -> String {
         var bytes = Digest.sha256(Array(names.joined(separator: "\n").utf8)).bytes
-        (bytes[6], bytes[8]) = (bytes[6] & 0x0f | 0x80, bytes[8] & 0x3f | 0x80)
+        bytes[6] = bytes[6] & 0x0f | 0x80
+        bytes[8] = bytes[8] & 0x3f | 0x80
         return of(bytes)
     }
 }

@@ -75,7 +75,8 @@ package struct QueryParameters {
 
     private static func matches(_ object: RegistryObject, _ name: String, _ value: String) -> Bool {
         if let scheme = codes[name] {
-            let (code, system) = (HL7Values.component(value, 1), HL7Values.component(value, 3))
+            let code = HL7Values.component(value, 1)
+            let system = HL7Values.component(value, 3)
             return object[scheme].contains {
                 $0.code == code
                     && (system.isEmpty
@@ -110,8 +111,10 @@ package struct QueryParameters {
 
     /// Reads `'text'`, a number, or a list of these in parentheses. A quote in a text is doubled.
     private static func values(_ text: String, of name: String) throws -> [String] {
-        var (values, value) = ([String](), "")
-        var (isQuoted, previous) = (false, Character(" "))
+        var values = [String]()
+        var value = ""
+        var isQuoted = false
+        var previous = Character(" ")
         for character in text + "," {
             if character == "'" {
                 if !isQuoted, previous == "'" { value.append(character) }

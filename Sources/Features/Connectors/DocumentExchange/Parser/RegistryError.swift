@@ -38,7 +38,9 @@ package struct RegistryError: Error {
     package init(
         _ code: Code, _ context: String, at location: String? = nil, isWarning: Bool = false
     ) {
-        (self.code, self.context, self.location) = (code, context, location)
+        self.code = code
+        self.context = context
+        self.location = location
         self.isWarning = isWarning
     }
 }

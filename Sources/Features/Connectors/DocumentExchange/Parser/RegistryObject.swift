@@ -8,7 +8,9 @@ package struct Slot {
     package let name: String
     package let values: [String]
 
-    package init(name: String, values: [String]) { (self.name, self.values) = (name, values) }
+    package init(name: String, values: [String]) { 
+                                                   self.name = name
+                                                   self.values = values }
 
     /// The slots of an element, without empty values.
     package static func all(in element: XMLTree) -> [Slot] {
@@ -86,7 +88,10 @@ package struct Classification {
     package let slots: [Slot]
 
     package init(scheme: Scheme, code: String = "", display: String? = nil, slots: [Slot]) {
-        (self.scheme, self.code, self.display, self.slots) = (scheme, code, display, slots)
+        self.scheme = scheme
+        self.code = code
+        self.display = display
+        self.slots = slots
     }
 }
 
@@ -107,7 +112,9 @@ package struct RegistryObject {
     package var classifications: [Classification] = []
     package var identifiers: [Scheme: String] = [:]
 
-    package init(id: String, isDocument: Bool) { (self.id, self.isDocument) = (id, isDocument) }
+    package init(id: String, isDocument: Bool) { 
+                                                 self.id = id
+                                                 self.isDocument = isDocument }
 
     package subscript(scheme: Scheme) -> [Classification] {
         classifications.filter { $0.scheme == scheme }
@@ -121,8 +128,10 @@ extension RegistryObject {
             element?["LocalizedString"]?.attributes["value"]?.trimmed
         }
         self.init(id: element.attributes["id"] ?? "", isDocument: element.name == "ExtrinsicObject")
-        (mimeType, slots) = (element.attributes["mimeType"], Slot.all(in: element))
-        (title, comments) = (text(element["Name"]), text(element["Description"]))
+        mimeType = element.attributes["mimeType"]
+        slots = Slot.all(in: element)
+        title = text(element["Name"])
+        comments = text(element["Description"])
         classifications = (element.all("Classification") + others).compactMap { one in
             let scheme = Scheme(urn: one.attributes["classificationScheme"])
             return (scheme ?? Scheme(urn: one.attributes["classificationNode"])).map {
@@ -194,7 +203,9 @@ package struct Association: Hashable {
     package let target: String
 
     package init(type: String, source: String, target: String) {
-        (self.type, self.source, self.target) = (type, source, target)
+        self.type = type
+        self.source = source
+        self.target = target
     }
 
     package var id: String { UUIDName.derived(from: type, source, target) }

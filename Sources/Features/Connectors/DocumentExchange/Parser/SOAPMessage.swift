@@ -12,7 +12,9 @@ package struct SOAPFault: Error {
     package let reason: String
 
     package init(code: String = "Sender", subcode: String? = nil, reason: String) {
-        (self.code, self.subcode, self.reason) = (code, subcode, reason)
+        self.code = code
+        self.subcode = subcode
+        self.reason = reason
     }
 
     package var markup: Markup {

@@ -15,7 +15,8 @@ struct ExchangeHandler: RouteHandler {
         _ sent: [JSONView], by profile: SubmissionImporter.Profile, body: [UInt8],
         options: [String: String]
     ) async throws -> Submitted {
-        let (intake, reader) = (node.services[IntakeService.self], try reader)
+        let intake = node.services[IntakeService.self]
+        let reader = try reader
         let importer = SubmissionImporter(profile: profile, repositoryID: repositoryID)
         var input = ImportInput(body, source: Self.source(of: sent), options: options)
         var item = importer.item(sent)

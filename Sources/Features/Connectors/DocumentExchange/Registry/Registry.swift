@@ -9,7 +9,8 @@ struct Registered {
     let isCopy: Bool
 
     init(_ stored: StoredVersion) throws {
-        (row, isCopy) = (stored.row, stored.sidecar.origin != nil)
+        row = stored.row
+        isCopy = stored.sidecar.origin != nil
         json = try stored.parsed()
     }
 

@@ -88,7 +88,8 @@ extension Submission {
             .filter { !Self.ordinary.contains($0["code"]?.string ?? "") }
         // The document follows the entries that it repeats, too, when they are moved or erased.
         let repeated = try document.storedEntries(of: patient, in: reader.records)
-        var (writes, targets) = ([JSONObject](), [patient] + repeated)
+        var writes = [JSONObject]()
+        var targets = [patient] + repeated
         for resource in try document.newEntries(of: patient, in: reader.records) {
             let json = try JSONDocument(parsing: resource.json.bytes).root
             writes.append(.updating(resource.reference, with: Self.adding(labels, to: json)))

@@ -6,7 +6,8 @@ extension Submission {
     /// Checks the hash and size that the sender states, and adds those that are missing.
     mutating func checkContent(of place: Int) throws {
         guard let resource = entries[place].resource else { return }
-        let (id, parts) = (resource.uniqueID, resource.items("content"))
+        let id = resource.uniqueID
+        let parts = resource.items("content")
         guard parts.count == 1, let attachment = resource.attachment else {
             throw RegistryError(.registryMetadata, "A document needs one attachment.", at: id)
         }

@@ -111,7 +111,8 @@ extension Submission {
             found = try reader.records.index.found(
                 type: "Patient", fhirID: assigned.without("Patient/") ?? "")
             if let place = place(of: link), entries[place].type == "Patient" {
-                (entries[place].isDropped, entries[place].existing) = (true, found?.row)
+                entries[place].isDropped = true
+                entries[place].existing = found?.row
             }
             // The intake registers a new patient in the same transaction.
             if found == nil { return assigned }
@@ -122,7 +123,9 @@ extension Submission {
             switch try PatientResolver(reader).identify(described) {
             case .unknown: return link
             case .unclear(let reason): throw unknownPatient(reason)
-            case .known(let known): (found, entries[place].existing) = (known, known.row)
+            case .known(let known): 
+                                    found = known
+                                    entries[place].existing = known.row
             }
         } else if case .relative("Patient", let id, _) = ReferenceTarget(link ?? "") {
             found = try reader.records.index.found(type: "Patient", fhirID: id)

@@ -11,7 +11,8 @@ struct SubmissionImporter: Importer {
     let repositoryID: String
 
     /// Options of an input: the `Content-Type` of a SOAP message, and the FHIR base of a bundle.
-    static let (typeOption, baseOption) = ("content-type", "base")
+    static let typeOption = "content-type"
+    static let baseOption = "base"
 
     var format: ImportFormat {
         ImportFormat(
@@ -65,7 +66,8 @@ struct SubmissionImporter: Importer {
             }
             _ = await submission.importClinicalEntries(submission.storedOutcomes)
         }
-        (item.authority, item.locks) = (.refers, Submission.locks(of: sent))
+        item.authority = .refers
+        item.locks = Submission.locks(of: sent)
         item.key = "\(Digest.sha256(patient + sent.flatMap(Self.identity)))"
         return item
     }

@@ -36,7 +36,8 @@ struct ProvideRequest {
             throw RegistryError(
                 .registryMetadata, "A submission needs one SubmissionSet; it has \(sets.count).")
         }
-        (set, documents) = (sets[0], objects.filter(\.isDocument))
+        set = sets[0]
+        documents = objects.filter(\.isDocument)
         folders = Set(objects.filter { !$0.isDocument }.map(\.id)).subtracting([set.id])
         let links = all.filter { $0.name == "Association" }.map(\.attributes)
         // A SubmissionSet also has the associations of folders as members.

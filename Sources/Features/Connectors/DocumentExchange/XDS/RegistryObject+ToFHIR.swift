@@ -172,7 +172,8 @@ extension RegistryObject {
             return .reference("#" + id)
         }
         let xcn = slots["authorPerson"].first ?? ""
-        let (number, authority) = (HL7Values.component(xcn, 1), HL7Values.component(xcn, 9, 2))
+        let number = HL7Values.component(xcn, 1)
+        let authority = HL7Values.component(xcn, 9, 2)
         let identifier = JSONObject([
             "system": authority.isEmpty ? nil : OID.system(authority), "value": number,
         ])

@@ -28,7 +28,8 @@ struct SOAPReply {
                 xml, mediaType: "\(soap); charset=UTF-8; action=\"\(action)\"", status: status)
         }
         let boundary = String(RandomUUID.urn().dropFirst(UUIDName.prefix.count))
-        let (writer, root) = (MultipartWriter(boundary: boundary), "envelope@cairn")
+        let writer = MultipartWriter(boundary: boundary)
+        let root = "envelope@cairn"
         var bytes = writer.head("application/xop+xml; charset=UTF-8; type=\"\(soap)\"", id: root)
         bytes += xml + writer.tail
         for (number, attachment) in attachments.enumerated() {

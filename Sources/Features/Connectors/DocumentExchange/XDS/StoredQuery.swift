@@ -40,14 +40,17 @@ struct StoredQuery {
         guard form == "LeafClass" || form == "ObjectRef" else {
             throw RegistryError(.registry, "returnType must be LeafClass or ObjectRef.")
         }
-        (self.xds, self.name, isLeafClass) = (xds, name, form == "LeafClass")
+        self.xds = xds
+        self.name = name
+        isLeafClass = form == "LeafClass"
         parameters = try QueryParameters(query)
     }
 
     /// The content of the response's `RegistryObjectList`.
     mutating func run() async throws -> [Markup] {
         try await collect()
-        var (objects, seen) = ([RegistryObject](), Set<String>())
+        var objects = [RegistryObject]()
+        var seen = Set<String>()
         for one in found where one.isInXDS && seen.insert(one.entryUUID).inserted {
             let object = try await xds.object(one, patientID: patientID)
             if parameters.admit(object) { objects.append(object) }
@@ -130,7 +133,8 @@ struct StoredQuery {
     }
 
     private func named(_ kind: String) async throws -> [Registered] {
-        let (uuids, ids) = (parameters[kind + "EntryUUID"], parameters[kind + "UniqueId"])
+        let uuids = parameters[kind + "EntryUUID"]
+        let ids = parameters[kind + "UniqueId"]
         guard uuids.isEmpty != ids.isEmpty else {
             throw RegistryError(
                 ids.isEmpty ? .missingParameter : .parameterNumber,

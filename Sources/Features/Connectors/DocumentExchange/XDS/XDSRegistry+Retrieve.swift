@@ -9,7 +9,9 @@ extension XDSRegistry {
             throw RegistryError(
                 .repository, "A request must name 1 to \(ExchangeLimits.documentsMax) documents.")
         }
-        var (response, documents, attachments) = (RegistryResponse(), [Markup](), [[UInt8]]())
+        var response = RegistryResponse()
+        var documents = [Markup]()
+        var attachments = [[UInt8]]()
         var room = ExchangeLimits.retrievalBytesMax
         for one in wanted {
             let id = one["DocumentUniqueId"]?.text.trimmed ?? ""

@@ -18,7 +18,8 @@ struct XDSRegistry {
 
     /// - Parameter patientID: as the query named the patient, if it did.
     func object(_ stored: Registered, patientID: String?) async throws -> RegistryObject {
-        let (json, isDocument) = (stored.json, stored.row.type == Registry.document)
+        let json = stored.json
+        let isDocument = stored.row.type == Registry.document
         var object = RegistryObject(id: stored.entryUUID, isDocument: isDocument)
         object.status =
             stored.status == "current" ? RegistryObject.approved : RegistryObject.deprecated
@@ -36,11 +37,11 @@ struct XDSRegistry {
     }
 
     private func describe(document json: JSONView, _ object: inout RegistryObject) async throws {
-        let (attachment, context) = (json.attachment, json["context"])
+        let attachment = json.attachment
+        let context = json["context"]
         object.mimeType = json.servedMediaType
-        (object.title, object.comments) = (
-            attachment?["title"]?.string, json["description"]?.string
-        )
+        object.title = attachment?["title"]?.string
+        object.comments = json["description"]?.string
         let url = attachment?["url"]?.string.map { url in
             if case .relative = ReferenceTarget(url) { "\(fhirBase)/\(url)" } else { url }
         }

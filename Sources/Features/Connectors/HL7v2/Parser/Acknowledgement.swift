@@ -34,7 +34,8 @@ package struct Acknowledgement: Sendable {
     {
         let header = header ?? Segment(name: "MSH", fields: [], encoding: Encoding())
         guard header[9].first != "ACK" else { return [] }
-        let (onAccept, onApplication) = (header[15].first, header[16].first)
+        let onAccept = header[15].first
+        let onApplication = header[16].first
         let isDurable = outcome == .accepted || outcome == .held
         let application = outcome == .accepted ? "AA" : outcome == .held ? "AE" : "AR"
         var codes = [String]()
@@ -60,9 +61,8 @@ package struct Acknowledgement: Sendable {
         -> [UInt8]
     {
         let encoding = header.encoding
-        let (bar, hat) = (
-            String(Unicode.Scalar(encoding.field)), String(Unicode.Scalar(encoding.component))
-        )
+        let bar = String(Unicode.Scalar(encoding.field))
+        let hat = String(Unicode.Scalar(encoding.component))
         func sent(_ field: Int, or fallback: String) -> String {
             header.raw(field).isEmpty ? fallback : header.raw(field)
         }

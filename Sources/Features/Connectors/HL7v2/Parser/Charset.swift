@@ -104,7 +104,10 @@ enum Charset: Sendable, Equatable {
         }
         defer { iconv_close(converter) }
         return (UInt8(0x80)...0xFF).map { byte in
-            var (input, code, left, room) = (CChar(bitPattern: byte), UInt32(0), 1, 4)
+            var input = CChar(bitPattern: byte)
+            var code = UInt32(0)
+            var left = 1
+            var room = 4
             withUnsafeMutablePointer(to: &input) { input in
                 withUnsafeMutableBytes(of: &code) { output in
                     var source = Optional(input)

@@ -40,7 +40,9 @@ package struct HL7Batch: Sendable {
     package func response(_ acknowledgements: [[[UInt8]]], controlID: String, nowMs: Int64)
         -> [UInt8]
     {
-        var (bytes, open, rest) = ([UInt8](), [Level](), acknowledgements[...])
+        var bytes = [UInt8]()
+        var open = [Level]()
+        var rest = acknowledgements[...]
         func close(_ trailer: String, sent: ArraySlice<UInt8> = []) {
             guard let depth = open.lastIndex(where: { $0.trailer == trailer }) else { return }
             while open.count > depth, let level = open.popLast() {

@@ -27,7 +27,8 @@ package enum HL7File {
 
     static func parts(of file: [UInt8]) -> [Part] {
         let text = Charset.withoutMark(file)
-        var (parts, open) = ([Part](), Range<Int>?.none)
+        var parts = [Part]()
+        var open = Range<Int>?.none
         func close() {
             guard let range = exchange(&open, with: nil) else { return }
             let end = min(range.upperBound + 1, text.endIndex)

@@ -19,7 +19,9 @@ extension HL7Message {
         else { return nil }
         let common = segments.prefix { $0.name != "PID" }
         guard common.allSatisfy({ Self.commonNames.contains($0.name) }) else { return nil }
-        var (groups, keys, last) = ([[UInt8]](), patientKeys[...], String?.none)
+        var groups = [[UInt8]]()
+        var keys = patientKeys[...]
+        var last = String?.none
         for segment in segments.dropFirst(common.count) {
             if segment.name == "PID", let key = keys.popFirst(), key != last {
                 groups.append([])

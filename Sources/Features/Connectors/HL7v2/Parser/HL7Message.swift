@@ -116,7 +116,8 @@ package struct HL7Message: Sendable {
         -> [ArraySlice<UInt8>]
     {
         let hasReturns = text.first(where: isLineEnd) == 0x0D
-        var (lines, rest) = ([ArraySlice<UInt8>](), text)
+        var lines = [ArraySlice<UInt8>]()
+        var rest = text
         while let start = rest.firstIndex(where: { $0 > 0x20 }) {
             let end = text[start...].firstIndex(where: isLineEnd) ?? text.endIndex
             let line = text[start..<end]

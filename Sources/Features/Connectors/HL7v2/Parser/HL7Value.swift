@@ -16,7 +16,8 @@ struct Encoding: Sendable {
     /// Resolves escape sequences. An escape character that starts none stays as it is.
     func unescaped(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
         guard bytes.contains(escape) else { return bytes }
-        var (result, rest) = ([UInt8](), bytes)
+        var result = [UInt8]()
+        var rest = bytes
         while let byte = rest.popFirst() {
             if byte == escape, let end = rest.firstIndex(of: escape),
                 let text = meaning(of: rest[..<end])
@@ -45,7 +46,8 @@ struct Encoding: Sendable {
             !digits.isEmpty
         else { return nil }
         let bytes = stride(from: 0, to: digits.count, by: 2).map { (index: Int) -> UInt8 in
-            let (high, low) = (digits[index], digits[index + 1])
+            let high = digits[index]
+            let low = digits[index + 1]
             return UInt8(high * 16 + low)
         }
         return charset.decoded(bytes) ?? Charset.latin1.decoded(bytes)

@@ -26,7 +26,8 @@ package struct MLLPFramer: Sendable {
 
     /// Takes the next bytes of the stream, and returns the frames that they complete.
     package mutating func take(_ bytes: [UInt8]) -> [Frame] {
-        var (frames, rest) = ([Frame](), bytes[...])
+        var frames = [Frame]()
+        var rest = bytes[...]
         while let mark = rest.firstIndex(where: { $0 == Self.start || $0 == Self.end }) {
             append(rest[..<mark])
             if rest[mark] == Self.end, let open { frames.append(open) }

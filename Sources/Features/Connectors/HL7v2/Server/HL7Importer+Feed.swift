@@ -4,7 +4,8 @@ import HL7v2Parser
 extension HL7Importer: FeedImporter {
     /// A patient's latest imports that are searched for a reused control id.
     private static let recentMax = 64
-    private static let (system, resend) = ("urn:cairn:import", "resend")
+    private static let system = "urn:cairn:import"
+    private static let resend = "resend"
 
     /// A control id marks a resend only until the sender uses it for another message.
     func key(
@@ -15,7 +16,8 @@ extension HL7Importer: FeedImporter {
         guard let message = try? HL7Message(parsing: input.bytes),
             let first = try await MessageArchive(reader).message(of: first)
         else { return nil }
-        let (content, nowMs) = (message.content, sentMs(message))
+        let content = message.content
+        let nowMs = sentMs(message)
         guard sentMs(first) < nowMs else { return nil }
         let between = try await MessageArchive(reader).messages(
             about: patient, atMost: Self.recentMax

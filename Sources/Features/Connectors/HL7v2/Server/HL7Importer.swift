@@ -16,7 +16,9 @@ struct HL7Importer: Importer {
 
     func parts(of file: ImportInput) throws -> [ImportInput] {
         let messages = HL7File.messages(in: file.bytes)
-        var (parts, patients, hasMove) = ([ImportInput](), Set<String>(), false)
+        var parts = [ImportInput]()
+        var patients = Set<String>()
+        var hasMove = false
         for (index, bytes) in messages.enumerated() {
             var part = file
             part.bytes = bytes
@@ -88,8 +90,10 @@ struct HL7Importer: Importer {
             try await MessageTransaction.entries(of: feed, $0)
         }
         // Two messages about one new order or visit must not both create it.
-        (item.locks, item.isSerial) = (feed.patientNames, true)
-        (item.warnings, item.provides) = (feed.warnings, feed.provides)
+        item.locks = feed.patientNames
+        item.isSerial = true
+        item.warnings = feed.warnings
+        item.provides = feed.provides
         item.warnings += Set(options.keys).subtracting(Self.settings).sorted().map {
             "The setting `\($0)` has no effect on HL7 v2"
         }
@@ -115,9 +119,8 @@ struct HL7Importer: Importer {
 
     /// Refuses a training or debugging message (HL7 table 0103), unless the interface takes those.
     private static func requireProcessingID(_ message: HL7Message, in accepted: String?) throws {
-        let (stated, kinds) = (
-            message.header[11].first.uppercased(), ["T": "training", "D": "debugging"]
-        )
+        let stated = message.header[11].first.uppercased()
+        let kinds = ["T": "training", "D": "debugging"]
         let id = kinds[stated] == nil ? "P" : stated
         guard !(accepted ?? "P").uppercased().contains(id) else { return }
         throw NodeError(

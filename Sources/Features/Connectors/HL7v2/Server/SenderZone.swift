@@ -23,7 +23,8 @@ package struct SenderZone: Sendable {
     /// The offset from UTC at a local time.
     func offsetMinutes(_ localSeconds: Int64) -> Int {
         guard let zone else {
-            var (seconds, parts) = (time_t(localSeconds), tm())
+            var seconds = time_t(localSeconds)
+            var parts = tm()
             gmtime_r(&seconds, &parts)
             parts.tm_isdst = -1
             mktime(&parts)

@@ -14,7 +14,8 @@ extension ImageArchive {
     /// For each reference `nil`, if its instance is served, is on the ledger and reads back whole.
     package func verify(_ references: [TextDataSet]) async throws -> [CommitmentFailure?] {
         let catalog = reader.records.studies
-        var (held, failures) = ([String: Study.Instance](), [CommitmentFailure?]())
+        var held = [String: Study.Instance]()
+        var failures = [CommitmentFailure?]()
         for reference in references {
             let uid = reference[.referencedInstance] ?? ""
             let studies =

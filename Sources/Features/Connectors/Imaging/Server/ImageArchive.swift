@@ -79,9 +79,8 @@ package struct ImageArchive: Sendable {
     ///
     /// - Parameter uid: the SOPInstanceUID that the sender announced.
     package func store(_ file: LargeFile, uid: String, source: String) async throws -> String? {
-        let (instance, services) = (
-            try await IncomingInstance(reading: file), reader.access.services
-        )
+        let instance = try await IncomingInstance(reading: file)
+        let services = reader.access.services
         guard instance.uid == uid else {
             throw DICOMError("SOPInstanceUID differs between the command and the data set")
         }
@@ -115,7 +114,8 @@ package struct ImageArchive: Sendable {
         let wanted = Set(keys.attributes.keys).union([level.uniqueKey]).subtracting([.retrieveURL])
         var query = try AttributeQuery(used, including: wanted, level: searched)
         query.takesFirstInstance = level != .image
-        var (patients, seen) = (Set<[String?]>(), Set<[String?]>())
+        var patients = Set<[String?]>()
+        var seen = Set<[String?]>()
         let isCut = try await search(query, searched) { attributes, study, _ in
             guard
                 searched == asked || seen.insert([study.uid, attributes[level.uniqueKey]]).inserted
@@ -168,12 +168,12 @@ package struct ImageArchive: Sendable {
         async throws -> [Instance]
     {
         var instances: [Instance] = []
-        var (last, survivor): (VersionRow?, [DICOMTag: String]?) = (nil, nil)
+        var last: VersionRow? = nil
+        var survivor: [DICOMTag: String]? = nil
         for (sopClass, study, instance) in named {
             if study.row != last {
-                (last, survivor) = (
-                    study.row, try await MergedPatients(reader: reader).survivor(of: study)
-                )
+                last = study.row
+                survivor = try await MergedPatients(reader: reader).survivor(of: study)
             }
             let isInflated = survivor != nil && instance.file.syntax == .deflated
             instances.append(

@@ -28,7 +28,8 @@ enum PixelTools {
                 width >= shift,
                 shift == 1 || ["linear-exact", "sigmoid"].contains(function)
             else { return nil }
-            (self.center, self.width) = (center - shift / 2, width - shift)
+            self.center = center - shift / 2
+            self.width = width - shift
             isSigmoid = function == "sigmoid"
         }
     }
@@ -131,7 +132,9 @@ enum PixelTools {
                 center: number(.windowCenter), width: number(.windowWidth),
                 function: file.text(.voiLUTFunction) ?? "")
         if window == nil, !file.dataSet.items(.voiLUTSequence).isEmpty { return ["+Wl", "1"] }
-        var (arguments, slope, intercept) = ([String](), 1.0, 0.0)
+        var arguments = [String]()
+        var slope = 1.0
+        var intercept = 0.0
         // DCMTK rounds rescaled values to whole numbers, so the window is applied to stored ones.
         if file.dataSet.items(.modalityLUTSequence).isEmpty {
             slope = number(.rescaleSlope).flatMap { $0 == 0 ? nil : $0 } ?? 1

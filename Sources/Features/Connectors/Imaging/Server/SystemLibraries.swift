@@ -30,16 +30,16 @@ struct SystemLibraries: DICOMEnvironment {
         let size = Int32(MemoryLayout<z_stream>.size)
         guard inflateInit2_(stream, -MAX_WBITS, ZLIB_VERSION, size) == Z_OK else { return nil }
         defer { inflateEnd(stream) }
-        var (output, piece) = ([UInt8](), [UInt8](repeating: 0, count: 1 << 16))
+        var output = [UInt8]()
+        var piece = [UInt8](repeating: 0, count: 1 << 16)
         return bytes.withUnsafeBufferPointer { input in
             stream.pointee.next_in = UnsafeMutablePointer(mutating: input.baseAddress)
             stream.pointee.avail_in = uInt(input.count)
             var status = Z_OK
             while status == Z_OK, output.count <= limitBytes {
                 status = piece.withUnsafeMutableBufferPointer {
-                    (stream.pointee.next_out, stream.pointee.avail_out) = (
-                        $0.baseAddress, uInt($0.count)
-                    )
+                    stream.pointee.next_out = $0.baseAddress
+                    stream.pointee.avail_out = uInt($0.count)
                     return CZlib.inflate(stream, Z_NO_FLUSH)
                 }
                 output += piece.dropLast(Int(stream.pointee.avail_out))
@@ -56,7 +56,8 @@ struct SystemLibraries: DICOMEnvironment {
         defer { iconv_close(converter) }
         var input = bytes.map { CChar(bitPattern: $0) }
         var output = [CChar](repeating: 0, count: 4 * bytes.count)
-        var (left, room) = (input.count, output.count)
+        var left = input.count
+        var room = output.count
         input.withUnsafeMutableBufferPointer { input in
             output.withUnsafeMutableBufferPointer { output in
                 while left > 0, room > 0 {
@@ -66,7 +67,8 @@ struct SystemLibraries: DICOMEnvironment {
                         continue
                     }
                     output[output.count - room] = -1
-                    (left, room) = (left - 1, room - 1)
+                    left = left - 1
+                    room = room - 1
                 }
             }
         }

@@ -14,7 +14,9 @@ struct QueueRemainders: ErasureParticipant, RemainderSource {
     private let candidates: FeatureStore<[String]>
 
     init(_ worker: ImportWorker, _ context: NodeContext) throws {
-        (self.worker, records, member) = (worker, context.records, context.identity.member)
+        self.worker = worker
+        records = context.records
+        member = context.identity.member
         candidates = try FeatureStore(Self.declaration, context)
     }
 

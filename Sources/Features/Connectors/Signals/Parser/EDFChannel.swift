@@ -21,7 +21,9 @@ package struct EDFChannel: Sendable {
         digital: (min: Double, max: Double), range: Range<Int>, sampleBytes: Int,
         recordSeconds: Double
     ) {
-        (self.number, self.sampleBytes, offset) = (number, sampleBytes, range.lowerBound)
+        self.number = number
+        self.sampleBytes = sampleBytes
+        offset = range.lowerBound
         self.label = label.isEmpty ? "Channel \(number)" : label
         sampleCount = range.count / sampleBytes
         rateHz = Double(sampleCount) / recordSeconds
@@ -87,8 +89,10 @@ package struct EDFChannel: Sendable {
             let exact = ((time - record.onset) * rateHz - 1e-4).rounded(.up)
             return Int(min(max(exact, 0), Double(sampleCount)))
         }
-        let (first, end) = (index(span.lowerBound), index(span.upperBound))
-        let (width, shift) = (sampleBytes, Int32(32 - 8 * sampleBytes))
+        let first = index(span.lowerBound)
+        let end = index(span.upperBound)
+        let width = sampleBytes
+        let shift = Int32(32 - 8 * sampleBytes)
         let samples = record.bytes.withUnsafeBufferPointer { bytes in
             (first..<end).map { index in
                 let at = offset + index * width

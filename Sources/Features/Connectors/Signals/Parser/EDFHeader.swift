@@ -50,7 +50,8 @@ package struct EDFHeader: Sendable {
 
     /// - Parameter head: the file's first bytes, with all of the header.
     package init(parsing head: [UInt8], fileBytes: Int) throws(EDFError) {
-        let (length, fields) = (try Self.length(head), Fields(head))
+        let length = try Self.length(head)
+        let fields = Fields(head)
         guard head.count >= length else {
             throw EDFError("the file is truncated: it ends in the header, at byte \(head.count)")
         }
@@ -59,7 +60,8 @@ package struct EDFHeader: Sendable {
         guard stated == length else {
             throw EDFError("the header size is \(stated), but \(count) signals need \(length)")
         }
-        (headerBytes, sampleBytes) = (length, head[0] == 0xFF ? 3 : 2)
+        headerBytes = length
+        sampleBytes = head[0] == 0xFF ? 3 : 2
         let variant = String(fields.text(192, 5).dropFirst(3))
         format =
             (sampleBytes == 3 ? "BDF" : "EDF") + (["+C", "+D"].contains(variant) ? variant : "")
@@ -108,7 +110,9 @@ package struct EDFHeader: Sendable {
     private static func signals(
         _ fields: Fields, count: Int, sampleBytes: Int, recordSeconds: Double
     ) throws(EDFError) -> ([EDFChannel], [Range<Int>], Int) {
-        var (channels, annotations, offset) = ([EDFChannel](), [Range<Int>](), 0)
+        var channels = [EDFChannel]()
+        var annotations = [Range<Int>]()
+        var offset = 0
         for index in 0..<count {
             // Each field stands for all signals before the next field does.
             func at(_ field: Int, width: Int = 8) -> Int { 256 + field * count + index * width }

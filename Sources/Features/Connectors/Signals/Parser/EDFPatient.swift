@@ -55,7 +55,8 @@ enum EDFDate {
     /// From `dd.mm.yy` and `hh.mm.ss`. The recording field of EDF+ has the century.
     static func start(_ date: String, _ time: String, _ recording: String) -> String? {
         func numbers(_ text: String) -> [Int] { text.split { !$0.isNumber }.compactMap { Int($0) } }
-        let (short, clock) = (numbers(date), numbers(time))
+        let short = numbers(date)
+        let clock = numbers(time)
         let words = recording.split(separator: " ").map(String.init)
         let long = words.count > 1 && words[0] == "Startdate" ? words[1] : ""
         var day = Self.day(long)

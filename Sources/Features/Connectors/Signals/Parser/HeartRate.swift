@@ -26,7 +26,9 @@ package struct HeartRate: Sendable {
     /// `nil` if the channel's rate is outside `ratesHz`.
     package init?(_ channel: EDFChannel, span: Range<Double>) {
         guard Self.ratesHz.contains(channel.rateHz) else { return nil }
-        (self.channel, self.span, factor) = (channel, span, max(1, Int(channel.rateHz / 250)))
+        self.channel = channel
+        self.span = span
+        factor = max(1, Int(channel.rateHz / 250))
     }
 
     /// Beats a minute, after `endBlock`; `nil` with fewer than two RR intervals.
@@ -54,7 +56,9 @@ package struct HeartRate: Sendable {
 
     /// Analyses what was added. Call it at each gap and at the end: no interval spans two blocks.
     package mutating func endBlock() {
-        defer { (block, pending) = ([], (0, 0)) }
+        defer { 
+                block = []
+                pending = (0, 0) }
         guard Double(block.count) >= 2 * rateHz else { return }
         let found = QRSDetector(block, rateHz: rateHz).beats().map {
             blockStart + Double($0) / rateHz

@@ -21,7 +21,8 @@ struct QRSDetector {
         // The band of about 5 to 15 Hz.
         let low = mean(mean(samples, seconds: 0.03), seconds: 0.03)
         let band = zip(low, mean(low, seconds: 0.16)).map { $0 - $1 }
-        let (step, last) = (max(1, Int((0.005 * rateHz).rounded())), band.count - 1)
+        let step = max(1, Int((0.005 * rateHz).rounded()))
+        let last = band.count - 1
         func rise(_ index: Int, _ reach: Int) -> Double {
             band[min(index + reach, last)] - band[max(index - reach, 0)]
         }
@@ -34,7 +35,8 @@ struct QRSDetector {
     func beats() -> [Int] {
         // Below one step of the converter there is no signal.
         guard filtered.contains(where: { abs($0) >= 1 }) else { return [] }
-        let (beats, kurtosis) = (candidates(), kurtosis)
+        let beats = candidates()
+        let kurtosis = kurtosis
         let isECG =
             kurtosis > Self.kurtosisMin
             || kurtosis > Self.fastMin.kurtosis && correlation(beats) > Self.fastMin.correlation
@@ -46,8 +48,10 @@ struct QRSDetector {
         let maxima = stride(from: 0, to: energy.count, by: samples(2)).map {
             energy[$0...].prefix(samples(2)).max() ?? 0
         }.sorted()
-        var (signal, noise) = (maxima[maxima.count / 2], 0.0)
-        var (beats, skipped) = ([Int](), [Int]())
+        var signal = maxima[maxima.count / 2]
+        var noise = 0.0
+        var beats = [Int]()
+        var skipped = [Int]()
         var threshold: Double { noise + 0.25 * (signal - noise) }
         for peak in peaks() {
             while let last = beats.last, let usual = Self.usualInterval(beats),
@@ -133,7 +137,8 @@ struct QRSDetector {
         sums.reserveCapacity(values.count + 1)
         for value in values { sums.append(sums[sums.count - 1] + value) }
         return values.indices.map {
-            let (first, end) = (max($0 - reach, 0), min($0 + reach + 1, values.count))
+            let first = max($0 - reach, 0)
+            let end = min($0 + reach + 1, values.count)
             return (sums[end] - sums[first]) / Double(end - first)
         }
     }

@@ -14,7 +14,9 @@ package struct Trace: Sendable {
 
     /// - Parameter points: the number of buckets, at least 1.
     package init(_ channel: EDFChannel, span: Range<Double>, points: Int) {
-        (self.channel, self.span, self.points) = (channel, span, points)
+        self.channel = channel
+        self.span = span
+        self.points = points
         let seconds = span.upperBound - span.lowerBound
         let fits = seconds * channel.rateHz <= Double(points) + 1e-4
         bucketSeconds = fits ? nil : seconds / Double(points)
@@ -37,26 +39,29 @@ package struct Trace: Sendable {
             return
         }
         // In samples since the window began.
-        let (first, width) = (
-            (start - span.lowerBound) * channel.rateHz + 1e-4, bucketSeconds * channel.rateHz
-        )
+        let first = (start - span.lowerBound) * channel.rateHz + 1e-4
+        let width = bucketSeconds * channel.rateHz
         var index = 0
         while index < samples.count {
             let place = min(max(Int((first + Double(index)) / width), bucket, 0), points - 1)
             let next = (Double(place + 1) * width - first).rounded(.up)
             let end = max(Int(min(next, Double(samples.count))), index + 1)
-            var (low, high) = (samples[index], samples[index])
+            var low = samples[index]
+            var high = samples[index]
             for sample in samples[index..<end] {
-                (low, high) = (min(low, sample), max(high, sample))
+                low = min(low, sample)
+                high = max(high, sample)
             }
             if place == bucket {
-                (low, high) = (min(low, lows.removeLast()), max(high, highs.removeLast()))
+                low = min(low, lows.removeLast())
+                high = max(high, highs.removeLast())
             } else {
                 times.append(span.lowerBound + Double(place) * bucketSeconds)
             }
             lows.append(low)
             highs.append(high)
-            (bucket, index) = (place, end)
+            bucket = place
+            index = end
         }
     }
 }

@@ -31,7 +31,8 @@ struct EDFImporter: Importer {
         // This checks every time stamp and annotation.
         _ = try await recording.annotations()
         let seconds = try await recording.seconds()
-        var (rate, warnings) = (HeartRate?.none, header.warnings)
+        var rate = HeartRate?.none
+        var warnings = header.warnings
         if let lead = EDFChannel.rhythmLead(among: header.channels) {
             let found = try await recording.heartRate(of: lead, span: 0..<seconds)
             // A few artefacts on a loose electrode must not become the rate of a whole night.
@@ -44,7 +45,8 @@ struct EDFImporter: Importer {
                     "no heart rate is stored: channel \(lead.number) has too few clear beats")
             }
         }
-        let (sizeBytes, name) = (input.sizeBytes, input.source)
+        let sizeBytes = input.sizeBytes
+        let name = input.source
         var item = ImportItem(patient: Self.patient(header.patient).bytes, title: header.format) {
             [rate] context in
             let document = recording.document(

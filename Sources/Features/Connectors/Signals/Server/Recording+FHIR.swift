@@ -23,8 +23,12 @@ extension Recording {
         }
         let parts = numbers.compactMap { Int32($0) }
         var local = tm()
-        (local.tm_year, local.tm_mon, local.tm_mday) = (parts[0] - 1_900, parts[1] - 1, parts[2])
-        (local.tm_hour, local.tm_min, local.tm_sec) = (parts[3], parts[4], parts[5])
+        local.tm_year = parts[0] - 1_900
+        local.tm_mon = parts[1] - 1
+        local.tm_mday = parts[2]
+        local.tm_hour = parts[3]
+        local.tm_min = parts[4]
+        local.tm_sec = parts[5]
         local.tm_isdst = -1
         let since1970 = Double(mktime(&local)) + timeline.originSeconds + seconds
         return Instant.format(Int64((since1970 * 1_000).rounded()))
@@ -82,9 +86,8 @@ extension Recording {
         labels: [JSONView] = []
     ) -> JSONObject? {
         guard let perMinute = rate.perMinute else { return nil }
-        let (from, to) = (
-            rate.span.lowerBound.toMicrosecond.text, rate.span.upperBound.toMicrosecond.text
-        )
+        let from = rate.span.lowerBound.toMicrosecond.text
+        let to = rate.span.upperBound.toMicrosecond.text
         let value = Int(perMinute.rounded())
         // With the result, because anonymised recordings all start at the same time.
         let key = Digest.sha256(

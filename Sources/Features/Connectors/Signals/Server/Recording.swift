@@ -26,7 +26,8 @@ struct Recording: Sendable {
         let header = try EDFHeader(
             parsing: await source(0..<min(length, sizeBytes)), fileBytes: sizeBytes)
         let first = header.hasAnnotations ? try await source(header.range(ofRecords: 0..<1)) : []
-        (timeline, self.source) = (try EDFTimeline(header, firstRecord: first[...]), source)
+        timeline = try EDFTimeline(header, firstRecord: first[...])
+        self.source = source
     }
 
     init(_ bytes: [UInt8]) async throws {
@@ -96,7 +97,9 @@ struct Recording: Sendable {
     func annotations(in span: Range<Double>? = nil) async throws
         -> (found: [EDFAnnotation], more: Bool)
     {
-        var (found, more, bytes) = ([EDFAnnotation](), false, 0)
+        var found = [EDFAnnotation]()
+        var more = false
+        var bytes = 0
         guard header.hasAnnotations else { return (found, more) }
         try await scan(0..<header.recordCount) { record, _ in
             try timeline.annotations(in: record) { one in
@@ -122,7 +125,8 @@ struct Recording: Sendable {
 
     /// How many records begin before a time, by bisection.
     private func count(before time: Double) async throws -> Int {
-        var (low, high) = (0, header.recordCount)
+        var low = 0
+        var high = header.recordCount
         while low < high {
             let middle = (low + high) / 2
             if try await onset(of: middle) < time { low = middle + 1 } else { high = middle }

@@ -23,7 +23,9 @@ struct RecordingDocument: Sendable {
         guard let chosen = files.first(where: { Self.isMarked($0.0) }) ?? files.first else {
             return nil
         }
-        (self.stored, attachment, file) = (stored, chosen.0, chosen.1)
+        self.stored = stored
+        attachment = chosen.0
+        file = chosen.1
     }
 
     /// Whether the console offers it as a recording, without having opened its file.

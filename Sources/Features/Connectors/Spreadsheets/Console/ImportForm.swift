@@ -12,7 +12,9 @@ struct ImportForm {
 
     /// Hashes of what the page showed. Answers hold for one file, columns for one header, and
     /// "Import" for one preview.
-    private static let (fileKey, headerKey, previewKey) = ("for-file", "for-header", "previewed")
+    private static let fileKey = "for-file"
+    private static let headerKey = "for-header"
+    private static let previewKey = "previewed"
     private static let measurement = "loinc:"
     private static let examplesMax = 3
     private static let labels: [RegisterField: String] = [
@@ -73,7 +75,8 @@ struct ImportForm {
 
     mutating func show(_ file: RegisterFile) {
         if sheets.isEmpty { sheets = file.sheets }
-        (register, asked) = (file.register, file.question?.option)
+        register = file.register
+        asked = file.question?.option
         guard let register else { return }
         let hash = Self.hash(register.headers)
         if answers.updateValue(hash, forKey: Self.headerKey) != hash {

@@ -28,7 +28,9 @@ struct ImportPage: RouteHandler {
     private func review(_ file: FormValues.File, _ form: ImportForm, _ importer: RegisterImporter)
         async throws -> Response
     {
-        var (form, preview, errors) = (form, ImportPreview(today: importer.today), [FormError]())
+        var form = form
+        var preview = ImportPreview(today: importer.today)
+        var errors = [FormError]()
         do {
             let reader = try reader
             var input = ImportInput(
@@ -37,7 +39,8 @@ struct ImportPage: RouteHandler {
             var read = try await RegisterFile(input, importer.layouts)
             form.show(read)
             if let register = read.register {
-                (input, preview.notes) = (read.input, read.notes)
+                input = read.input
+                preview.notes = read.notes
                 input.options.merge(try form.corrections(of: register)) { $1 }
                 input.options["remember"] = "true"
                 read = try await RegisterFile(input, importer.layouts)

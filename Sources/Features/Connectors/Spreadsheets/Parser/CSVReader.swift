@@ -17,7 +17,9 @@ package struct CSVReader {
     private static let quote = UInt8(ascii: "\"")
 
     /// At the first row.
-    package init(_ utf8: [UInt8], separator: UInt8) { (bytes, self.separator) = (utf8, separator) }
+    package init(_ utf8: [UInt8], separator: UInt8) { 
+                                                      bytes = utf8
+                                                      self.separator = separator }
 
     /// The next row that has any content.
     package mutating func next() throws(RegisterError) -> Row? {

@@ -93,7 +93,8 @@ package enum RegisterField: String, CaseIterable, Sendable {
             && [Self.byHeader, Self.byPrefixedHeader].joined().contains { known, claim in
                 guard claim.field == self, known.count > 3 else { return false }
                 let same = zip(known, header).prefix { $0 == $1 }.count
-                let (one, other) = (known.dropFirst(same), header.dropFirst(same))
+                let one = known.dropFirst(same)
+                let other = header.dropFirst(same)
                 return one.dropFirst() == other || one == other.dropFirst()
                     || same > 0 && one.dropFirst() == other.dropFirst()
                     || String(one.prefix(2).reversed()) + one.dropFirst(2) == other

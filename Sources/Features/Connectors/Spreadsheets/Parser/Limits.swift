@@ -19,6 +19,8 @@ package struct RegisterError: Error, Sendable, Equatable {
     package let option: String?
 
     package init(_ message: String, hint: String? = nil, option: String? = nil) {
-        (self.message, self.hint, self.option) = (message, hint, option)
+        self.message = message
+        self.hint = hint
+        self.option = option
     }
 }

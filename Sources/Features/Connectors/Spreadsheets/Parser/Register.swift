@@ -51,7 +51,8 @@ package struct Register: Sendable {
                 hint: "add a header, or give its number with --option header-row=N",
                 option: "header-row")
         }
-        (header, self.options) = (found.header, options)
+        header = found.header
+        self.options = options
         columns = try Columns(header.cells, options.foldedColumns)
         self.options.separator = found.separator
         var rows: [Row] = []

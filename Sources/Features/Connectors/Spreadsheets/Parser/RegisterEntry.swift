@@ -123,7 +123,9 @@ private struct RowReader {
         entry.patient[.sex] = try sex()
         entry.patient[.birthDate] = try date(.birthDate)?.day
         entry.patient[.deathDate] = try date(.deathDate)?.day
-        if let (day, time) = try date(.date) { (entry.date, entry.time) = (day, time) }
+        if let (day, time) = try date(.date) { 
+                                               entry.date = day
+                                               entry.time = time }
         if let text = cell(.time), entry.time == nil {
             entry.time = ClockTime(text.trimmingPrefix(entry.date ?? ""))
             guard entry.time != nil, entry.date?.utf8.count == today.utf8.count else {
@@ -190,7 +192,8 @@ private struct RowReader {
         }
         entry.order = cell(.order)
         if let (day, time) = entry.status.recurs ? try date(.issued) : try? date(.issued) {
-            (entry.issuedDate, entry.issuedTime) = (day, time)
+            entry.issuedDate = day
+            entry.issuedTime = time
         }
         entry.isRestricted =
             cell(.restricted).map(ModifierColumn.denies) == false
@@ -231,7 +234,8 @@ private struct RowReader {
         day: String, time: ClockTime?
     )? {
         guard let text = cell(field) else { return nil }
-        let (column, order) = (columns.fields[field], register.options.dateOrder)
+        let column = columns.fields[field]
+        let order = register.options.dateOrder
         guard let date = SheetDate(text) else { throw problem(column, "is not a date") }
         if register.options.isFrom1904, text.count == 5, Int(text) != nil {
             throw problem(column, "may count days from 1900 or from 1904; write it as a date")
@@ -264,15 +268,18 @@ private struct RowReader {
         if let system = cell(.codeSystem) {
             result.system = Self.systems[SheetText.folded(system)] ?? system
         } else if let parts = result.code?.split(separator: "|"), parts.count == 2 {
-            (result.system, result.code) = (String(parts[0]), String(parts[1]))
+            result.system = String(parts[0])
+            result.code = String(parts[1])
         } else if result.code.map(Measure.isLOINC) == true {
             result.system = Self.loinc
         } else if result.code == nil, let measure = result.name.flatMap(Measure.named) {
-            (result.system, result.code) = (Self.loinc, measure.loinc)
+            result.system = Self.loinc
+            result.code = measure.loinc
         }
         try checkCode(of: result)
         if result.system == Self.loinc, let measure = result.code.flatMap(Measure.coded) {
-            (result.name, result.isVitalSign) = (result.name ?? measure.name, true)
+            result.name = result.name ?? measure.name
+            result.isVitalSign = true
         }
         result.unit = cell(.unit) ?? Columns.split(columns.headers[column]).unit
         if cell(.range).map(SheetDate.isConversion) == true {
@@ -308,7 +315,9 @@ private struct RowReader {
             if number?.isAmbiguous == true { number = nil }
         }
         if let decimal = number?.decimal(usual: register.options.decimalMark ?? SheetNumber.point) {
-            (result.value, result.isNumber, result.comparator) = (decimal, true, number?.comparator)
+            result.value = decimal
+            result.isNumber = true
+            result.comparator = number?.comparator
             return
         }
         guard !SheetText.isMissing(text), !text.hasPrefix("#"), text.lowercased() != "nan" else {
@@ -335,6 +344,7 @@ private struct RowReader {
             (parts.count == 2 || text.last == "+")
             && parts.allSatisfy { SheetNumber(String($0)) != nil }
         guard unit == nil || isWords || isScale else { throw problem(column, "is not a number") }
-        (result.value, result.unit) = (isScale ? text + (unit.map { " " + $0 } ?? "") : text, nil)
+        result.value = isScale ? text + (unit.map { " " + $0 } ?? "") : text
+        result.unit = nil
     }
 }

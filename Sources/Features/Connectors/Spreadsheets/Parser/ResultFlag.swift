@@ -46,7 +46,8 @@ package struct ReferenceRange: Sendable, Equatable {
             let from = bound(text[..<dash]), let to = bound(text[dash...].dropFirst()),
             Double(from) ?? 0 <= Double(to) ?? 0
         {
-            (low, high) = (from, to)
+            low = from
+            high = to
         }
     }
 }

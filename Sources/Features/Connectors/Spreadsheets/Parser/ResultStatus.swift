@@ -65,7 +65,8 @@ enum ModifierColumn {
     /// Whether a row must not be stored without this cell.
     static func matters(_ header: String, _ cell: String, hasDeath: Bool) -> Bool {
         guard !SheetText.isMissing(cell), cell != "=" else { return false }
-        let (name, text) = (SheetText.folded(header), SheetText.folded(cell))
+        let name = SheetText.folded(header)
+        let text = SheetText.folded(cell)
         func isNamed(_ names: String) -> Bool {
             names.split(separator: " ").contains { $0 == name || "is" + $0 == name }
         }

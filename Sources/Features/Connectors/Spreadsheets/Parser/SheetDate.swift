@@ -39,13 +39,15 @@ package struct ClockTime: Sendable, Equatable {
         var hour = parts[0]
         if text.hasPrefix("am") || text.hasPrefix("pm") {
             guard (1...12).contains(hour) else { return nil }
-            (hour, text) = (hour % 12 + (text.first == "p" ? 12 : 0), text.dropFirst(2))
+            hour = hour % 12 + (text.first == "p" ? 12 : 0)
+            text = text.dropFirst(2)
         }
         let zone = Self.zone(String(text))
         guard text.isEmpty || zone != nil else { return nil }
-        (self.hour, minute, second, self.zone) = (
-            hour, parts[1], parts.dropFirst(2).first ?? 0, zone
-        )
+        self.hour = hour
+        minute = parts[1]
+        second = parts.dropFirst(2).first ?? 0
+        self.zone = zone
     }
 
     /// `Z` or `±hh:mm` from UTC, Z, +01, +0100 or +01:00.
@@ -107,7 +109,8 @@ struct SheetDate {
             let hour = text[..<colon].reversed().prefix(while: \.isNumber).count
             let start = text.index(colon, offsetBy: -hour)
             guard let time = ClockTime(text[start...]) else { return nil }
-            (self.time, text) = (time, text[..<start])
+            self.time = time
+            text = text[..<start]
             if text.last == "T" { text = text.dropLast() }
         }
         let words = text.lowercased().split { " ./-,–年月日".contains($0) }.filter { $0 != "de" }

@@ -7,9 +7,11 @@ struct SheetNumber {
     private let body: [UInt8]
     private var exponent = 0
 
-    static let (point, comma) = (UInt8(ascii: "."), UInt8(ascii: ","))
+    static let point = UInt8(ascii: ".")
+    static let comma = UInt8(ascii: ",")
     /// More than any instrument measures.
-    private static let (bytesMax, exponentMax) = (40, 30)
+    private static let bytesMax = 40
+    private static let exponentMax = 30
     private static let comparators = [
         ("<=", "<="), (">=", ">="), ("≤", "<="), ("≥", ">="), ("<", "<"), (">", ">"),
     ]
@@ -19,15 +21,18 @@ struct SheetNumber {
         guard cell.utf8.count <= Self.bytesMax else { return nil }
         var text = cell[...]
         if let (sign, name) = Self.comparators.first(where: { text.hasPrefix($0.0) }) {
-            (text, comparator) = (text.dropFirst(sign.count).drop { $0 == " " }, name)
+            text = text.dropFirst(sign.count).drop { $0 == " " }
+            comparator = name
         }
         if let sign = text.first, "+-−–".contains(sign) {
-            (text, isNegative) = (text.dropFirst(), sign != "+")
+            text = text.dropFirst()
+            isNegative = sign != "+"
         }
         if let mark = text.firstIndex(where: { "eE".contains($0) }) {
             guard let power = Int(text[mark...].dropFirst()), power.magnitude <= Self.exponentMax
             else { return nil }
-            (text, exponent) = (text[..<mark], power)
+            text = text[..<mark]
+            exponent = power
         }
         // Spaces and apostrophes group thousands, and nothing else.
         let groups = text.split(omittingEmptySubsequences: false) { " '’".contains($0) }

@@ -29,7 +29,9 @@ final class ExportJob: Sendable {
     private let writing = Mutex(())
 
     init(_ stored: StoredExport, _ store: ExportStore, _ access: AccessControl) {
-        (self.stored, self.store, self.access) = (stored, store, access)
+        self.stored = stored
+        self.store = store
+        self.access = access
         requester = stored.requester.request(at: access.member)
         state = Mutex(
             State(

@@ -48,7 +48,8 @@ struct ExportLines {
     {
         let page = Array(rows.prefix(ExportLimits.pageRows))
         await records.bring(page.filter { !$0.deleted })
-        var (bytes, count) = ([UInt8](), 0)
+        var bytes = [UInt8]()
+        var count = 0
         for row in page where bytes.count < ExportLimits.chunkBytes {
             bytes +=
                 row.deleted
@@ -63,7 +64,8 @@ struct ExportLines {
     private static func line(_ json: [UInt8]) -> [UInt8] {
         var buffer: [UInt8] = []
         buffer.reserveCapacity(json.count + 1)
-        var (isInString, isEscaped) = (false, false)
+        var isInString = false
+        var isEscaped = false
         for byte in json {
             if isEscaped {
                 isEscaped = false

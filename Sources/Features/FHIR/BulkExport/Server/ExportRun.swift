@@ -16,7 +16,9 @@ final class ExportRun {
     private var unreadable: [String: Int] = [:]
 
     init(_ job: ExportJob, _ access: AccessControl) {
-        (self.job, self.access, base) = (job, access, ServerBase(job.base))
+        self.job = job
+        self.access = access
+        base = ServerBase(job.base)
     }
 
     private var index: RecordIndex { access.records.index }
@@ -198,7 +200,8 @@ final class ExportRun {
     private func matching(_ page: [FoundRecord], _ reader: RecordReader) async throws
         -> [FoundRecord]
     {
-        var (tested, matches) = (Set<Identifier>(), Set<Identifier>())
+        var tested = Set<Identifier>()
+        var matches = Set<Identifier>()
         for filter in request.filters {
             let rows = page.map(\.row).filter { $0.type == filter.type && !$0.deleted }
             guard !rows.isEmpty else { continue }

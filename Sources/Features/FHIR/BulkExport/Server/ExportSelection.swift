@@ -21,7 +21,8 @@ struct ExportSelection {
     private var index: RecordIndex { records.index }
 
     init(_ request: ExportRequest, _ reader: RecordReader) throws {
-        (self.request, records) = (request, reader.records)
+        self.request = request
+        records = reader.records
         let caller = reader.request.caller
         // As in a search that names nobody, patients and guardians get their own records.
         let isPrivate = caller.roles.allSatisfy { $0 == .patient || $0 == .guardian }

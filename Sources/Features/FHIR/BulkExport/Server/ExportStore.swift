@@ -41,11 +41,17 @@ struct StoredExport: Sendable, Codable {
         private let grants: [TokenScope.Grant]
 
         init(_ request: AccessRequest) {
-            let (caller, scope) = (request.caller, request.caller.scope)
-            (person, tier) = (caller.person, caller.tier.rawValue)
-            (key, evidence) = (caller.key, caller.evidence)
-            (purpose, workstation) = (request.purpose.rawValue, request.workstation)
-            (client, patient, grants) = (scope?.client, scope?.patient, scope?.grants ?? [])
+            let caller = request.caller
+            let scope = request.caller.scope
+            person = caller.person
+            tier = caller.tier.rawValue
+            key = caller.key
+            evidence = caller.evidence
+            purpose = request.purpose.rawValue
+            workstation = request.workstation
+            client = scope?.client
+            patient = scope?.patient
+            grants = scope?.grants ?? []
         }
 
         func request(at member: Identifier) -> AccessRequest {

@@ -27,6 +27,7 @@ struct ExportWriter {
     mutating func finishFile() throws {
         guard file.lines > 0 else { return }
         try job.add(file, of: versions)
-        (file, versions) = (ExportFile(section: file.section, type: file.type), [])
+        file = ExportFile(section: file.section, type: file.type)
+        versions = []
     }
 }

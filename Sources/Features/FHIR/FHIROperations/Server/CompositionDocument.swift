@@ -9,7 +9,8 @@ extension OperationHandler {
         var set = RecordSet()
         try set.append(try Record(composition))
         var classes = composition.sidecar.sensitivity
-        var (followed, listed) = (Set<String>(), Set([composition.row]))
+        var followed = Set<String>()
+        var listed = Set([composition.row])
         var subjects: Set<Identifier?> = [nil]
         var place = 0
         while place < set.records.count {

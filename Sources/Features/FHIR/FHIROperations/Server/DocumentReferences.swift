@@ -12,7 +12,9 @@ extension OperationHandler {
         let unsupported = Issue(
             .notSupported, severity: .warning,
             "This node makes no document on demand or by profile; use Patient/ID/$summary")
-        let (reader, period, types) = (try reader, try CarePeriod(input), try Self.types(input))
+        let reader = try reader
+        let period = try CarePeriod(input)
+        let types = try Self.types(input)
         let pairs =
             [("patient", patient), ("status", "current")]
             + (types.isEmpty ? [] : [("type", types.joined(separator: ","))])

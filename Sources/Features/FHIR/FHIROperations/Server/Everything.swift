@@ -48,7 +48,9 @@ struct Everything {
         reader = try context.reader
         try input.allow(["start", "end", "_since", "_count", "_cursor"], repeated: ["_type"])
         let call = context.call
-        (patientID, fhirBase, serverBase) = (try call.resourceID(0), call.fhirBase, call.serverBase)
+        patientID = try call.resourceID(0)
+        fhirBase = call.fhirBase
+        serverBase = call.serverBase
         links = try SearchLinks(base: "\(fhirBase)/Patient/\(patientID)/$everything", input)
         let definitions = FHIRDefinitions.shared
         let named = try input.texts("_type").flatMap { $0.split(separator: ",").map(String.init) }
@@ -157,7 +159,8 @@ struct Everything {
     private func shared(
         by found: [FoundRecord], and patient: Record, _ page: Page
     ) async throws -> [FoundRecord] {
-        let (base, opened) = (serverBase, [patient] + page.set.records)
+        let base = serverBase
+        let opened = [patient] + page.set.records
         var references = Set(opened.flatMap { $0.references(base) })
         let known = Set(opened.map(\.row.record))
         try await reader.scan(found.filter { !known.contains($0.row.record) }) { stored in

@@ -24,7 +24,8 @@ struct LatestByCode {
             ? [[record.resource["code"]?["text"]?.string]] : codings.map { [$0.system, $0.code] }
         for code in codes {
             let key = [record.row.type, subject] + code
-            let (first, own) = (root(firstByCode[key, default: index]), root(index))
+            let first = root(firstByCode[key, default: index])
+            let own = root(index)
             firstByCode[key] = first
             parents[max(first, own)] = min(first, own)
         }

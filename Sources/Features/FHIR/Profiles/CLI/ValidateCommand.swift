@@ -34,7 +34,9 @@ struct ValidateCommand: ParsableCommand {
         validator.allowsUnknownExtensions = allowUnknownExtensions
         if !packages.isEmpty { validator.targets = try ResourceFiles.targets(in: paths + packages) }
         var results: [JSONObject] = []
-        var (count, errors, warnings) = (0, 0, 0)
+        var count = 0
+        var errors = 0
+        var warnings = 0
         for path in try paths.flatMap(ResourceFiles.list) {
             for (place, parsed) in try ResourceFiles.read(path) {
                 let issues = issues(of: parsed, validator)

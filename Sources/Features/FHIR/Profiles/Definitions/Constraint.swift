@@ -9,7 +9,9 @@ struct Constraint: Sendable {
     let isTrusted: Bool
 
     init(_ key: String, _ human: String, _ text: String, isError: Bool = true, origin: Int?) {
-        (self.key, self.human, isTrusted) = (key, human, origin != nil)
+        self.key = key
+        self.human = human
+        isTrusted = origin != nil
         severity = isError ? .error : .warning
         // Published profiles write `telecom or endpoint` to ask whether one of them exists.
         let names = text.split(separator: " or ")
@@ -26,7 +28,8 @@ struct Constraint: Sendable {
     static func all(in tree: ElementTree) -> [Constraint] {
         (tree.layers + tree.partLayers).flatMap { layer in
             let stated = layer.element.items("constraint").compactMap { json -> Constraint? in
-                let (key, human) = (json["key"]?.string ?? "", json["human"]?.string ?? "")
+                let key = json["key"]?.string ?? ""
+                let human = json["human"]?.string ?? ""
                 let text = json["expression"]?.string ?? ""
                 guard !Invariants.includes(key: key, human: human, expression: text) else {
                     return nil

@@ -44,7 +44,8 @@ final class ElementRule: Sendable {
     ///   - sliced: for a slice, the name of its element.
     ///   - general: the same element outside the enclosing slices, whose slicing it inherits.
     init(_ tree: ElementTree, profile: String, sliced: String? = nil, general: [ElementTree] = []) {
-        let (element, all) = (sliced ?? tree.name, [tree] + general)
+        let element = sliced ?? tree.name
+        let all = [tree] + general
         func choice(_ prefix: String) -> JSONView? {
             tree.layers.compactMap { $0.element.choice(prefix)?.value }.first
         }
@@ -53,8 +54,10 @@ final class ElementRule: Sendable {
         name = String(tree.name.prefix { $0 != "[" })
         min = tree["min"]?.integer ?? 0
         max = tree["max"]?.scalarText.flatMap { Int($0) } ?? .max
-        (fixed, pattern) = (choice("fixed"), choice("pattern"))
-        (minValue, maxValue) = (choice("minValue"), choice("maxValue"))
+        fixed = choice("fixed")
+        pattern = choice("pattern")
+        minValue = choice("minValue")
+        maxValue = choice("maxValue")
         maxLength = tree["maxLength"]?.integer
         var gaps: [String] = []
         types = Self.types(of: tree, slicing: isChoice ? sliced : nil, &gaps)

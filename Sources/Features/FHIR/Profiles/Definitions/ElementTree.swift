@@ -50,7 +50,8 @@ struct ElementTree: Sendable {
         }
         guard let step = steps.first else {
             if children.isEmpty, let part = Self.part(namedBy: layer, find) {
-                (children, partLayers) = (part.children, part.layers)
+                children = part.children
+                partLayers = part.layers
             }
             return layers.insert(layer, at: 0)
         }
@@ -90,7 +91,8 @@ struct ElementTree: Sendable {
 
     /// Whether it has more than so many elements.
     func exceeds(_ limit: Int) -> Bool {
-        var (pending, count) = ([self], 0)
+        var pending = [self]
+        var count = 0
         while count <= limit, let next = pending.popLast() {
             pending += next.children + next.slices
             count += 1

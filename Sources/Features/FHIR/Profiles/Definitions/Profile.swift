@@ -22,16 +22,23 @@ final class Profile: Sendable {
     static func name(of url: String) -> String { String(url.split(separator: "/").last ?? "") }
 
     init(base type: String) {
-        (canonical, self.type) = (Canonical(ProfileLibrary.corePrefix + type), type)
-        (tree, entry, imposed, gaps) = (ElementTree(name: type), nil, [], [])
+        canonical = Canonical(ProfileLibrary.corePrefix + type)
+        self.type = type
+        tree = ElementTree(name: type)
+        entry = nil
+        imposed = []
+        gaps = []
         root = ElementRule(tree, profile: type)
     }
 
     /// Takes the snapshot, or else lays the differential over the base profile.
     init(_ entry: ProfileLibrary.Entry, find: (Link) -> Profile?) {
         let resource = entry.resource
-        (self.entry, canonical, type) = (entry, entry.canonical, resource["type"]?.string ?? "")
-        var (tree, gaps) = (ElementTree(name: type), [String]())
+        self.entry = entry
+        canonical = entry.canonical
+        type = resource["type"]?.string ?? ""
+        var tree = ElementTree(name: type)
+        var gaps = [String]()
         var imposed = resource.coreExtensions("structuredefinition-imposeProfile")
             .map { Link(canonical: $0, origin: entry.origin) }
         var elements = resource["snapshot"]?.items("element") ?? []
@@ -39,7 +46,9 @@ final class Profile: Sendable {
             elements = resource["differential"]?.items("element") ?? []
             let url = resource["baseDefinition"]?.string ?? ProfileLibrary.corePrefix + type
             if let base = find(Link(canonical: url, origin: entry.origin)) {
-                (tree, gaps, imposed) = (base.tree, base.gaps, imposed + base.imposed)
+                tree = base.tree
+                gaps = base.gaps
+                imposed = imposed + base.imposed
             } else {
                 gaps = ["its base profile \(url) is not available"]
             }
@@ -61,7 +70,9 @@ final class Profile: Sendable {
             tree = ElementTree(name: type)
             gaps = ["it has more than \(ValidationLimits.elementsMax) elements"]
         }
-        (self.tree, self.gaps, self.imposed) = (tree, gaps, imposed)
+        self.tree = tree
+        self.gaps = gaps
+        self.imposed = imposed
         root = ElementRule(tree, profile: Self.name(of: entry.canonical.url))
     }
 

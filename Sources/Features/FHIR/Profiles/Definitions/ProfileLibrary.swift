@@ -46,7 +46,8 @@ package final class ProfileLibrary: Sendable {
 
     /// - Parameter stored: newest first. They never take the place of a package's definition.
     init(_ packages: [FHIRPackage], stored: [JSONView], terms: TermStore?) throws {
-        (self.packages, self.terms) = (packages + [try Self.core.get()], terms)
+        self.packages = packages + [try Self.core.get()]
+        self.terms = terms
         let all = self.packages.enumerated().flatMap { origin, package in
             package.resources.map { Entry(resource: $0, canonical: .init(of: $0), origin: origin) }
         }
@@ -134,7 +135,8 @@ package final class ProfileLibrary: Sendable {
     /// The profile that a person names: by its canonical, or by the last part if that is unique.
     func profile(named name: String) throws -> Profile {
         if let found = profile(Link(canonical: name)) { return found }
-        let (wanted, all) = (Canonical(name), resourceProfiles.map(\.canonical))
+        let wanted = Canonical(name)
+        let all = resourceProfiles.map(\.canonical)
         let urls = Set(all.map(\.url).filter { $0.hasSuffix("/" + wanted.url) })
         if urls.count == 1, let url = urls.first,
             let found = profile(Link(canonical: "\(Canonical(url, version: wanted.version))"))

@@ -5,13 +5,15 @@ extension ProfileService: WriteRuleSource {
     func writeRule() async throws -> WriteRules.Rule? {
         let settings = try settings()
         guard settings.declared || !settings.required.isEmpty else { return nil }
-        let (library, nowMs) = (try await library(), Int64(clamping: records.clock()))
+        let library = try await library()
+        let nowMs = Int64(clamping: records.clock())
         return { resource in
             let type = resource.resourceType ?? ""
             let required = try settings.profiles(for: type, in: library)
             guard !required.isEmpty || settings.declared && resource.declaresProfile else { return }
             var validator = ProfileValidator(library, nowMs: nowMs)
-            (validator.demanded, validator.checksDeclared) = ([required], settings.declared)
+            validator.demanded = [required]
+            validator.checksDeclared = settings.declared
             validator.scope = .profiles
             // Otherwise a misspelt claim would be stored as if it had been checked.
             let errors = validator.issues(of: resource).filter {

@@ -34,7 +34,8 @@ extension ProfileService {
             Canonical(of: $0).precedes(Canonical(of: $1))
         }
         return all.reduce(into: [:]) { wanted, parameter in
-            let (url, code) = (Canonical(of: parameter).url, parameter["code"]?.string ?? "_")
+            let url = Canonical(of: parameter).url
+            let code = parameter["code"]?.string ?? "_"
             let base = parameter.strings("base").filter {
                 SearchParameters.standard.parameter(code, of: $0) == nil
             }

@@ -26,7 +26,8 @@ final class ProfileService: CanonicalSource, ProfileSource {
     let turns = KeyedMutex()
 
     init(_ context: NodeContext) throws {
-        (records, terms) = (context.records, context.services[TermStore.self])
+        records = context.records
+        terms = context.services[TermStore.self]
         member = context.identity.member
         store = try FeatureStore(Self.settingsStore, context)
         parts = try FeatureStore(bytes: Self.packageStore, context)
@@ -46,7 +47,8 @@ final class ProfileService: CanonicalSource, ProfileSource {
 
     /// The definitions as they are now.
     func library() async throws -> ProfileLibrary {
-        let (rows, known) = (try storedRows(), loaded.withLock { $0 })
+        let rows = try storedRows()
+        let known = loaded.withLock { $0 }
         if let library = known.library, try known.installed == settings().packages,
             Set(known.stored.keys) == Set(rows)
         {
@@ -190,7 +192,8 @@ final class ProfileService: CanonicalSource, ProfileSource {
             } else {
                 settings.packages.append(package)
             }
-            (result.package, result.missing) = (package, settings.missing(for: package))
+            result.package = package
+            result.missing = settings.missing(for: package)
         }
         return result
     }

@@ -9,9 +9,11 @@ extension ProfilePass {
         var members = rule.slices.map { _ in ArraySlice<FHIRPathNode>() }
         var undecided = rule.slices.map { _ in 0 }
         var misses = rule.slices.map { _ in Findings() }
-        var (latest, hasStray) = (0, false)
+        var latest = 0
+        var hasStray = false
         for item in items {
-            var (open, near) = ([Int](), [Findings]())
+            var open = [Int]()
+            var near = [Findings]()
             var found = rule.slices.indices.first { place in
                 nearMisses = []
                 let verdict = belongs(item, to: rule.slices[place], rule.slicing)
@@ -129,10 +131,12 @@ extension ProfilePass {
             return Verdict(nodes.contains { $0.json?["url"]?.string == url })
         }
         guard let whole = rule.fixed ?? rule.pattern else { return nil }
-        var (wanted, found) = ([whole], nodes.compactMap(\.json))
+        var wanted = [whole]
+        var found = nodes.compactMap(\.json)
         for step in path {
             guard case .child(let name) = step else { return nil }
-            (wanted, found) = (wanted.flatMap { $0.items(name) }, found.flatMap { $0.items(name) })
+            wanted = wanted.flatMap { $0.items(name) }
+            found = found.flatMap { $0.items(name) }
         }
         return wanted.map { value in
             Verdict(found.contains { $0.matches(value, exactly: rule.fixed != nil) })
@@ -146,7 +150,8 @@ extension ProfilePass {
         switch path.first {
         case nil: return matchEnd(nodes, rule, kind)
         case .child(let name):
-            let (named, renamed) = (rule.children[name], rule.renamedChoice(name))
+            let named = rule.children[name]
+            let renamed = rule.renamedChoice(name)
             // A differential may fix `valueCode` beside an inherited `value[x]`.
             let isNarrowed = named?.isChoice == true && renamed?.statesValue == true
             guard let child = isNarrowed ? renamed : named ?? renamed else { return nil }

@@ -33,7 +33,8 @@ final class ProfilePass {
     private var excess: Issue?
 
     init(_ root: FHIRPathNode, _ settings: ProfileValidator) {
-        (self.root, self.settings) = (root, settings)
+        self.root = root
+        self.settings = settings
     }
 
     var issues: [Issue] {
@@ -120,8 +121,12 @@ final class ProfilePass {
         let pass = owner.targetPasses[name] ?? ProfilePass(target, settings)
         owner.targetPasses[name] = pass
         let outerDepth = pass.depth
-        (pass.first, pass.start, pass.depth) = (owner, start, depth)
-        defer { (pass.depth, excess) = (outerDepth, excess ?? pass.excess) }
+        pass.first = owner
+        pass.start = start
+        pass.depth = depth
+        defer { 
+                pass.depth = outerDepth
+                excess = excess ?? pass.excess }
         return pass.trial { pass.check(pass.root, againstOneOf: links) }
     }
 

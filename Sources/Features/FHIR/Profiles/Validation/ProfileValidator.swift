@@ -49,7 +49,8 @@ package struct ProfileValidator: Sendable {
 
     /// - Parameter nowMs: the time for invariants.
     package init(_ library: ProfileLibrary, nowMs: Int64) {
-        (self.library, self.nowMs) = (library, nowMs)
+        self.library = library
+        self.nowMs = nowMs
     }
 
     /// With the node's packages, definitions and terminologies.
@@ -75,7 +76,8 @@ package struct ProfileValidator: Sendable {
         else { return issues }
         // The structural pass knows a few invariants too; both end a finding with its key.
         let reported = Set(issues.map { $0.diagnostics.split(separator: " ").last })
-        var (nested, content) = ([FHIRPathNode](), [FHIRPathNode]())
+        var nested = [FHIRPathNode]()
+        var content = [FHIRPathNode]()
         issues += Invariants.check(root, nowMs: nowMs, isWellFormed: issues.isEmpty) {
             if $0.isResource || $0.typeName == "Extension" { nested.append($0) }
             if scope == .everything, ProfilePass.hasContentRules($0) { content.append($0) }

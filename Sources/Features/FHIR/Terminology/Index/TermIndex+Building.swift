@@ -39,7 +39,8 @@ extension TermIndex {
     private static func fill(_ system: TermSystem, version: String?, lines: [UInt8], _ db: Database)
         throws
     {
-        var (count, inactive) = (0, 0)
+        var count = 0
+        var inactive = 0
         for line in lines.split(separator: 0x0a) {
             count += 1
             guard let entry = TermEntry(line: line) else {

@@ -47,7 +47,9 @@ final class TermIndex: Sendable {
 
     /// A concept and all above it.
     func ancestors(of code: String) throws -> [TermEntry] {
-        var (pending, seen, found) = ([code], Set<String>(), [TermEntry]())
+        var pending = [code]
+        var seen = Set<String>()
+        var found = [TermEntry]()
         while let next = pending.popLast() {
             guard seen.insert(next).inserted, let entry = try entry(next) else { continue }
             found.append(entry)

@@ -15,7 +15,8 @@ package final class TermStore: Sendable {
 
     /// An index that does not open counts as not imported, and is reported at `/readyz`.
     init(_ directory: DataDirectory, _ services: FeatureServices) {
-        (folder, self.services) = ("\(directory.path)/\(Self.folderName)", services)
+        folder = "\(directory.path)/\(Self.folderName)"
+        self.services = services
         for system in TermSystem.allCases where FileSystem.exists(path(system)) {
             let index = Result { try TermIndex(system, path: path(system)) }
             opened.withLock { $0[system] = index }

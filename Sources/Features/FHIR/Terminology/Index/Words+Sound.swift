@@ -16,7 +16,8 @@ extension Words {
     /// A phonetic key, the same for "pneumonia" and "numonia". Unlike Soundex it keeps the vowels,
     /// which tell many medical words apart.
     static func sound(of word: Word) -> Word {
-        var (key, rest) = (Word(), word[...])
+        var key = Word()
+        var rest = word[...]
         key.reserveCapacity(word.count)
         func add(_ letter: UInt8) { if key.last != letter { key.append(letter) } }
         while let letter = rest.first {

@@ -11,7 +11,8 @@ enum Words {
     /// "Type II" reads as "type 2".
     static func of(_ text: String) -> [Word] {
         let bytes = Array(IndexText.fold(text).replacingPunctuation.utf8)
-        var (words, word) = ([Word](), Word())
+        var words = [Word]()
+        var word = Word()
         func end() {
             if words.last?.elementsEqual("type".utf8) == true, (1...3).contains(word.count),
                 word.allSatisfy({ $0 == UInt8(ascii: "i") })
@@ -66,9 +67,11 @@ enum Words {
     /// substitutions or transpositions.
     static func starts(_ word: Word, with typed: Word, edits: Int) -> Bool {
         func fits(_ left: Int, _ right: Int, _ edits: Int) -> Bool {
-            var (left, right) = (left, right)
+            var left = left
+            var right = right
             while left < typed.count, right < word.count, typed[left] == word[right] {
-                (left, right) = (left + 1, right + 1)
+                left = left + 1
+                right = right + 1
             }
             if typed.count - left <= edits { return true }
             guard edits > 0, typed.count - left <= word.count - right + edits else { return false }

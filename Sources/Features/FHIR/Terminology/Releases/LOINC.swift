@@ -104,7 +104,8 @@ private struct Table {
         for byte in line {
             if byte == quote, isQuoted || wasClosed || cell.allSatisfy({ $0 == 0x20 }) {
                 if wasClosed { cell.append(quote) }
-                (wasClosed, isQuoted) = (isQuoted, !isQuoted)
+                wasClosed = isQuoted
+                isQuoted = !isQuoted
                 continue
             }
             wasClosed = false

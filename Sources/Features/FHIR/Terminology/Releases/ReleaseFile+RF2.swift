@@ -1,11 +1,14 @@
 extension ReleaseFile {
     /// Visits the rows of an RF2 table with the cells of the named columns, in that order.
     func rf2Rows(_ columns: [String], _ visit: ([Bytes]) throws -> Void) throws {
-        var (places, width, picked) = ([Int](), 0, [Bytes]())
+        var places = [Int]()
+        var width = 0
+        var picked = [Bytes]()
         try rows(separator: "\t", columns: 1) { cells in
             guard cells.contains(where: { !$0.unpadded.isEmpty }) else { return }
             guard width > 0 else {
-                (places, width) = (try Self.places(of: columns, in: cells), cells.count)
+                places = try Self.places(of: columns, in: cells)
+                width = cells.count
                 while cells[width - 1].isEmpty { width -= 1 }
                 return
             }

@@ -53,7 +53,8 @@ struct ReleaseFile {
 
     /// Visits the lines that are not empty, without line ends or a byte order mark.
     func lines(_ visit: (Bytes) throws -> Void) throws {
-        var (rest, number) = ([UInt8](), 1)
+        var rest = [UInt8]()
+        var number = 1
         let start = try head().utf8
         if start.prefix(16).contains(0) { throw failure("it is UTF-16 or binary, not UTF-8 text") }
         let lineEnd: UInt8 = start.contains(0x0d) && !start.contains(0x0a) ? 0x0d : 0x0a

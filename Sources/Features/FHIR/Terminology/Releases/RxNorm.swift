@@ -44,7 +44,9 @@ struct RxNorm {
     /// Uses the columns RXCUI, SAB, TTY, STR and SUPPRESS.
     private mutating func addAtom(_ row: [ReleaseFile.Bytes]) throws {
         guard row[11].equals("RXNORM") else { return }
-        let (id, type, name) = try (row[0].number(), row[12].text(), row[14].text())
+        let id = try row[0].number()
+        let type = try row[12].text()
+        let name = try row[14].text()
         guard !name.isEmpty else { throw RowError("the name is empty") }
         var entry = entries[id] ?? TermEntry(code: "\(id)", isActive: false, names: [])
         if Self.synonymTypes.contains(type) || entry.isActive {
@@ -68,7 +70,8 @@ struct RxNorm {
         guard row[10].equals("RXNORM"), !row[0].isEmpty, !row[4].isEmpty,
             Self.relations.contains(try row[7].text())
         else { return }
-        let (first, second) = try (row[0].number(), row[4].number())
+        let first = try row[0].number()
+        let second = try row[4].number()
         guard let one = types[first].flatMap(Self.levels.firstIndex(of:)),
             let other = types[second].flatMap(Self.levels.firstIndex(of:)), one != other
         else { return }

@@ -47,7 +47,8 @@ struct SNOMED {
             newest = max(newest, date ?? 0)
             try file.rf2Rows(["id", "effectiveTime", "active"] + columns) { row in
                 guard let value = try value(row) else { return }
-                let (id, time) = try (row[0].number(), row[1].effectiveTime())
+                let id = try row[0].number()
+                let time = try row[1].effectiveTime()
                 newest = max(newest, time ?? 0)
                 guard time ?? .max >= found[id]?.time ?? 0 else { return }
                 found[id] = (time ?? .max, try row[2].isActive(), value)
@@ -58,9 +59,9 @@ struct SNOMED {
 
     /// The descriptions that a language reference set prefers. A national set ranks highest.
     private func preferred() throws -> [Int: Int] {
-        let (british, american, preferred) = (
-            "900000000000508004", "900000000000509007", 900_000_000_000_548_007
-        )
+        let british = "900000000000508004"
+        let american = "900000000000509007"
+        let preferred = 900_000_000_000_548_007
         let all = files.filter {
             $0.name.hasPrefix("der2_crefset_language") && !$0.name.contains("delta")
         }

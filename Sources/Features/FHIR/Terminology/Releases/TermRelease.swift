@@ -10,7 +10,8 @@ struct TermRelease {
     var warning: String?
 
     init(_ system: TermSystem, version: String? = nil) {
-        (self.system, self.version) = (system, version)
+        self.system = system
+        self.version = version
     }
 
     mutating func add(_ entry: TermEntry) { lines += entry.line }

@@ -12,7 +12,8 @@ struct ZipReader {
     private static let overflow = 0xffff_ffff
 
     init(_ archive: ReleaseFile) throws {
-        (self.archive, data) = (archive, try ReleaseFile.mapped(archive.path))
+        self.archive = archive
+        data = try ReleaseFile.mapped(archive.path)
     }
 
     private var damaged: CommandFailure { archive.failure("the archive is incomplete or damaged") }
@@ -32,10 +33,12 @@ struct ZipReader {
         guard let end = try ends.first(where: { try number($0, 4) == 0x0605_4b50 }) else {
             throw damaged
         }
-        var (count, at) = (try number(end + 10, 2), try number(end + 16, 4))
+        var count = try number(end + 10, 2)
+        var at = try number(end + 16, 4)
         if end >= 20, try number(end - 20, 4) == 0x0706_4b50 {
             let end = try number(end - 12, 8)
-            (count, at) = (try number(end + 32, 8), try number(end + 48, 8))
+            count = try number(end + 32, 8)
+            at = try number(end + 48, 8)
         }
         var files: [ReleaseFile] = []
         for _ in 0..<count {

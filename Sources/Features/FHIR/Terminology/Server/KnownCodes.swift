@@ -15,7 +15,9 @@ package struct KnownCodes: Sendable {
     private let terms: TermStore?
 
     package init(_ wanted: Canonical, resource: JSONView?, terms: TermStore?) {
-        (self.wanted, system, self.terms) = (wanted, resource.map(CodeSystem.init), terms)
+        self.wanted = wanted
+        system = resource.map(CodeSystem.init)
+        self.terms = terms
     }
 
     /// Its CodeSystem.

@@ -35,7 +35,9 @@ package struct Term: Hashable, Sendable {
 
     /// Without a code it is free text.
     package init(system: String? = nil, code: String? = nil, display: String) {
-        (self.system, self.code, self.display) = (system, code, display)
+        self.system = system
+        self.code = code
+        self.display = display
     }
 
     /// As a CodeableConcept.

@@ -47,7 +47,8 @@ extension TermStore {
         let imported: [Candidate] = try indexes.flatMap { index in
             try index.candidates(query, kind).map { ($0.term(in: index.system), $0.names) }
         }
-        let (text, code) = (query.text.lowercased(), query.code)
+        let text = query.text.lowercased()
+        let code = query.code
         var ranked: [(rank: [Int], term: Term)] = []
         for (position, (term, names)) in (local + imported).enumerated() {
             let isByCode = code.map { term.code?.hasPrefix($0) == true } ?? false

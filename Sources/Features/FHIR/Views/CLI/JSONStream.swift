@@ -25,9 +25,11 @@ final class JSONStream {
     private let valueBytesMax: Int
     private var buffer: [UInt8] = []
     /// The next byte in `buffer`, and where `buffer` starts in the file.
-    private var (position, bufferOffset) = (0, 0)
+    private var position = 0
+    private var bufferOffset = 0
     /// The line of the next byte, and the one on which the last value started.
-    private var (line, valueLine) = (1, 1)
+    private var line = 1
+    private var valueLine = 1
 
     /// - Parameter path: `-` is standard input.
     init(path: String, valueBytesMax: Int) throws {
@@ -72,7 +74,10 @@ final class JSONStream {
     func rewind(to mark: Mark) -> Bool {
         let end = bufferOffset + buffer.count
         guard lseek(descriptor, off_t(mark.offset - end), SEEK_CUR) >= 0 else { return false }
-        (buffer, position, bufferOffset, line) = ([], 0, mark.offset, mark.line)
+        buffer = []
+        position = 0
+        bufferOffset = mark.offset
+        line = mark.line
         return true
     }
 

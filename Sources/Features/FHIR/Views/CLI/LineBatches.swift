@@ -39,7 +39,9 @@ final class LineBatches: Sendable {
         _ view: ViewDefinition, options: @escaping @Sendable () -> FHIRPathOptions,
         lineBytesMax: Int
     ) {
-        (source, self.options, self.lineBytesMax) = (view.source, options, lineBytesMax)
+        source = view.source
+        self.options = options
+        self.lineBytesMax = lineBytesMax
         idleViews = Mutex([view])
     }
 
@@ -54,7 +56,8 @@ final class LineBatches: Sendable {
         let pieces = try AllCores.map(slices.count) { [self] number in
             try run(slices[number], part: part, hasWarned: hasWarned)
         }
-        var (parts, rest) = ([TableWriter](), input.count)
+        var parts = [TableWriter]()
+        var rest = input.count
         for (piece, slice) in zip(pieces, slices) {
             stream.advance(bytes: piece.bytes, lines: piece.lines)
             parts.append(piece.part)
@@ -68,7 +71,8 @@ final class LineBatches: Sendable {
     {
         let view = try idleViews.withLock { $0.popLast() } ?? ViewDefinition(source)
         defer { idleViews.withLock { $0.append(view) } }
-        var (piece, rest) = (Piece(part: part), input)
+        var piece = Piece(part: part)
+        var rest = input
         while let length = Self.lineLength(rest), length <= lineBytesMax {
             let line = Array(rest.prefix(length))
             if !line.allSatisfy({ $0 == 0x0a || $0 == 0x0d || $0 == 0x20 }) {
@@ -99,7 +103,8 @@ final class LineBatches: Sendable {
 
     /// Each ends with a line feed; what follows the last one is left out.
     private static func pieces(of input: ArraySlice<UInt8>) -> [ArraySlice<UInt8>] {
-        var (pieces, rest) = ([ArraySlice<UInt8>](), input)
+        var pieces = [ArraySlice<UInt8>]()
+        var rest = input
         while let tail = lineLength(rest.dropFirst(pieceBytes)) {
             pieces.append(rest.prefix(pieceBytes + tail))
             rest.removeFirst(pieceBytes + tail)

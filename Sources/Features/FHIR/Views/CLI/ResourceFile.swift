@@ -91,7 +91,8 @@ package struct ResourceFile {
 
     /// Reads it twice, an entry at a time: a reference may point to a later entry.
     private func largeBundle(_ visit: (JSONView, ViewKeys) throws -> Void) throws {
-        let (start, refusal) = (stream.mark, tooLarge)
+        let start = stream.mark
+        let refusal = tooLarge
         var keys = ViewKeys()
         guard try entries({ keys.add(entry: $0) }) == "Bundle" else { throw refusal }
         guard stream.rewind(to: start) else {

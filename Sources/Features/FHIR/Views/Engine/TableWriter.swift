@@ -56,7 +56,8 @@ package struct TableWriter: Sendable {
     /// An empty writer for further rows of this table, which `append(part:)` takes.
     package var part: TableWriter {
         var part = self
-        (part.bytes, part.rowCount) = ([], 0)
+        part.bytes = []
+        part.rowCount = 0
         return part
     }
 

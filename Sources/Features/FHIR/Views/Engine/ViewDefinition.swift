@@ -61,7 +61,8 @@ package struct ViewDefinition: Sendable {
             throw ViewError("resource", FHIRDefinitions.shared.unknownTypeMessage(type))
         }
         let reader = try DefinitionReader(json, resourceType: type)
-        (resourceType, source) = (type, json)
+        resourceType = type
+        source = json
         filters = try reader.filters(json)
         root = Select(selects: try reader.selects("select", in: json, at: ""))
         columns = root.allColumns.map(\.name)

@@ -9,7 +9,8 @@ struct ViewHandler: RouteHandler {
         if call.endpoint.method != .post { try call.body.requireNone() }
         if call.body.isAnnounced { try ContentNegotiation.requireJSONBody(call) }
         return try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) { body in
-            let (request, reader) = (try RunRequest(call, body: body), try reader)
+            let request = try RunRequest(call, body: body)
+            let reader = try reader
             var run = ViewRun(request, nowMs: Int64(clamping: clock()))
             var headers = HTTPFields()
             if request.resources.isEmpty {

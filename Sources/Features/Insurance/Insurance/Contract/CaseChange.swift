@@ -44,8 +44,10 @@ struct CaseChange {
         guard try state.insurance(id) == nil else { throw Refusal(.alreadyExists) }
         guard try state.takesPart(insurerID) else { throw Refusal(.unknownSubject) }
         try state.requireRecord(recordID, of: member)
-        (entry.member, entry.person) = (member.bytes.field, person.bytes.field)
-        (entry.record, entry.insurer) = (recordID.bytes.field, insurerID.bytes.field)
+        entry.member = member.bytes.field
+        entry.person = person.bytes.field
+        entry.record = recordID.bytes.field
+        entry.insurer = insurerID.bytes.field
         entry.sinceMs = context.timeMs
         try requireStaff(state)
     }
@@ -57,7 +59,8 @@ struct CaseChange {
     ) throws {
         guard Digest(request.terms) != nil else { throw Refusal(.malformed) }
         try open(record: request.record, insurer: request.insurer, context, state)
-        (entry.isPolicy, entry.commitment) = (true, request.terms)
+        entry.isPolicy = true
+        entry.commitment = request.terms
     }
 
     mutating func applyToPolicy(_ step: Step, _ context: BlockContext, _ state: StateOverlay) throws
@@ -106,10 +109,12 @@ struct CaseChange {
         case .decide(let decision): try decide(decision, &state)
         case .appeal(let file):
             try note(file, if: entry.isAppealable, state)
-            (entry.status, entry.wasAppealed) = (.appealed, true)
+            entry.status = .appealed
+            entry.wasAppealed = true
         case .dispute(let file):
             try note(file, if: entry.isDisputable, state)
-            (entry.status, entry.wasDisputed) = (.disputed, true)
+            entry.status = .disputed
+            entry.wasDisputed = true
         case .pay(let transfer):
             try note(transfer.file, if: entry.isPayable, state)
             guard transfer.approval == entry.approval else { throw Refusal(.notApproved) }
@@ -124,7 +129,8 @@ struct CaseChange {
             try requireStaff(state)
             guard entry.isCancellable else { throw Refusal(.caseClosed) }
             try hold([], &state)
-            (entry.status, entry.payment) = (.cancelled, .nothing)
+            entry.status = .cancelled
+            entry.payment = .nothing
         default: throw Refusal(.malformed)
         }
     }
@@ -137,7 +143,8 @@ struct CaseChange {
         guard Digest(file.outcome) != nil else { throw Refusal(.malformed) }
         guard isAllowed else { throw Refusal(.caseClosed) }
         guard file.revision == entry.revision else { throw Refusal(.caseChanged) }
-        (entry.fileVersion, entry.commitment) = (file.version, file.outcome)
+        entry.fileVersion = file.version
+        entry.commitment = file.outcome
     }
 
     private mutating func decide(_ decision: WireInsuranceDecision, _ state: inout StateOverlay)
@@ -154,9 +161,11 @@ struct CaseChange {
         guard try state.claim(holding: turn) == nil else { throw Refusal(.caseChanged) }
         state.set(.insuranceToken(turn), token)
         try hold(decision.services.map { Digest($0) }, &state)
-        (entry.status, entry.officer) = (decision.status, person.bytes.field)
+        entry.status = decision.status
+        entry.officer = person.bytes.field
         if decision.isPayable {
-            (entry.payment, entry.approval) = (.due, decision.file.outcome)
+            entry.payment = .due
+            entry.approval = decision.file.outcome
         } else if entry.payment == .due {
             entry.payment = entry.payments == 0 ? .nothing : .received
         }

@@ -25,7 +25,8 @@ enum CaseErasure {
             _ state: inout StateOverlay
         ) throws {
             guard let record = Identifier(field) else { throw Refusal(.malformed) }
-            (erasure.asker, erasure.officer) = (cause.asker, cause.officer)
+            erasure.asker = cause.asker
+            erasure.officer = cause.officer
             let guarded = try state.value(.recordGuard(record), as: WireRecordGuardState.self)
             guard guarded?.holds.isEmpty ?? true else { throw Refusal(.legalHold) }
             guard guarded?.asked.isEmpty ?? true else { throw Refusal(.erasureWaits) }
@@ -54,11 +55,13 @@ enum CaseErasure {
         }
         var holder = WireErasureHolder()
         holder.member = authority.member.bytes.field
-        (erasure.member, erasure.holders) = (holder.member, [holder])
+        erasure.member = holder.member
+        erasure.holders = [holder]
         erasure.records = records.sorted().map { $0.bytes.field }
         erasure.ground = ErasureGround.sharedCopy.rawValue
         erasure.reason = supersedes ? "superseded" : "source-erased"
-        (erasure.askedMs, erasure.decidedMs) = (context.timeMs, context.timeMs)
+        erasure.askedMs = context.timeMs
+        erasure.decidedMs = context.timeMs
         erasure.standing = .approved
         state.set(.erasure(id), erasure)
     }
@@ -79,7 +82,8 @@ enum CaseErasure {
         mark.claim = file.id
         state.set(.insuranceFileKept(id), mark)
         var cause = WireErasureState()
-        (cause.asker, cause.officer) = (authority.node.bytes.field, authority.node.bytes.field)
+        cause.asker = authority.node.bytes.field
+        cause.officer = authority.node.bytes.field
         return cause
     }
 

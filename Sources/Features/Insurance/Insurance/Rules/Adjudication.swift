@@ -6,7 +6,8 @@ package struct BenefitUse: Sendable, Equatable, Codable {
     package var paid: Int64
 
     package init(deductible: Int64 = 0, paid: Int64 = 0) {
-        (self.deductible, self.paid) = (deductible, paid)
+        self.deductible = deductible
+        self.paid = paid
     }
 }
 
@@ -57,8 +58,11 @@ package struct OfficerReview: Sendable, Equatable, Codable {
         amounts: [Int: Int64] = [:], benefitMax: Int64? = nil, allowsAll: Bool = false,
         isDenial: Bool = false, note: String = ""
     ) {
-        (self.amounts, self.benefitMax, self.allowsAll) = (amounts, benefitMax, allowsAll)
-        (self.isDenial, self.note) = (isDenial, note)
+        self.amounts = amounts
+        self.benefitMax = benefitMax
+        self.allowsAll = allowsAll
+        self.isDenial = isDenial
+        self.note = note
     }
 
     /// Whether it sets no amount, and so accepts a proposal or upholds a decision.
@@ -174,7 +178,8 @@ package struct Adjudication: Sendable, Equatable, Codable {
         case (_, .preauthorization):
             return status == .approved ? "Authorised." : "Authorised in part."
         default:
-            let (pays, others) = (use == .claim ? "pays" : "would pay", sum(\.otherPayer))
+            let pays = use == .claim ? "pays" : "would pay"
+            let others = sum(\.otherPayer)
             return (status == .approved ? "Approved. " : "Approved in part. ")
                 + "Of \(money(billed)) billed, the insurer \(pays) \(money(benefit))"
                 + (others > 0 ? ", another insurer \(money(others))" : "")

@@ -29,7 +29,10 @@ private struct Adjudicator {
     ]
 
     init(plan: InsurancePlan, claim: ClaimContent, facts: ClaimFacts, review: OfficerReview?) {
-        (self.plan, self.claim, self.facts, self.review) = (plan, claim, facts, review)
+        self.plan = plan
+        self.claim = claim
+        self.facts = facts
+        self.review = review
         result = Adjudication(use: claim.use, currency: claim.currency)
         authorisations = facts.authorisations
         copayLeft = plan.copayment.amount
@@ -181,7 +184,8 @@ private struct Adjudicator {
     private mutating func share(
         _ line: inout LineOutcome, _ service: InsurancePlan.Service, year: Int
     ) {
-        let (before, now) = (facts.used[year] ?? BenefitUse(), result.usage[year] ?? BenefitUse())
+        let before = facts.used[year] ?? BenefitUse()
+        let now = result.usage[year] ?? BenefitUse()
         if service.hasDeductible {
             let left = max(0, plan.deductible - before.deductible - now.deductible)
             line.deductible = min(line.allowed, left)

@@ -80,7 +80,8 @@ package struct ClaimContent: Sendable {
         isSecondary = order.contains { $0 < Self.integer(focal?["sequence"]) ?? 0 }
         preAuthRefs = focal?.strings("preAuthRef") ?? []
         let stated = try Self.minor(claim["total"], "Claim.total", currency)
-        (total, isRounded) = (stated?.value, stated?.isExact == false)
+        total = stated?.value
+        isRounded = stated?.isExact == false
         var sequences: Set<Int> = []
         for (index, item) in items.enumerated() {
             let line = try line(item, index: index, of: claim)

@@ -29,8 +29,11 @@ package struct ClaimResources {
         claim: JSONView, created: String, patient: any JSONWritable, insurer: any JSONWritable,
         request: any JSONWritable
     ) {
-        (self.claim, self.created, self.patient) = (claim, created, patient)
-        (self.insurer, self.request) = (insurer, request)
+        self.claim = claim
+        self.created = created
+        self.patient = patient
+        self.insurer = insurer
+        self.request = request
     }
 
     /// The answer to the provider.

@@ -8,18 +8,23 @@ struct ExactDecimal: Sendable, Comparable {
     private let digits: Int128
     private let scale: Int
 
-    init(_ whole: Int64) { (digits, scale) = (Int128(whole), 0) }
+    init(_ whole: Int64) { 
+                           digits = Int128(whole)
+                           scale = 0 }
 
     private init?(digits: Int128, scale: Int) {
-        var (digits, scale) = (digits, scale)
+        var digits = digits
+        var scale = scale
         while scale > Self.scaleMax || (scale > 0 && digits % 10 == 0) {
-            (digits, scale) = (digits / 10, scale - 1)
+            digits = digits / 10
+            scale = scale - 1
         }
         guard scale >= -Self.scaleMax else { return nil }
         let whole = digits.multipliedReportingOverflow(by: Self.power(max(0, -scale)))
         guard !whole.overflow, whole.partialValue / Self.power(max(0, scale)) <= Money.minorMax
         else { return nil }
-        (self.digits, self.scale) = (whole.partialValue, max(0, scale))
+        self.digits = whole.partialValue
+        self.scale = max(0, scale)
     }
 
     /// Reads JSON's notation. `nil` if the number is negative or above `Money.minorMax`.

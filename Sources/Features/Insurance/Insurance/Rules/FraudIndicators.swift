@@ -18,7 +18,9 @@ struct FraudIndicators {
     private let billed: [String: [[ServiceCode]]]
 
     init(plan: InsurancePlan, claim: ClaimContent, facts: ClaimFacts) {
-        (self.plan, self.claim, self.facts) = (plan, claim, facts)
+        self.plan = plan
+        self.claim = claim
+        self.facts = facts
         func cited(_ types: String...) -> [JSONView] {
             facts.citedRecords.filter { types.contains($0.resourceType ?? "") }
         }

@@ -62,7 +62,8 @@ extension InsurancePlan {
     }
 
     private func item(_ asked: JSONView) -> JSONObject? {
-        let (product, category) = (asked["productOrService"], asked["category"])
+        let product = asked["productOrService"]
+        let category = asked["category"]
         guard let concept = product ?? category else { return nil }
         let codes = ServiceCode.all(in: product)
         let service = service(codes: codes, categories: ServiceCode.all(in: category))

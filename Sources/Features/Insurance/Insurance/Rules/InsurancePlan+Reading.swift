@@ -95,7 +95,9 @@ private struct PlanObject {
     private let currency: String?
 
     init(_ view: JSONView, path: String, currency: String?, keys: [String]) throws(RuleError) {
-        (self.view, self.path, self.currency) = (view, path, currency)
+        self.view = view
+        self.path = path
+        self.currency = currency
         let place = path.isEmpty ? "the plan" : String(path.dropLast())
         guard view.kind == .object else { throw RuleError("\(place) must be a JSON object") }
         for (key, _) in view.members where !keys.contains(key.string ?? "") {

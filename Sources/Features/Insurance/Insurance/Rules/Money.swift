@@ -16,7 +16,9 @@ package struct Money: Sendable, Hashable, Codable, CustomStringConvertible, JSON
     /// An ISO 4217 code.
     package let currency: String
 
-    package init(minor: Int64, currency: String) { (self.minor, self.currency) = (minor, currency) }
+    package init(minor: Int64, currency: String) { 
+                                                   self.minor = minor
+                                                   self.currency = currency }
 
     /// Reads "129.16". Refuses negative amounts and fractions of the minor unit.
     package init(parsing text: String, currency: String) throws(RuleError) {

@@ -68,9 +68,8 @@ struct ServiceMarks: Sendable {
     ]
 
     init(_ item: JSONView, isDental: Bool) {
-        let (modifiers, sites) = (
-            item.items("modifier"), item.items("bodySite") + item.items("subSite")
-        )
+        let modifiers = item.items("modifier")
+        let sites = item.items("bodySite") + item.items("subSite")
         let marks = Self.terms(modifiers)
         isRepeat = !marks.isDisjoint(with: Self.repeats)
         let siteCodes = sites.compactMap { ServiceCode.all(in: $0).first?.code }.sorted()

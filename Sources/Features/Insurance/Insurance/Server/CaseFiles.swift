@@ -84,7 +84,8 @@ struct Opening: Codable, Sendable {
             let bill = try claim.bill
             guard bill.compact != claim.compact else { return self }
             var opening = self
-            (opening.secret, opening.content) = ("", Data(bill.rawBytes))
+            opening.secret = ""
+            opening.content = Data(bill.rawBytes)
             return opening
         }
     }
@@ -98,13 +99,16 @@ struct Citation: Codable, Sendable {
     var version: UInt32
 
     init(_ row: VersionRow, version: UInt32) {
-        (reference, record, self.version) = (row.reference, "\(row.record)", version)
+        reference = row.reference
+        record = "\(row.record)"
+        self.version = version
     }
 
     /// The provider's id of a record may say what it is about, and is left out.
     init(_ opening: Opening) {
         reference = "\(ReferenceTarget(opening.reference).typeName ?? "")/\(opening.record)"
-        (record, version) = (opening.record, opening.version)
+        record = opening.record
+        version = opening.version
     }
 }
 

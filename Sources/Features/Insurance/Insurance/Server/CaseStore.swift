@@ -136,7 +136,8 @@ struct CaseStore: Sendable {
     /// The next versions of resources. The ledger refuses them if another write comes first.
     func plan(_ writes: [Write], by caller: Caller) throws -> [PlannedWrite] {
         let request = WriteRequest(caller: caller)
-        let (planner, key) = (try records.planner(request, isCommitted: true), try key)
+        let planner = try records.planner(request, isCommitted: true)
+        let key = try key
         let nowMs = Int64(clamping: records.clock())
         return try writes.enumerated().map { position, write in
             let current = try records.index.current(type: write.type, fhirID: write.id)

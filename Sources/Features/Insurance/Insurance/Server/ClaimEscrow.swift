@@ -48,7 +48,8 @@ extension InsuranceService {
         _ transfer: WireInsuranceTransfer, on id: Identifier, nonce: Identifier, _ file: StepRecords
     ) async throws {
         try records.requireOnline()
-        let (committer, engine) = (records.committer, records.committer.engine)
+        let committer = records.committer
+        let engine = records.committer.engine
         let intent = committer.intentBytes(file.writes, WriteRequest(caller: file.by))
         do {
             _ = try await committer.commit(
@@ -64,7 +65,8 @@ extension InsuranceService {
             throw Self.conflict(entry, "another step came first")
         }
         var command = WireInsuranceCommand()
-        (command.id, command.person) = (id.bytes.field, file.by.person.bytes.field)
+        command.id = id.bytes.field
+        command.person = file.by.person.bytes.field
         command.pay = transfer
         let transaction = try engine.transaction(
             .claims, Wire.encode(command), nonce: nonce, nowMs: clock())

@@ -22,7 +22,8 @@ struct ClaimIntake {
     private var resolved: [String: String?] = [:]
 
     init(_ reader: RecordReader, base: ServerBase? = nil) {
-        (self.reader, self.base) = (reader, base)
+        self.reader = reader
+        self.base = base
     }
 
     /// Takes a resource of a type, or a Bundle or Parameters with some.

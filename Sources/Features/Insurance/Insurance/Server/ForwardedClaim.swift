@@ -9,7 +9,9 @@ package struct ForwardedBill: Codable, Sendable {
     let insurer: String?
 
     package init(amount: String, currency: String, insurer: String?) {
-        (self.amount, self.currency, self.insurer) = (amount, currency, insurer)
+        self.amount = amount
+        self.currency = currency
+        self.insurer = insurer
     }
 }
 
@@ -34,7 +36,8 @@ package struct ForwardedClaim: Sendable {
     private static let claimsMax = 8
 
     package init(for dispense: StoredVersion, _ services: FeatureServices) {
-        (service, self.dispense) = (services[InsuranceService.self], dispense)
+        service = services[InsuranceService.self]
+        self.dispense = dispense
     }
 
     /// The pharmacy, if a Claim is a forwarded one.

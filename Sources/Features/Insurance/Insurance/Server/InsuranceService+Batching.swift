@@ -24,7 +24,8 @@ struct Outbox: Sendable {
         let all = waiting[insurer] ?? []
         var batch = all.filter { $0.id == id }
         guard let own = batch.first else { return [] }
-        var (rest, bytes) = ([ClaimSubmission](), Self.size(own))
+        var rest = [ClaimSubmission]()
+        var bytes = Self.size(own)
         for other in all where other.id != id {
             bytes += Self.size(other)
             if batch.count < Self.claimsMax, bytes <= Self.bytesMax {
@@ -56,7 +57,8 @@ extension InsuranceService {
         let batch = outbox.withLock { $0.batch(with: submission.id, for: insurer) }
         let unanswered = NodeError(.conflict, "the insurer could not adjudicate the claim")
         if !batch.isEmpty {
-            var (reports, failure): ([ClaimReport?], any Error) = ([], unanswered)
+            var reports: [ClaimReport?] = []
+            var failure: any Error = unanswered
             do {
                 try await handOverShares(of: batch, to: insurer)
                 reports = try await ask(insurer, .submit, batch)

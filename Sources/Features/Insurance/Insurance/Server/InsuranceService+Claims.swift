@@ -22,9 +22,12 @@ extension InsuranceService {
             view.patientName = try view.resource["patient"]?["display"]?.string ?? ""
             return view
         }
-        (view.patientName, view.policy) = (outcome.patientName, outcome.policy)
-        (view.planName, view.officer) = (outcome.planName, outcome.officer)
-        (view.adjudication, view.events) = (outcome.adjudication, outcome.events)
+        view.patientName = outcome.patientName
+        view.policy = outcome.policy
+        view.planName = outcome.planName
+        view.officer = outcome.officer
+        view.adjudication = outcome.adjudication
+        view.events = outcome.events
         return view
     }
 

@@ -154,7 +154,9 @@ extension InsuranceService {
 
     /// One attempt; `nil` if what it was based on has changed.
     private func record(_ draft: DecisionDraft, _ account: Account) async throws -> ClaimReport? {
-        let (id, key, entry) = (draft.id, try store.key, try await entry(draft.id))
+        let id = draft.id
+        let key = try store.key
+        let entry = try await entry(draft.id)
         guard draft.review == nil ? entry.status == .submitted : entry.isOpen else {
             if draft.review == nil { return try await report(id, entry) }
             throw Self.conflict(entry, "it awaits no decision")
@@ -191,7 +193,8 @@ extension InsuranceService {
         _ outcome: ClaimOutcome, in file: ClaimFile, of claim: (Identifier, WireInsuranceEntry),
         holding services: [Data], _ account: Account, by officer: Caller
     ) async throws -> ClaimReport? {
-        let ((id, entry), result) = (claim, outcome.adjudication)
+        let (id, entry) = claim
+        let result = outcome.adjudication
         var file = file
         file.outcome = try JSONEncoder().encode(outcome)
         var decision = WireInsuranceDecision()
@@ -252,7 +255,8 @@ extension InsuranceService {
         }
         let planned = try store.plan([write], by: officer)
         named.version = planned[0].sidecar.version
-        (named.revision, named.outcome) = (entry.revision, file.outcome.commitment)
+        named.revision = entry.revision
+        named.outcome = file.outcome.commitment
         return (named, (planned, officer))
     }
 

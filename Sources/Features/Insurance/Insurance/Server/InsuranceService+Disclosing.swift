@@ -142,7 +142,8 @@ extension InsuranceService {
 
     /// Shares what may go. A record that the insurer has for another claim takes no second share.
     func disclose(_ selection: Selection, for entry: WireInsuranceEntry) async throws -> Evidence {
-        var (evidence, shared) = (Evidence(), selection.permitted)
+        var evidence = Evidence()
+        var shared = selection.permitted
         if !isOwn(entry.insurer) {
             var covered = Set<Identifier>()
             for (subject, some) in Dictionary(grouping: shared, by: \.data.subject) {
@@ -180,7 +181,8 @@ extension InsuranceService {
         let (id, entry) = try claim(text, sentTo: asker)
         guard try !isErased(entry) else { throw Self.missing(isPolicy: false) }
         guard ![.submitted, .cancelled].contains(entry.status) else { return Evidence() }
-        let (stored, reader) = (try await submitted(entry), try reader(for: entry))
+        let stored = try await submitted(entry)
+        let reader = try reader(for: entry)
         let report: ClaimReport? = try await store.read(id.fileName(isInsurers: false))
         let selection = try await select(stored, for: entry, reader) {
             if let known = try await hasPolicy(stored, entry, report) { return known }
@@ -266,9 +268,12 @@ extension InsuranceService {
         guard !isOwn(insurer) else { return }
         try disclosures.requireAllObjections()
         var receipt = WireAccessReceipt()
-        (receipt.atMs, receipt.member) = (clock(), insurer)
-        (receipt.purpose, receipt.rule) = (PurposeOfUse.hpaymt.rawValue, AccessStep.order.rawValue)
-        (receipt.kind, receipt.records) = (AccessNote.Kind.export.rawValue, [record.bytes.field])
+        receipt.atMs = clock()
+        receipt.member = insurer
+        receipt.purpose = PurposeOfUse.hpaymt.rawValue
+        receipt.rule = AccessStep.order.rawValue
+        receipt.kind = AccessNote.Kind.export.rawValue
+        receipt.records = [record.bytes.field]
         receipt.subject = subject?.bytes.field ?? Data()
         receipt.salt = WireAccessReceipt.freshSalt()
         try await access.log.keep([receipt])

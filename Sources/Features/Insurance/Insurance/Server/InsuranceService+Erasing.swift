@@ -90,7 +90,8 @@ extension InsuranceService {
         let responses = try responses(to: id).filter { try state.erasure(of: $0) == nil }
         guard try responses.allSatisfy(isErasable) else { return nil }
         var orphan = WireInsuranceOrphan()
-        (orphan.id, orphan.source) = (id.bytes.field, source.bytes.field)
+        orphan.id = id.bytes.field
+        orphan.source = source.bytes.field
         orphan.responses = responses.map { $0.bytes.field }
         return orphan
     }
@@ -108,7 +109,8 @@ extension InsuranceService {
                     let record = try store.row(name)?.record, try isErasable(record)
                 else { continue }
                 var file = WireInsuranceErasure()
-                (file.id, file.record) = (id.bytes.field, record.bytes.field)
+                file.id = id.bytes.field
+                file.record = record.bytes.field
                 file.isInsurers = isInsurers
                 files.append(file)
             }
@@ -179,7 +181,8 @@ extension InsuranceService: RemainderSource {
 
     /// At the insurer: the claims to which a policy's turn tokens lead. It opens no file.
     private func claims(decidedUnder policy: Identifier) throws -> [WireInsuranceEntry] {
-        var (account, ids) = (Account(name: "\(policy)"), Set<Identifier>())
+        var account = Account(name: "\(policy)")
+        var ids = Set<Identifier>()
         let key = try store.key
         while let id = try state.overlay.claim(holding: account.nextTurn(key)) {
             ids.insert(id)

@@ -109,9 +109,8 @@ extension InsuranceService {
     {
         let bill = JSONObject(["resourceType": "Claim", "item": items])
         let label = SensitivityLabel(of: try bill.parsed(), by: records.sensitivity)
-        let (classes, party) = (
-            Choice<Sensitivity>(names: Set(label.codes)), insurer.id.bytes.field
-        )
+        let classes = Choice<Sensitivity>(names: Set(label.codes))
+        let party = insurer.id.bytes.field
         guard try patient.map({ try permits($0, as: classes, to: party) }) ?? classes.isEmpty else {
             throw Self.notPermitted(insurer)
         }

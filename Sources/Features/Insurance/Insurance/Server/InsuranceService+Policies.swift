@@ -22,7 +22,8 @@ struct Policy: Sendable {
 
     var facts: ClaimFacts {
         var facts = ClaimFacts()
-        (facts.coverageStart, facts.coverageEnd) = (terms.start, end)
+        facts.coverageStart = terms.start
+        facts.coverageEnd = end
         facts.deathDay = file.insured?.deathDate
         return facts
     }
@@ -101,7 +102,8 @@ extension InsuranceService {
         _ id: Identifier, _ terms: PolicyTerms, _ coverage: JSONObject, at insurer: Identifier,
         _ reader: RecordReader
     ) async throws {
-        let (name, caller) = (id.fileName(isInsurers: false), reader.request.caller)
+        let name = id.fileName(isInsurers: false)
+        let caller = reader.request.caller
         let turn = await turns.take([name])
         defer { turn.end() }
         guard try state.overlay.insurance(id) == nil else { return }
@@ -111,7 +113,8 @@ extension InsuranceService {
             WriteRequest(caller: caller, reader: reader))
         let writes = try [draft] + store.plan([store.file(name, file)], by: caller)
         var command = WireInsuranceRequest()
-        (command.insurer, command.terms) = (insurer.bytes.field, file.terms.commitment)
+        command.insurer = insurer.bytes.field
+        command.terms = file.terms.commitment
         command.record = draft.record.bytes.field
         try await act(.request(command), on: id, for: caller.person, writing: (writes, caller))
     }
@@ -273,9 +276,8 @@ extension InsuranceService {
     private func view(ofPolicy id: Identifier, _ entry: WireInsuranceEntry, _ reader: RecordReader)
         async throws -> PolicyView?
     {
-        let (coverage, isInsurers) = (
-            try source(of: entry, reader), isOfficer(reader) && isOwn(entry.insurer)
-        )
+        let coverage = try source(of: entry, reader)
+        let isInsurers = isOfficer(reader) && isOwn(entry.insurer)
         guard coverage != nil || isInsurers,
             let policy = try await policy(id, entry, isInsurers: coverage == nil)
         else { return nil }
@@ -287,7 +289,8 @@ extension InsuranceService {
         if speaks, entry.holder.isEmpty { actions.insert(.sign) }
         if isInsurers || speaks || isStaff(reader) { actions.insert(.end) }
         var command = WireInsuranceCommand()
-        (command.id, command.accept) = (id.bytes.field, entry.commitment)
+        command.id = id.bytes.field
+        command.accept = entry.commitment
         let insured =
             policy.file.insured ?? Insured(patient?.json)
         return PolicyView(

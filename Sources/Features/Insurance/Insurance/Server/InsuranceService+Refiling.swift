@@ -20,7 +20,8 @@ extension InsuranceService {
                 .unavailable,
                 "cited records in earlier insurance files are erased after cairn network activate")
         }
-        var (files, held) = ([WireInsuranceErasure](), 0)
+        var files = [WireInsuranceErasure]()
+        var held = 0
         for id in ids {
             guard let record = try await superseded(id), try state.erasure(of: record) == nil
             else { continue }
@@ -29,11 +30,14 @@ extension InsuranceService {
                 continue
             }
             var file = WireInsuranceErasure()
-            (file.id, file.record, file.isInsurers) = (id.bytes.field, record.bytes.field, true)
+            file.id = id.bytes.field
+            file.record = record.bytes.field
+            file.isInsurers = true
             files.append(file)
         }
         try await erase(files) {
-            ($0.person, $0.erase.files) = (access.identity.node.bytes.field, $1)
+            $0.person = access.identity.node.bytes.field
+            $0.erase.files = $1
         }
         guard held == 0 else {
             throw NodeError(.conflict, "a legal hold keeps \(held) earlier insurance files")
@@ -45,7 +49,8 @@ extension InsuranceService {
         let name = id.fileName(isInsurers: true)
         let turn = await turns.take([name])
         defer { turn.end() }
-        let (entry, old) = (try await entry(id), try store.row(name))
+        let entry = try await entry(id)
+        let old = try store.row(name)
         guard try !isErased(entry) else {
             // `eraseFiles` takes the one in use.
             let inUse = entry.isInsurersFileErased ? nil : try store.caseName(id)
@@ -121,7 +126,8 @@ extension ClaimFile {
             var file = self
             let sent = Array(zip(submission.cited, verified))
             let kept = sent.filter { $0.0.isOfDirectory }
-            (file.submission.cited, file.verified) = (kept.map(\.0), kept.map(\.1))
+            file.submission.cited = kept.map(\.0)
+            file.verified = kept.map(\.1)
             file.submission.claim = try submission.claim.billed
             guard submission.evidence == nil else { return file }
             let isWhole = !file.submission.claim.secret.isEmpty

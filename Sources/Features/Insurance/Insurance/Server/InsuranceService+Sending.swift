@@ -104,7 +104,8 @@ extension InsuranceService {
             ?? claim.reference("patient")?.identifier?.value
             ?? "\(insured.name) \(insured.birthDate ?? "") \(claim["patient"]?.references ?? [])"
         insured.pseudonym = try pseudonym(name, at: entry.insurer)
-        let (key, content) = (try store.key, try ClaimContent(claim))
+        let key = try store.key
+        let content = try ClaimContent(claim)
         var tokens: [Int: ClaimSubmission.Tokens] = [:]
         for line in content.lines where content.use == .claim {
             guard let identity = line.identity else { continue }

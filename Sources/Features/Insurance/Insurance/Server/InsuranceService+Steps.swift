@@ -60,9 +60,11 @@ extension InsuranceService {
         async throws -> ClaimView
     {
         try requireOfficer(reader)
-        let (officer, text) = (reader.request.caller, try Self.checked(reference, "reference"))
+        let officer = reader.request.caller
+        let text = try Self.checked(reference, "reference")
         try await step(on: id) { id, entry, file in
-            var (file, outcome): (ClaimFile, ClaimOutcome) = (file, try file.outcome.decoded())
+            var file = file
+            var outcome: ClaimOutcome = try file.outcome.decoded()
             guard entry.isPayable else { throw Self.conflict(entry, "nothing is due") }
             let due = outcome.adjudication.money(outcome.adjudication.benefit - outcome.events.paid)
             if let amount,
@@ -91,7 +93,8 @@ extension InsuranceService {
         -> ClaimReport
     {
         try await step(on: objection.claim) { id, entry, file in
-            var (file, outcome): (ClaimFile, ClaimOutcome) = (file, try file.outcome.decoded())
+            var file = file
+            var outcome: ClaimOutcome = try file.outcome.decoded()
             if Identifier(entry.member) != asker {
                 guard let policy = outcome.policy, policy == objection.policy else {
                     throw Self.missing(isPolicy: false)

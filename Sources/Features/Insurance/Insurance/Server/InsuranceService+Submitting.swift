@@ -115,8 +115,10 @@ extension InsuranceService {
             _ = try await directory(citedBy: claim, reader)
             let write = try await records.planUpdate(
                 type: "Claim", id: "\(id)", body: json, request)
-            (command.insurer, command.record) = (insurer.bytes.field, write.record.bytes.field)
-            (command.version, stored) = (write.sidecar.version, write.stored)
+            command.insurer = insurer.bytes.field
+            command.record = write.record.bytes.field
+            command.version = write.sidecar.version
+            stored = write.stored
             try await act(
                 .submit(command), on: id, for: request.caller.person,
                 writing: ([write], request.caller))
@@ -241,7 +243,8 @@ extension InsuranceService {
         else {
             throw NodeError(.unavailable, "the insurer's answer is not the one on the ledger")
         }
-        (report.revision, report.sources) = (entry.revision, sources)
+        report.revision = entry.revision
+        report.sources = sources
         let view = try view(id, entry, claim: Data(claim.content), outcome: report.outcome)
         var writes = [try store.file(name, report, keys: Self.searchKeys(sources))]
         func add(_ type: String, _ json: [UInt8]) {

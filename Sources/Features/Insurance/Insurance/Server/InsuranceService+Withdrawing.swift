@@ -80,7 +80,8 @@ extension ClaimView {
             default: nil
             }
         }
-        (claim, withheld) = (Data(bare.bytes), [WithheldRecord("Claim/\(id)", reason)])
+        claim = Data(bare.bytes)
+        withheld = [WithheldRecord("Claim/\(id)", reason)]
         for place in (adjudication?.lines ?? []).indices {
             adjudication?.lines[place].code = Self.placeholder.uppercased()
             adjudication?.lines[place].display = Self.placeholder

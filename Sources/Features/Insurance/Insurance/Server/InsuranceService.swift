@@ -35,9 +35,12 @@ final class InsuranceService: Sendable {
     static let textBytesMax = 4_000
 
     init(_ context: NodeContext) {
-        (access, records, clock) = (context.access, context.records, context.clock)
+        access = context.access
+        records = context.records
+        clock = context.clock
         store = CaseStore(records: context.records)
-        (services, exchange) = (context.services, context.services[ShareExchange.self])
+        services = context.services
+        exchange = context.services[ShareExchange.self]
         jobs = RetryQueue("insurance", context.services)
     }
 
@@ -99,7 +102,8 @@ final class InsuranceService: Sendable {
 
     /// An entry, once this node has the block that gave it a revision.
     func entry(_ id: Identifier, revision: UInt32 = 1) async throws -> WireInsuranceEntry {
-        let (heads, end) = (records.committer.engine.heads, ContinuousClock.now + Self.lagMax)
+        let heads = records.committer.engine.heads
+        let end = ContinuousClock.now + Self.lagMax
         while true {
             let height = heads.height
             if let entry = try state.overlay.insurance(id), entry.revision >= revision {
@@ -145,7 +149,9 @@ final class InsuranceService: Sendable {
         writing joined: StepRecords? = nil
     ) async throws -> RefusalReason? {
         var command = WireInsuranceCommand()
-        (command.id, command.person, command.command) = (id.bytes.field, person.bytes.field, step)
+        command.id = id.bytes.field
+        command.person = person.bytes.field
+        command.command = step
         let bytes = Wire.encode(command)
         guard let joined else {
             return try await records.committer.engine.act(.claims, bytes, nowMs: clock()).refusal

@@ -41,7 +41,8 @@ struct Rewritten: JSONWritable {
 extension JSONView {
     /// The texts of all literal references in it, in order, each once.
     var references: [String] {
-        var (all, seen) = ([String](), Set<String>())
+        var all = [String]()
+        var seen = Set<String>()
         func visit(_ view: JSONView) {
             for element in view.elements { visit(element) }
             for (key, value) in view.members {

@@ -80,7 +80,8 @@ struct WithheldRecord: Codable, Sendable {
     let reason: Reason
 
     init(_ reference: String, _ reason: Reason) {
-        (self.reference, self.reason) = (reference, reason)
+        self.reference = reference
+        self.reason = reason
     }
 
     var words: String {

@@ -73,7 +73,8 @@ struct Invitation: PatientRecordValue {
     var usesAccount: Bool { guardian?.account ?? account != nil }
 
     mutating func activate(by signer: Identifier) {
-        (signers, progress) = (signers.filter { $0 != signer } + [signer], .activated)
+        signers = signers.filter { $0 != signer } + [signer]
+        progress = .activated
     }
 
     var filing: PatientFiling {

@@ -14,7 +14,8 @@ final class Invitations: IntentValidator {
     }
 
     init(_ context: NodeContext) {
-        (store, access) = (PatientRecordStore(context), context.access)
+        store = PatientRecordStore(context)
+        access = context.access
     }
 
     /// Refuses a restoration's second signature once its link was withdrawn or replaced. On the

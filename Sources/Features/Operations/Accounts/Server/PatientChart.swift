@@ -20,7 +20,8 @@ struct PatientChart {
                 .conflict, translatable("this chart is a copy from another member"),
                 hint: translatable("register the patient here, or ask that member to invite them"))
         }
-        (row, json) = (stored.row, try stored.parsed())
+        row = stored.row
+        json = try stored.parsed()
     }
 
     var path: String { "/patients/\(row.fhirID)/accounts" }

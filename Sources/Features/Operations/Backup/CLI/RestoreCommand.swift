@@ -117,7 +117,8 @@ struct BackupVerifyCommand: AsyncParsableCommand {
 
     func run() async throws {
         let folder = "\(scratch)/cairn-verify-\(Identifier.random())"
-        let (own, copy) = (node.directory(running.data), DataDirectory(folder + "/data"))
+        let own = node.directory(running.data)
+        let copy = DataDirectory(folder + "/data")
         // The pipe closes however this process ends, and the shell then deletes the keys.
         setenv("CAIRN_SCRATCH", folder, 1)
         guard

@@ -13,7 +13,8 @@ struct ChannelCipher {
     /// `nil` for a file of no channel.
     init?(_ path: String, _ identity: @autoclosure () throws -> NodeIdentity) rethrows {
         guard path.hasPrefix("channels/") else { return nil }
-        (seal, self.path) = (AccessSeal(try identity()), path)
+        seal = AccessSeal(try identity())
+        self.path = path
     }
 
     func encryptedSize(_ bytes: UInt64) -> UInt64 {
@@ -33,7 +34,8 @@ struct ChannelCipher {
 
     /// Returns the same; `nil` if a part does not decrypt.
     func decrypt(_ input: FileStream, to output: FileStream) throws -> (Digest, UInt64)? {
-        var (hasher, isIntact) = (SHA256(), true)
+        var hasher = SHA256()
+        var isIntact = true
         try forEachPart(of: input, bytes: Self.partBytes + Self.overheadBytes) {
             hasher.update(data: $0)
             var part: [UInt8] = []

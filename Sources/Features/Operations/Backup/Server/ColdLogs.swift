@@ -23,9 +23,9 @@ package struct ColdLogs: Sendable {
                 hint: "mount or create \(folder)")
         }
         defer { free(resolved) }
-        (self.directory, self.folder, age) = (
-            directory, String(cString: resolved), .days(afterDays)
-        )
+        self.directory = directory
+        self.folder = String(cString: resolved)
+        age = .days(afterDays)
     }
 
     /// Refuses to start while a moved segment is missing, which would look like damage.
@@ -70,7 +70,8 @@ package struct ColdLogs: Sendable {
     private func move(_ path: String) throws {
         // Named by content, so that a restored or copied node replaces nothing.
         let digest = try Self.digest(of: path)
-        let (cold, link) = ("\(folder)/\(digest).chain", directory.path + "/cold-link")
+        let cold = "\(folder)/\(digest).chain"
+        let link = directory.path + "/cold-link"
         let draft = cold + FileSystem.draftSuffix
         for stale in [draft, link] { unlink(stale) }
         let output = try FileStream(creating: draft)

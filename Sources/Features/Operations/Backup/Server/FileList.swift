@@ -99,7 +99,8 @@ struct FileList {
         let place = "\(source.path)/\(path)"
         if mayLack, FileSystem.isAbsent(place) { return }
         let input = try FileStream(reading: place)
-        let (cipher, size) = (ChannelCipher(path, identity), try input.size)
+        let cipher = ChannelCipher(path, identity)
+        let size = try input.size
         if isFixed, let earlier = known[path], earlier.bytes == cipher?.encryptedSize(size) ?? size,
             let digest = Digest(earlier.digest), target.holds(digest, bytes: earlier.bytes)
         {

@@ -90,7 +90,8 @@ package struct KeysBackup {
 
     private static func removeDrafts(of path: String) {
         let start = path.lastIndex(of: "/").map { path.index(after: $0) } ?? path.startIndex
-        let (folder, name) = (String(path[..<start]), String(path[start...]) + ".")
+        let folder = String(path[..<start])
+        let name = String(path[start...]) + "."
         let suffix = ".partial"
         for left in (try? FileSystem.names(in: folder.isEmpty ? "." : folder)) ?? []
         where left.hasPrefix(name) && left.hasSuffix(suffix)

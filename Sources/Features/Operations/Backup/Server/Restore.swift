@@ -28,7 +28,8 @@ package struct Restore: Sendable {
         from source: String, keys: String, to directory: DataDirectory, features: [any Feature.Type]
     ) {
         participants = features.all((any BackupParticipant.Type).self)
-        (stores, siteFiles) = (features.stores.filter(\.isBackedUp), features.siteFiles)
+        stores = features.stores.filter(\.isBackedUp)
+        siteFiles = features.siteFiles
         self.source = BackupTarget(path: DataDirectory(source).path)
         self.keys = keys
         self.directory = directory

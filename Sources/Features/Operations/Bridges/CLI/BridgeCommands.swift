@@ -84,7 +84,9 @@ struct BridgeAddCommand: AsyncParsableCommand {
                 throw CommandFailure.usage("these are this network's own keys", hint: Self.keysHint)
             }
             var terms = given ?? WireBridgeTerms()
-            (terms.name, terms.network, terms.urls) = (vote.name, network.bytes.field, urls)
+            terms.name = vote.name
+            terms.network = network.bytes.field
+            terms.urls = urls
             if let existing, existing.status != .removed { try check(terms, replace: existing) }
             return BridgeCommand.bytes(.add(terms))
         }

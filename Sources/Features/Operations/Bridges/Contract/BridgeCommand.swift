@@ -17,7 +17,9 @@ package enum BridgeCommand {
         guard let network = parts.compactMap({ Digest(hex: String($0)) }).first else { return nil }
         let prefix = Checkpoint.origin(network: network, channel: Execution.main) + "/"
         var terms = WireBridgeTerms()
-        (terms.name, terms.network, terms.urls) = (name, network.bytes.field, urls)
+        terms.name = name
+        terms.network = network.bytes.field
+        terms.urls = urls
         terms.validators.quorum = quorum
         for key in keys.sorted(by: { $0.name < $1.name }) {
             guard key.name.hasPrefix(prefix),

@@ -62,8 +62,12 @@ package struct BridgeMessage: Equatable, Sendable {
         source: Digest, destination: Digest, member: Identifier, port: Contracts.Name,
         payload: [UInt8], deadlineMs: UInt64
     ) {
-        (self.source, self.destination, self.member) = (source, destination, member)
-        (self.port, self.payload, self.deadlineMs) = (port, payload, deadlineMs)
+        self.source = source
+        self.destination = destination
+        self.member = member
+        self.port = port
+        self.payload = payload
+        self.deadlineMs = deadlineMs
     }
 
     init?(_ wire: WireBridgePacket) {
@@ -82,9 +86,13 @@ package struct BridgeMessage: Equatable, Sendable {
 
     var wire: WireBridgePacket {
         var wire = WireBridgePacket()
-        (wire.source, wire.destination) = (source.bytes.field, destination.bytes.field)
-        (wire.sequence, wire.member, wire.port) = (sequence, member.bytes.field, port.rawValue)
-        (wire.payload, wire.deadlineMs) = (payload.field, deadlineMs)
+        wire.source = source.bytes.field
+        wire.destination = destination.bytes.field
+        wire.sequence = sequence
+        wire.member = member.bytes.field
+        wire.port = port.rawValue
+        wire.payload = payload.field
+        wire.deadlineMs = deadlineMs
         return wire
     }
 }

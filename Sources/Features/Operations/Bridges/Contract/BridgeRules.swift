@@ -102,12 +102,19 @@ package enum BridgeRules<Ports: BridgePorts>: GovernedContract {
             bridge.clearRemote()
             bridge.remote.validators = validators
         }
-        if terms.hasValidators { (bridge.doubted, bridge.doubtedAt) = ([], 0) }
+        if terms.hasValidators { 
+                                 bridge.doubted = []
+                                 bridge.doubtedAt = 0 }
         if bridge.isFrozen {
-            (bridge.size, bridge.height, bridge.thawedMs) = (0, 0, context.timeMs)
+            bridge.size = 0
+            bridge.height = 0
+            bridge.thawedMs = context.timeMs
         }
-        (bridge.name, bridge.network, bridge.urls) = (terms.name, terms.network, terms.urls)
-        (bridge.isRemoved, bridge.isFrozen) = (false, false)
+        bridge.name = terms.name
+        bridge.network = terms.network
+        bridge.urls = terms.urls
+        bridge.isRemoved = false
+        bridge.isFrozen = false
         return bridge
     }
 

@@ -98,7 +98,8 @@ extension StateOverlay {
     @discardableResult
     mutating func publishEnd(of bridge: WireBridgeState) throws -> Bool {
         var end = WireBridgeEnd()
-        (end.validators, end.isOpen) = (try validators(), bridge.isActive)
+        end.validators = try validators()
+        end.isOpen = bridge.isActive
         if bridge.isConfirmed { end.seen = bridge.remote.digest.bytes.field }
         end.names = try end.validators.members.compactMap { Identifier($0) }.map {
             try value(.member($0), as: WireMemberState.self)?.description_p.name ?? ""

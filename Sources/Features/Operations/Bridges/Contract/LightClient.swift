@@ -32,9 +32,13 @@ extension WireBridgeState {
         }
         let unfinished = Set(keyChanges.filter { proven.place(of: $0) != nil }.map(\.member))
         keyChanges.removeAll { !unfinished.contains($0.member) }
-        (remote, height, header) = (end, final.height, proof.head.seal.header)
-        (size, root) = (final.checkpoint.size, final.checkpoint.root.bytes.field)
-        (doubted, doubtedAt) = ([], 0)
+        remote = end
+        height = final.height
+        header = proof.head.seal.header
+        size = final.checkpoint.size
+        root = final.checkpoint.root.bytes.field
+        doubted = []
+        doubtedAt = 0
         return entries
     }
 

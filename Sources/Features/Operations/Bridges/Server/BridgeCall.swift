@@ -61,7 +61,9 @@ extension WireBridgeEnvelope {
         self.init()
         source = ledger.main.engine.network.bytes.field
         sender = ledger.main.engine.keys.identity.member.bytes.field
-        (destination, recipient, timeMs) = (network, member, ledger.clock())
+        destination = network
+        recipient = member
+        timeMs = ledger.clock()
     }
 
     /// Reads an envelope that a present member of a bridged network has just signed for this one.
@@ -71,7 +73,8 @@ extension WireBridgeEnvelope {
                 Self.self, from: [UInt8](bytes), what: "call", limitBytes: bytes.count)
         else { throw NodeError(.badRequest, "envelope must be a BridgeEnvelope in base64") }
         let bridge = try ledger.bridge(Digest(envelope.source))
-        let (signature, signers) = (envelope.signature, bridge.remote.validators)
+        let signature = envelope.signature
+        let signers = bridge.remote.validators
         let now = ledger.clock()
         envelope.signature = Data()
         guard Digest(envelope.destination) == ledger.main.engine.network,

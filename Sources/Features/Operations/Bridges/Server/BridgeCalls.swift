@@ -18,7 +18,9 @@ package final class BridgeCalls: MemberCallHandler {
     private static let replyContext = Array("reply".utf8)
 
     init(_ ledger: BridgeLedger, _ transport: BridgeTransport, _ services: FeatureServices) {
-        (self.ledger, self.transport, self.services) = (ledger, transport, services)
+        self.ledger = ledger
+        self.transport = transport
+        self.services = services
     }
 
     /// Asks the primary of a member of a bridged network.
@@ -29,7 +31,8 @@ package final class BridgeCalls: MemberCallHandler {
     ) async throws -> Answer {
         let bridge = try bridge(network, for: name)
         var body = WireBridgeCallBody()
-        (body.name, body.json) = (name, try BridgeCall.encode(question))
+        body.name = name
+        body.json = try BridgeCall.encode(question)
         let reply = try await transport.withURL(of: bridge) { url in
             var request = WireBridgeEnvelope(to: member.bytes.field, in: bridge.network, ledger)
             request.key = Data(AES.GCM.Nonce())
@@ -159,7 +162,8 @@ package final class BridgeCalls: MemberCallHandler {
             FailureLog.note("answering another network", error)
             failure = NodeError(.unavailable, "the other network's node failed")
         }
-        (reply.errorCode, reply.errorMessage) = (failure.code.rawValue, failure.message)
+        reply.errorCode = failure.code.rawValue
+        reply.errorMessage = failure.message
         reply.errorHint = failure.hint ?? ""
         return reply
     }

@@ -29,7 +29,8 @@ extension BridgeLedger: IntentValidator {
     /// The network's rotations and, once this member has left, its resignation; in base64.
     func keyChanges() throws -> String? {
         var list = WireBridgeKeyChanges()
-        (list.network, list.changes) = (main.engine.network.bytes.field, try state.keyChanges())
+        list.network = main.engine.network.bytes.field
+        list.changes = try state.keyChanges()
         if try hasLeft {
             list.changes.removeAll { Identifier($0.member) != identity.member }
             list.changes += try identity.keys.signingKeys(.checkpoint).map {

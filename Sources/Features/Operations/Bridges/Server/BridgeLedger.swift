@@ -78,12 +78,14 @@ struct BridgeLedger: Sendable {
         keys += receipts.prefix(WireBridgeProof.batchMax).map(StateKey.bridgeReceipt)
         let head = try await head(showing: keys, size: size)
         var proof = WireBridgeProof()
-        (proof.network, proof.head) = (main.engine.network.bytes.field, head.wire)
+        proof.network = main.engine.network.bytes.field
+        proof.head = head.wire
         proof.entries = try main.engine.state.proofs(of: keys, at: head.height).filter(\.present)
         if size > 0, size <= head.logSize, let root = try main.finality.root(size: size),
             let path = try main.reader.tiles(size: head.logSize).consistency(from: size)
         {
-            (proof.since.size, proof.sinceRoot) = (size, root.bytes.field)
+            proof.since.size = size
+            proof.sinceRoot = root.bytes.field
             proof.since.path = path.map { $0.bytes.field }
         }
         return try ProofExchange(

@@ -12,7 +12,10 @@ extension BridgeRelay {
     /// this one's members: a node that merely says so is passed over for the next.
     func exchange(_ network: Digest, _ rival: WireFinalHeader?, _ url: String) async throws {
         let oldest = try ledger.outgoing(to: network).first
-        var (size, received, isDone, rival) = (UInt64(0), [Digest](), false, rival)
+        var size = UInt64(0)
+        var received = [Digest]()
+        var isDone = false
+        var rival = rival
         for _ in 0..<Self.roundsMax {
             let request = try await ledger.offer(to: network, receipts: received, since: size)
             let reply = try await transport.post(request, to: url, BridgeRoutes.relay)
@@ -92,7 +95,8 @@ extension BridgeRelay {
         request.acceptedSize = rival.unverifiedCheckpoint?.size ?? 0
         let reply = try await transport.post(request, to: url, BridgeRoutes.relay)
         guard var proof = try reply.decodedProof() else { return false }
-        (proof.rival, proof.entries) = (rival, [])
+        proof.rival = rival
+        proof.entries = []
         try await ledger.submit(.relay(Wire.encode(proof).field))
         return true
     }

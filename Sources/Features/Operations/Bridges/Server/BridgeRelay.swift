@@ -42,7 +42,8 @@ final class BridgeRelay: PrimaryWorker, BlockObserver, HealthSource {
     private static let scanDelay = Duration.milliseconds(100)
 
     init(_ ledger: BridgeLedger, _ transport: BridgeTransport, _ services: FeatureServices) {
-        (self.ledger, self.transport) = (ledger, transport)
+        self.ledger = ledger
+        self.transport = transport
         queue = RetryQueue("bridges", services)
     }
 

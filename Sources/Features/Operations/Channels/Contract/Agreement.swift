@@ -20,7 +20,8 @@ struct Agreement {
         guard !channel.isFounded else { throw Refusal(.alreadyExists) }
         if channel.agreements(atMs: context.timeMs).isEmpty {
             channel.name = name
-            (channel.members, channel.challengeMs) = (terms.members, terms.challengeMs)
+            channel.members = terms.members
+            channel.challengeMs = terms.challengeMs
         }
         guard channel.members == terms.members, channel.challengeMs == terms.challengeMs else {
             throw Refusal(.termsDiffer)
@@ -30,7 +31,8 @@ struct Agreement {
         }
         let nodes = channel.agreements.compactMap { Identifier($0.node) }
         channel.orderer = channel.agreements[0].node
-        (channel.agreements, channel.foundedMs) = ([], context.timeMs)
+        channel.agreements = []
+        channel.foundedMs = context.timeMs
         state.set(.channel(name), channel)
         try Founding.record(channel, nodes: nodes, context, &state)
     }
@@ -64,7 +66,8 @@ struct Agreement {
         guard channel.isFounded else { return state.remove(.channel(name)) }
         let members = try state.members(of: channel)
         if note(in: &channel, adding: nil, needing: members) {
-            (channel.agreements, channel.closedMs) = ([], context.timeMs)
+            channel.agreements = []
+            channel.closedMs = context.timeMs
         }
         state.set(.channel(name), channel)
     }
@@ -76,8 +79,10 @@ struct Agreement {
         in channel: inout WireChannelState, adding added: Identifier?, needing members: [Identifier]
     ) -> Bool {
         var own = WireChannelAgreement()
-        (own.member, own.node) = (authority.member.bytes.field, authority.node.bytes.field)
-        (own.adds, own.timeMs) = ((added?.bytes ?? []).field, context.timeMs)
+        own.member = authority.member.bytes.field
+        own.node = authority.node.bytes.field
+        own.adds = (added?.bytes ?? []).field
+        own.timeMs = context.timeMs
         var all = channel.agreements(atMs: context.timeMs)
         if let index = all.firstIndex(where: { $0.member == own.member }) {
             all[index] = own

@@ -26,10 +26,13 @@ enum Anchors {
         _ state: inout StateOverlay
     ) {
         var anchor = WireAnchorState()
-        (anchor.channel, anchor.size, anchor.root) = (header.channel, size, root.bytes.field)
+        anchor.channel = header.channel
+        anchor.size = size
+        anchor.root = root.bytes.field
         anchor.height = header.height - header.stateLag
         anchor.stateRoot = (header.stateRoot?.bytes ?? []).field
-        (anchor.timeMs, anchor.sealedMs) = (context.timeMs, header.timeMs)
+        anchor.timeMs = context.timeMs
+        anchor.sealedMs = header.timeMs
         state.set(.anchor(header.channel, height: anchor.height), anchor)
         state.set(.lastAnchor(header.channel), anchor)
     }

@@ -38,7 +38,8 @@ package enum ChannelCommand {
         -> [UInt8]
     {
         var wire = WireChannelsCommand()
-        (wire.channel, wire.command) = (name, command)
+        wire.channel = name
+        wire.command = command
         return Wire.encode(wire)
     }
 }

@@ -89,7 +89,8 @@ package enum ChannelRules: LedgerContract {
             throw Refusal(.alreadyExists)
         }
         var channel = channel
-        (channel.url, channel.keyDigest) = (news.url, news.keyDigest)
+        channel.url = news.url
+        channel.keyDigest = news.keyDigest
         state.set(.channel(channel.name), channel)
     }
 }

@@ -11,7 +11,9 @@ package struct EntryCopier {
 
     /// For a block of a channel.
     package init(channel: String, height: UInt64, timeMs: UInt64) {
-        (self.channel, self.height, self.timeMs) = (channel, height, timeMs)
+        self.channel = channel
+        self.height = height
+        self.timeMs = timeMs
     }
 
     /// The single entries that a channel follows. They come first, then members, nodes, people and
@@ -62,7 +64,9 @@ package struct EntryCopier {
 
     private func copy(channel main: WireChannelState, _ state: inout StateOverlay) throws {
         var entry = main
-        (entry.agreements, entry.url, entry.keyDigest) = ([], "", [UInt8]().field)
+        entry.agreements = []
+        entry.url = ""
+        entry.keyDigest = [UInt8]().field
         state.set(.channel(channel), entry)
         if entry.isClosed { try copy(table: ContractVersions.table(state), &state) }
     }
@@ -74,7 +78,9 @@ package struct EntryCopier {
         var table = WireContractsState()
         for var row in main.contracts {
             switch Contracts.Name(rawValue: row.name) {
-            case .members: (row.oldest, row.paused) = (1, true)
+            case .members: 
+                           row.oldest = 1
+                           row.paused = true
             case .channels: row.paused = false
             case let name where name.runsOnChannels: row.paused = row.paused || isClosed
             default: continue
@@ -105,8 +111,11 @@ package struct EntryCopier {
         } else if entry.description_p.checkpointKey != main.description_p.checkpointKey {
             entry.former.append(former(.checkpoint(entry.description_p.checkpointKey)))
         }
-        (entry.description_p, entry.administrators) = (main.description_p, main.administrators)
-        if main.isStruck, !entry.isStruck { (entry.until, entry.untilMs) = (height, timeMs) }
+        entry.description_p = main.description_p
+        entry.administrators = main.administrators
+        if main.isStruck, !entry.isStruck { 
+                                            entry.until = height
+                                            entry.untilMs = timeMs }
         state.set(.member(id), entry)
         var roll = try state.value(.roll, as: WireMembersRoll.self) ?? WireMembersRoll()
         let others = roll.members.compactMap { Identifier($0) }.filter { $0 != id }
@@ -126,7 +135,8 @@ package struct EntryCopier {
         } else if entry.description_p.stampKey != main.description_p.stampKey {
             entry.former.append(former(.stamp(entry.description_p.stampKey)))
         }
-        (entry.description_p, entry.retired) = (main.description_p, main.retired)
+        entry.description_p = main.description_p
+        entry.retired = main.retired
         let inForce = main.stampKeys
         for index in entry.former.indices {
             entry.former[index].ended = !inForce.contains(entry.former[index].key.stamp)
@@ -135,14 +145,18 @@ package struct EntryCopier {
         for wire in entry.everyStampKey {
             guard let parsed = try? PublicKey(wire) else { throw Refusal(.proofInvalid) }
             var key = WireKeyState()
-            (key.key, key.node, key.revoked) = (wire, id.bytes.field, !inForce.contains(wire))
+            key.key = wire
+            key.node = id.bytes.field
+            key.revoked = !inForce.contains(wire)
             state.set(.key(parsed.id), key)
         }
     }
 
     private func former(_ key: WireKnownKey.OneOf_Key) -> WireFormerKey {
         var former = WireFormerKey()
-        (former.key.key, former.until, former.ended) = (key, height, true)
+        former.key.key = key
+        former.until = height
+        former.ended = true
         return former
     }
 

@@ -13,7 +13,8 @@ enum Founding {
         state.set(.salt, encoded: Digest.zero.bytes)
         var client = WireLightClientState()
         client.validators = try main.validators()
-        (client.network, client.height) = (context.network.bytes.field, context.height)
+        client.network = context.network.bytes.field
+        client.height = context.height
         state.set(.lightClient, client)
         if var etcd = try Consensus.etcd(main) {
             etcd.since = 0

@@ -35,7 +35,8 @@ enum LightClient {
             .filter { $0.validators == report.validators }.map(\.height)
         guard heights.count >= voters.quorum.required(of: keys.count), let height = heights.min()
         else { return }
-        (client.validators, client.height) = (report.validators, max(client.height, height))
+        client.validators = report.validators
+        client.height = max(client.height, height)
         state.set(.lightClient, client)
         for key in keys where try state.value(key) != nil { state.remove(key) }
     }

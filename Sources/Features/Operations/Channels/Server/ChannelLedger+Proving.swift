@@ -26,7 +26,8 @@ extension ChannelLedger {
         else { throw NodeError(.damaged, "a tile of the log of \(name) is missing") }
         var wire = WireFinalHeader()
         wire.checkpoint = Array(checkpoint.note.utf8).field
-        (wire.seal.header, wire.seal.leaf) = (header.bytes.field, header.logSize)
+        wire.seal.header = header.bytes.field
+        wire.seal.leaf = header.logSize
         wire.seal.path = path.map { $0.bytes.field }
         return FinalHead(
             wire: wire, height: header.height - header.stateLag, logSize: checkpoint.size)

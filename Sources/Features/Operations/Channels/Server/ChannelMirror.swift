@@ -22,7 +22,8 @@ package final class ChannelMirror: Sendable {
     private var main: LedgerState { proofs.main.engine.state }
 
     init(_ proofs: ChannelProofs, _ retries: RetryQueue<String>) {
-        (self.proofs, self.retries) = (proofs, retries)
+        self.proofs = proofs
+        self.retries = retries
     }
 
     /// Brings a channel up to date with main, as this node has it.
@@ -36,11 +37,13 @@ package final class ChannelMirror: Sendable {
         try await reportValidators(to: channel, again: false)
         let outdated = try outdated(followed(by: channel), on: channel)
         guard !outdated.isEmpty else { return }
-        var (batch, bytes) = ([StateKey](), 0)
+        var batch = [StateKey]()
+        var bytes = 0
         for (key, size) in outdated where size <= Self.batchBytesMax {
             if bytes + size > Self.batchBytesMax {
                 try await relay(batch, to: channel)
-                (batch, bytes) = ([], 0)
+                batch = []
+                bytes = 0
             }
             batch.append(key)
             bytes += size
@@ -108,7 +111,8 @@ package final class ChannelMirror: Sendable {
         var trial = channel.engine.state.overlay
         let copier = EntryCopier(channel: channel.name, height: .max, timeMs: .max)
         return try keys.compactMap { key in
-            let (value, before) = try (source.value(key), trial.value(key))
+            let value = try source.value(key)
+            let before = try trial.value(key)
             try copier.copy(key, value, to: &trial)
             return try trial.value(key) == before
                 ? nil : (key, (value?.count ?? 0) + Self.pathBytes)
@@ -161,7 +165,8 @@ extension ChannelMirror: ChannelWorker {
     package func run(on channel: ChannelLedger) async {
         staff.withLock { $0 = $0 ?? [] }
         while !Task.isCancelled {
-            let (seen, height) = (changes.height, channel.engine.heads.height)
+            let seen = changes.height
+            let height = channel.engine.heads.height
             await retries.retry(channel.name) {
                 try await Task.sleep(for: channel.turn())
                 try await proofs.main.engine.heads.until { try !isAhead(channel) }
@@ -211,7 +216,8 @@ extension ChannelMirror: ChannelValidator {
     package func validate(_ intent: Intent, _ stamps: [EStamp], on channel: ChannelLedger)
         async throws
     {
-        let (source, copy) = (main.overlay, channel.engine.state.overlay)
+        let source = main.overlay
+        let copy = channel.engine.state.overlay
         var keys: [StateKey] = [.person(intent.author)]
         for stamp in stamps {
             let signer = stamp.purpose == .author ? nil : try main.keyState(stamp.key)

@@ -11,7 +11,8 @@ package struct ChannelProofs: Sendable {
     private static let attemptsMax = 4
 
     package init(main: ChannelLedger, clock: @escaping @Sendable () -> UInt64) {
-        (self.main, self.clock) = (main, clock)
+        self.main = main
+        self.clock = clock
     }
 
     /// Proves main's present entries, for `StateOverlay.provenOnMain`.
@@ -90,13 +91,15 @@ package struct ChannelProofs: Sendable {
     private func command(
         _ head: ChannelLedger.FinalHead, after last: WireAnchorState, _ channel: ChannelLedger
     ) throws -> WireAnchorChannel? {
-        let (state, name) = (main.engine.state.overlay, channel.name)
+        let state = main.engine.state.overlay
+        let name = channel.name
         let signers = try state.validators(among: state.channel(name)?.memberIDs ?? [])
         guard (try? signers.verify(head.wire, network: main.engine.network, channel: name)) != nil,
             let path = try channel.reader.tiles(size: head.logSize).consistency(from: last.size)
         else { return nil }
         var anchor = WireAnchorChannel()
-        (anchor.head, anchor.since.size) = (head.wire, last.size)
+        anchor.head = head.wire
+        anchor.since.size = last.size
         anchor.since.path = path.map { $0.bytes.field }
         return anchor
     }

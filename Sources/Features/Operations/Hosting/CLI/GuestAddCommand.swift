@@ -155,7 +155,8 @@ struct GuestAddCommand: AsyncParsableCommand {
     private func joinRequest(of guest: Guest, _ client: CairnHTTPClient) async throws
         -> GuestReport.Entry
     {
-        let (end, id) = (ContinuousClock.now + Self.startTime, "\(try guest.member().id)")
+        let end = ContinuousClock.now + Self.startTime
+        let id = "\(try guest.member().id)"
         while true {
             let guests = try await client.answer(to: GuestRoutes.list.call()).guests
             guard let entry = guests.first(where: { $0.member == id }) else {

@@ -81,7 +81,8 @@ final class GuestSupervisor: BackgroundWorker {
 
     /// Runs one process until the task is cancelled, and throws if it ends sooner.
     private func serve(_ guest: Guest) async throws {
-        let (process, began) = (try launch(guest), ContinuousClock.now)
+        let process = try launch(guest)
+        let began = ContinuousClock.now
         defer { process.stop() }
         var run = Run(process: process.id, problem: self[guest]?.problem)
         repeat {

@@ -168,7 +168,9 @@ package struct EmergencySetKeeper: Sendable {
         guard !lacked.isEmpty else { return }
         let next = try PatientGroup.next(
             of: lacked, from: work.state.next, count: patientsAtOnce, in: sender.records.index)
-        (work.groups, work.others, work.state.next) = (next.groups, next.patients, next.end)
+        work.groups = next.groups
+        work.others = next.patients
+        work.state.next = next.end
         // Parts of two sets do not fit: whoever misses the new ones lacks them from here on.
         for index in work.state.holders.indices {
             let lacks = Set(work.state.holders[index].lacks).union(next.groups)

@@ -70,7 +70,8 @@ extension EscrowHoldings {
 
     /// Destroys a set, its part first.
     private func endSet(_ id: Identifier, in folder: String) throws {
-        let (part, set) = ("\(folder)/\(id).part", "\(folder)/\(id).set")
+        let part = "\(folder)/\(id).part"
+        let set = "\(folder)/\(id).set"
         if !FileSystem.isAbsent(part) { try EscrowHoldings.erase(part) }
         guard !FileSystem.isAbsent(set) else { return }
         // A damaged set or list must not keep the set from being destroyed.

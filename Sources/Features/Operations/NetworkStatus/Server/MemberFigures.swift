@@ -22,8 +22,10 @@ package struct MemberFigures: Codable, Sendable {
         let age = newest.map { ContinuousClock.now - $0.heard }
         let live = age.flatMap { $0 > StatusTable.silence ? nil : newest?.status }
         ageSeconds = age.map { UInt64(clamping: $0.components.seconds) }
-        (cpuPercent, memoryBytes) = (live?.cpuPercent, live?.memoryBytes)
-        (blocksBehind, storageUsedBytes) = (live?.blocksBehind, newest?.status.storageUsedBytes)
+        cpuPercent = live?.cpuPercent
+        memoryBytes = live?.memoryBytes
+        blocksBehind = live?.blocksBehind
+        storageUsedBytes = newest?.status.storageUsedBytes
 
         let head = node.engine.head.tip.height
         let tally = try node.usage.count(through: head, atMost: Self.countingTime)

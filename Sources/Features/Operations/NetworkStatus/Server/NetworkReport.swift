@@ -26,7 +26,8 @@ struct NetworkReport: Codable, Sendable {
         ordering = try OrderingHealth(node, members)
         finality = try FinalityHealth(node, members)
         let names = Dictionary(uniqueKeysWithValues: members.map { ($0.id, $0.name) })
-        let (table, now) = (node.statuses.table, ContinuousClock.now)
+        let table = node.statuses.table
+        let now = ContinuousClock.now
         let own = node.statuses.own(node.consortium)
         nodes = try node.statuses.nodesInService().map { peer in
             let isOwn = peer.id == node.identity.node
@@ -71,7 +72,8 @@ struct OrderingHealth: Codable, Sendable {
     }
 
     init(_ node: CairnNode, _ members: [PeerDirectory.Member]) throws {
-        let (status, engine) = (node.consortium.status, node.engine)
+        let status = node.consortium.status
+        let engine = node.engine
         let name = { (id: Identifier?) in members.first { $0.id == id }?.name ?? "another member" }
         let leader = try node.identity.leader.flatMap { try node.peers.node($0)?.member }
         let orderer = status != nil ? "etcd" : node.follows ? "\(name(leader))'s node" : "this node"

@@ -32,11 +32,13 @@ final class ResourceMeter: Sendable {
     /// Ends the period over which CPU use is averaged, and begins the next.
     func sampleCPU() {
         state.withLock { state in
-            let (now, cpuTime) = (ContinuousClock.now, ResourceMeter.cpuTime)
+            let now = ContinuousClock.now
+            let cpuTime = ResourceMeter.cpuTime
             guard now > state.sampled else { return }
             let share = (cpuTime - state.cpuTime) / (now - state.sampled)
             state.cpuPercent = UInt64(clamping: Int((share * 100).rounded()))
-            (state.sampled, state.cpuTime) = (now, cpuTime)
+            state.sampled = now
+            state.cpuTime = cpuTime
         }
     }
 

@@ -50,7 +50,8 @@ final class StatusExchange: Sendable {
 
     /// How many other nodes in service have sent no status lately.
     func silentCount() throws -> Int {
-        let (table, now) = (table, ContinuousClock.now)
+        let table = table
+        let now = ContinuousClock.now
         return try nodesInService().count { $0.id != engine.node && table.isSilent($0.id, at: now) }
     }
 
@@ -58,7 +59,8 @@ final class StatusExchange: Sendable {
     func answer(_ request: [UInt8], from node: Identifier, _ consortium: Consortium) throws
         -> [UInt8]
     {
-        let (message, height) = (try StatusMessage(bytes: request), engine.head.tip.height)
+        let message = try StatusMessage(bytes: request)
+        let height = engine.head.tip.height
         let relayed = shared.withLock { table in
             table.take(message, from: node, height: height, at: .now)
             return table.relay(message.wanted, at: .now)
@@ -67,11 +69,13 @@ final class StatusExchange: Sendable {
     }
 
     private func exchange(_ consortium: Consortium) async throws {
-        let (peers, known) = (consortium.peers, consortium.peers.nodes())
+        let peers = consortium.peers
+        let known = consortium.peers.nodes()
         var others = Set(try nodesInService().map(\.id))
         // A node that is out of service would only be refused.
         guard others.remove(engine.node) != nil else { return }
-        let (table, now) = (table, ContinuousClock.now)
+        let table = table
+        let now = ContinuousClock.now
         if !known.isEmpty { firstAsked.withLock { $0 = $0 ?? now } }
         let wanted = Set(
             others.subtracting(known).filter { !table.isHeardDirectly($0, at: now) }.sorted()
@@ -108,7 +112,8 @@ extension StatusExchange: MemberLivenessSource {
     }
 
     func isSilent(member: Identifier) throws -> Bool {
-        let (table, now) = (table, ContinuousClock.now)
+        let table = table
+        let now = ContinuousClock.now
         let nodes = try nodesInService().filter { $0.member == member }
         // Just after a start, nobody has had time to answer.
         let hasWaited = firstAsked.withLock { $0.map { now - $0 > StatusTable.silence } ?? false }

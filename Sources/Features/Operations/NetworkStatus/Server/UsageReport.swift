@@ -71,7 +71,8 @@ struct MonthRange: Sendable {
         if let from, let to, from > to {
             throw NodeError(.badRequest, "from \(from) is after to \(to)", hint: "swap the months")
         }
-        (self.from, self.to) = (from, to)
+        self.from = from
+        self.to = to
     }
 
     private static func isMonth(_ text: String) -> Bool {

@@ -37,7 +37,8 @@ final class OfflineRevocations: Sendable {
     private var engine: LedgerEngine { records.committer.engine }
 
     init(_ context: NodeContext) throws {
-        (records, withdrawals) = (context.records, context.services[OfflineWithdrawals.self])
+        records = context.records
+        withdrawals = context.services[OfflineWithdrawals.self]
         store = try FeatureStore(Self.declaration, context)
         jobs = RetryQueue("revocations", context.services)
         for stored in try store.all().values.sorted(by: { $0.number < $1.number }) {
@@ -86,7 +87,8 @@ extension OfflineRevocations: IntentValidator, ChannelValidator, OfflineCommandH
     }
 
     func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?) throws {
-        let (revocation, local) = (Revocation(intent), state.localRevocations.values)
+        let revocation = Revocation(intent)
+        let local = state.localRevocations.values
         if let revocation {
             try requireTimely(intent)
             if local.contains(revocation) { return }

@@ -18,7 +18,8 @@ extension ProgramCommands {
         @OptionGroup var acting: Acting
 
         func run() async throws {
-            let (code, channel) = (try code(at: file), acting.channel.channel)
+            let code = try code(at: file)
+            let channel = acting.channel.channel
             let name = name ?? URL(filePath: file).deletingPathExtension().lastPathComponent
             try check(name: name, hint: "choose another with --name")
             let digest = Digest.sha256(code)

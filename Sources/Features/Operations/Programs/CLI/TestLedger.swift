@@ -70,7 +70,8 @@ struct TestLedger {
         var failures: [String] = []
         func compare(_ what: String, _ found: [UInt8], _ expected: [UInt8]?) {
             guard let expected, found != expected else { return }
-            let (left, right) = (ProgramBytes(found).shown, ProgramBytes(expected).shown)
+            let left = ProgramBytes(found).shown
+            let right = ProgramBytes(expected).shown
             failures.append("\(what) is \"\(left)\", expected \"\(right)\"")
         }
         compare("the output", done?.output ?? [], step.output)

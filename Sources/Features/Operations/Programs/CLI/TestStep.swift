@@ -61,7 +61,8 @@ struct TestStep {
             }
             switch name {
             case "call", "query":
-                (method, isQuery) = (try need(value.string, "a string"), name == "query")
+                method = try need(value.string, "a string")
+                isQuery = name == "query"
             case "input": input = try bytes(value)
             case "member": member = try id()
             case "person": person = try id()

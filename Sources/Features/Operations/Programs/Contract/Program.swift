@@ -15,8 +15,12 @@ package struct ProgramCall: Sendable {
         method: String, input: [UInt8], member: Identifier, person: Identifier, roles: [String],
         timeMs: UInt64
     ) {
-        (self.method, self.input, self.timeMs) = (method, input, timeMs)
-        (self.member, self.person, self.roles) = (member, person, roles)
+        self.method = method
+        self.input = input
+        self.timeMs = timeMs
+        self.member = member
+        self.person = person
+        self.roles = roles
     }
 }
 

@@ -23,7 +23,8 @@ final class ProgramRunner: BackgroundWorker, ChannelWorker {
 
     /// Compiles each program at start and after its deployment.
     func run(on channel: ChannelLedger) async {
-        let (state, heads) = (channel.engine.state, channel.engine.heads)
+        let state = channel.engine.state
+        let heads = channel.engine.heads
         while true {
             let height = heads.height
             await FailureLog.attempt("compiling programs") { () async throws -> Void? in

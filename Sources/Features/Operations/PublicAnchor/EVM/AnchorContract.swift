@@ -28,7 +28,9 @@ struct AnchorContract: Sendable {
     init?(_ address: EVMAddress, at block: EVMClient.Block, _ client: EVMClient) async throws {
         let code = try await client.bytes("eth_getCode", "\(address)", block.number.quantity)
         guard code == Self.runtime else { return nil }
-        (self.address, self.block, self.client) = (address, block, client)
+        self.address = address
+        self.block = block
+        self.client = client
     }
 
     /// Of the newest anchor; 0 before the first.

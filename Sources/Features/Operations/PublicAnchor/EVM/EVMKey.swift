@@ -16,7 +16,9 @@ struct EVMKey: Codable, Sendable {
     static func randomBytes() -> [UInt8] { (0..<32).map { _ in .random(in: 0...255) } }
 
     func address() throws -> EVMAddress {
-        var (key, point, count) = (secp256k1_pubkey(), [UInt8](repeating: 0, count: 65), 65)
+        var key = secp256k1_pubkey()
+        var point = [UInt8](repeating: 0, count: 65)
+        var count = 65
         let form = UInt32(SECP256K1_EC_UNCOMPRESSED)
         try withContext {
             secp256k1_ec_pubkey_create($0, &key, secret) == 1
@@ -49,7 +51,8 @@ struct EVMKey: Codable, Sendable {
     private func signature(of message: [UInt8], base: UInt128) throws -> [[UInt8]] {
         let hash = keccak256(message)
         var signature = secp256k1_ecdsa_recoverable_signature()
-        var (compact, parity) = ([UInt8](repeating: 0, count: 64), Int32(0))
+        var compact = [UInt8](repeating: 0, count: 64)
+        var parity = Int32(0)
         try withContext {
             secp256k1_ecdsa_sign_recoverable($0, &signature, hash, secret, nil, nil) == 1
                 && secp256k1_ecdsa_recoverable_signature_serialize_compact(

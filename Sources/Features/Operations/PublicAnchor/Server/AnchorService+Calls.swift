@@ -20,7 +20,8 @@ extension Announcement {
 
 /// A call proves the member, so a payer locks money only in a contract that the payee names.
 extension AnchorService: MemberCallHandler {
-    private static let (contractCall, expectCall) = ("anchor.contract", "anchor.expect")
+    private static let contractCall = "anchor.contract"
+    private static let expectCall = "anchor.expect"
 
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {
         switch call.name {
@@ -55,7 +56,8 @@ extension AnchorService: MemberCallHandler {
 
     /// Has the worker watch a lock. One lock pays for one thing.
     func expect(_ lock: Announcement) throws {
-        let (invoice, own) = (lock.invoice, try account().finalDeployment())
+        let invoice = lock.invoice
+        let own = try account().finalDeployment()
         try stores.payments.update(Payment.name(.incoming, invoice.hash)) { stored in
             guard [own.invoice(invoice.hash, wei: invoice.wei), stored?.invoice].contains(invoice)
             else {

@@ -34,7 +34,8 @@ extension AnchorService {
         guard round.final.number < round.latest.number else { return lock }
         if [.paid, .refunded].contains(lock.state) {
             if try await isEndFinal(of: invoice, round) { return lock }
-            (lock.state, lock.isEnding) = (.locked, true)
+            lock.state = .locked
+            lock.isEnding = true
         }
         let term = AnchorContract.Lock.termSeconds
         if lock.expirySeconds < term || !round.final.covers(seconds: lock.expirySeconds - term) {
@@ -141,8 +142,10 @@ extension AnchorService {
     /// Notes a payment's state in the final block, and returns what the latest one still lacks.
     func nextCall(for payment: Payment, _ name: Identifier, _ round: Round) async throws -> EVMCall?
     {
-        let (hash, wei) = (payment.invoice.hash, payment.invoice.wei)
-        let (isIncoming, deadline) = (payment.kind == .incoming, payment.deadlineSeconds)
+        let hash = payment.invoice.hash
+        let wei = payment.invoice.wei
+        let isIncoming = payment.kind == .incoming
+        let deadline = payment.deadlineSeconds
         let final = try await finalLock(payment.invoice, round)
         if final.isEnding { return nil }
         let isOver = final.state == .locked && round.final.seconds > final.expirySeconds

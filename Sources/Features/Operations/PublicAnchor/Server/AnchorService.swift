@@ -54,9 +54,13 @@ final class AnchorService: PrimaryWorker {
     private static let deploymentsMax: UInt64 = 4
 
     init(_ node: CairnNode, _ plan: AnchorPlan, _ http: OutsideClient) {
-        (self.plan, client) = (plan, EVMClient(endpoint: plan.endpoint, http: http))
-        (stores, member) = (node.services[AnchorStores.self], node.identity.member)
-        (ledger, finality, clock) = (node.reader, node.finality, node.records.clock)
+        self.plan = plan
+        client = EVMClient(endpoint: plan.endpoint, http: http)
+        stores = node.services[AnchorStores.self]
+        member = node.identity.member
+        ledger = node.reader
+        finality = node.finality
+        clock = node.records.clock
         calls = node.services[MemberCalls.self]
         height = { [engine = node.engine] in engine.head.tip.height }
         retries = RetryQueue("public-anchor", node.services, pauses: Self.pause...Self.idlePause)
@@ -97,7 +101,8 @@ final class AnchorService: PrimaryWorker {
         guard let contract = try await contract(round) else {
             return try await send(AnchorContract.creation, round)
         }
-        var (failure, hasSent): ((any Error)?, Bool) = (nil, false)
+        var failure: (any Error)? = nil
+        var hasSent: Bool = false
         func attempt(_ next: () async throws -> EVMCall?) async {
             if failure.map(EVMClient.isOutage) == true { return }
             do {
@@ -115,7 +120,8 @@ final class AnchorService: PrimaryWorker {
 
     func observe() async throws -> Round {
         let key = try account().key
-        let (address, latest) = (try key.address(), try await client.block())
+        let address = try key.address()
+        let latest = try await client.block()
         guard latest.seconds * 1_000 + Self.headAgeMax.ms >= clock() else {
             throw EVMClient.failure(
                 "is stale: its newest block is from "
@@ -167,11 +173,9 @@ final class AnchorService: PrimaryWorker {
         let size = try await contract.size()
         let last = try await contract.anchor(size: size)
         let isFinal = round.final.covers(seconds: last?.seconds ?? round.latest.seconds)
-        let (known, latest) = (
-            try account().deployment,
-            AnchorAccount.Deployment(
+        let known = try account().deployment
+        let latest = AnchorAccount.Deployment(
                 chain: round.chain, contract: contract.address, size: size, root: last?.root)
-        )
         if isFinal
             ? known != latest
             : known != nil && (known?.chain, known?.contract) != (latest.chain, latest.contract)

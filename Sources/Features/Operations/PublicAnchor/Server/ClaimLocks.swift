@@ -58,7 +58,8 @@ extension AnchorService {
         if let same = earlier.first(where: { $0.invoice.wei == wei || $0.state == .paid }) {
             return same
         }
-        let (salt, nonce) = (Fresh.digest(), Fresh.identifier())
+        let salt = Fresh.digest()
+        let nonce = Fresh.identifier()
         let invoice = try await deployment(of: due.provider)
             .invoice(Payment.hash(salt, nonce: nonce), wei: wei)
         return try await pay(invoice) { payment in

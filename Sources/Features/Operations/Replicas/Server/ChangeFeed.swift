@@ -132,7 +132,8 @@ final class ChangeFeed: Sendable {
                 (state.first...state.end).contains(request.next)
             else { return false }
             replica.next = max(replica.next, request.next)
-            (replica.purged, replica.heard) = (request.purged, .now)
+            replica.purged = request.purged
+            replica.heard = .now
             if case .catchingUp(let target) = replica.status, let published = request.published {
                 let target = target ?? state.height
                 replica.status = published >= target ? .joining(state.end) : .catchingUp(to: target)

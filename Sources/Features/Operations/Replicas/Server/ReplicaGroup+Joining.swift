@@ -19,7 +19,9 @@ extension ReplicaGroup {
         let wasReplica = FileSystem.exists(directory.replicaMarker)
         guard wasReplica || standing.withLock({ !$0.others.isEmpty }) else { return }
         let followed = try follower.storedHeight()
-        standing.change { ($0.role, $0.followed) = (.replica, followed ?? 0) }
+        standing.change { 
+                          $0.role = .replica
+                          $0.followed = followed ?? 0 }
         indexer.vault.attach(self)
         indexer.follower.withLock { $0 = self }
         var settings = configuration.etcd
@@ -40,7 +42,8 @@ extension ReplicaGroup {
 
     private func findRole(_ election: Election, wasReplica: Bool) async throws {
         let patience = ContinuousClock.now + ReplicaGroup.etcdPatience
-        var (told, hasEtcd) = ("", false)
+        var told = ""
+        var hasEtcd = false
         while true {
             var problem: String
             do {
@@ -52,7 +55,9 @@ extension ReplicaGroup {
                 problem = reason
             } catch {
                 if !hasEtcd, !wasReplica, ContinuousClock.now > patience {
-                    return standing.change { ($0.isOffline, $0.isEtcdAway) = (true, true) }
+                    return standing.change { 
+                                             $0.isOffline = true
+                                             $0.isEtcdAway = true }
                 }
                 problem = ReplicaGroup.words(error)
             }
@@ -133,8 +138,11 @@ extension ReplicaGroup {
         let height = standing.change { standing in
             // The ledger knows all that was erased by then: any other missing key is damage.
             if applied >= standing.followed { standing.followed = 0 }
-            (standing.role, standing.hasTerm, standing.confirmed) = (.primary, true, .now)
-            (standing.link, standing.problem) = (nil, nil)
+            standing.role = .primary
+            standing.hasTerm = true
+            standing.confirmed = .now
+            standing.link = nil
+            standing.problem = nil
             return standing.published
         }
         feed.append(.height(height))

@@ -28,7 +28,8 @@ extension ReplicaGroup {
     }
 
     func runAsPrimary() async {
-        var (count, settings) = (0, configuration.etcd)
+        var count = 0
+        var settings = configuration.etcd
         while !Task.isCancelled, !mustRestart {
             do {
                 let election = try election()
@@ -78,7 +79,10 @@ extension ReplicaGroup {
             }
         }
         guard isHeld else { return }
-        standing.change { ($0.hasTerm, $0.confirmed, $0.isEtcdAway) = (true, began, false) }
+        standing.change { 
+                          $0.hasTerm = true
+                          $0.confirmed = began
+                          $0.isEtcdAway = false }
     }
 
     /// Whether no other node has taken over. If one has, this one restarts.

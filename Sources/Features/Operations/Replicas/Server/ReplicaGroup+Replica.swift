@@ -48,7 +48,8 @@ extension ReplicaGroup {
                 let isFollowed = view.term?.session == follower.progress.withLock { $0.session }
                 let isListed = view.term?.inSync.contains(identity.node.description) == true
                 let isOffline = standing.change { standing in
-                    (standing.term, standing.isEtcdAway) = (view.term, false)
+                    standing.term = view.term
+                    standing.isEtcdAway = false
                     standing.isInSync = isFollowed && isListed
                     standing.isVacant = !view.isLeased
                     return standing.isOffline
@@ -76,7 +77,9 @@ extension ReplicaGroup {
                 let now = standing.withLock { $0 }
                 if let link = now.link, !now.mustRestart {
                     let answer = try await follower.pull(from: link, published: now.published)
-                    standing.change { ($0.pulled, $0.hasPullFailed) = (.now, false) }
+                    standing.change { 
+                                      $0.pulled = .now
+                                      $0.hasPullFailed = false }
                     noteFollowed()
                     if let sealed = answer.keys {
                         try parts.withLock { $0 }?.secrets.importRotated(

@@ -89,8 +89,11 @@ final class ReplicaGroup: Sendable {
         _ configuration: NodeConfiguration, _ identity: NodeIdentity, _ ledger: LedgerState,
         _ indexer: Indexer, _ stores: FeatureStores, height: UInt64
     ) throws {
-        (self.configuration, self.identity) = (configuration, identity)
-        (self.ledger, self.indexer, self.stores) = (ledger, indexer, stores)
+        self.configuration = configuration
+        self.identity = identity
+        self.ledger = ledger
+        self.indexer = indexer
+        self.stores = stores
         let peers = PeerDirectory(state: ledger)
         links = PrimaryLinks(identity, peers)
         follower = VaultFollower(
@@ -135,7 +138,9 @@ final class ReplicaGroup: Sendable {
     /// Has the node stopped, so that it is opened again and compares its keys with the primary's.
     func restart(because reason: String) {
         let before = standing.change { standing in
-            defer { (standing.mustRestart, standing.isStopping) = (true, true) }
+            defer { 
+                    standing.mustRestart = true
+                    standing.isStopping = true }
             return standing
         }
         guard !before.mustRestart else { return }

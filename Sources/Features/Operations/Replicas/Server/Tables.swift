@@ -22,7 +22,8 @@ struct Tables: Sendable {
 
     /// The next rows after a key, and the last key where more may follow. Blocking.
     func page(_ table: Table, after: [UInt8]?) throws -> (rows: [KeyValueRow], last: [UInt8]?) {
-        var (rows, sizeBytes) = ([KeyValueRow](), 0)
+        var rows = [KeyValueRow]()
+        var sizeBytes = 0
         try scan(table, after: after) { row in
             rows.append(row)
             sizeBytes += row.key.count + (row.value?.count ?? 0)

@@ -153,7 +153,8 @@ final class VaultFollower: Sendable {
         guard let rows = try page.rows?.unpacked() else {
             return PackedRows(own).digest == page.digest
         }
-        let (known, kept) = (Set(own), Set(rows.map(\.key)))
+        let known = Set(own)
+        let kept = Set(rows.map(\.key))
         let changed =
             own.filter { !kept.contains($0.key) }.map { KeyValueRow($0.key, nil) }
             + rows.filter { !known.contains($0) }
@@ -169,11 +170,13 @@ final class VaultFollower: Sendable {
     /// Applies changes in order, durably. Batches of the keystore that follow each other are
     /// written as one.
     private func apply(_ changes: [Change], isWhole: Bool) throws {
-        var (rows, isDurable) = ([KeyValueRow](), false)
+        var rows = [KeyValueRow]()
+        var isDurable = false
         var height: UInt64?
         func flush() throws {
             if !rows.isEmpty { try write(rows, durable: isDurable) }
-            (rows, isDurable) = ([], false)
+            rows = []
+            isDurable = false
         }
         for change in changes {
             switch change {

@@ -12,7 +12,9 @@ package struct SampleProgress: Codable, Sendable {
     private static let fileBytesMax = 1_024
 
     package init(activity: String, step: Int, stepCount: Int) {
-        (self.activity, self.step, self.stepCount) = (activity, step, stepCount)
+        self.activity = activity
+        self.step = step
+        self.stepCount = stepCount
     }
 
     /// Writes the file, or empties it with `nil` once the set-up has ended.

@@ -103,9 +103,8 @@ package final class CertificateWatch: BackgroundWorker, HealthSource {
     }
 
     var check: Check {
-        let (now, all) = (
-            clock(), expiries.withLock { $0 }.sorted { ($0.value, $0.key) < ($1.value, $1.key) }
-        )
+        let now = clock()
+        let all = expiries.withLock { $0 }.sorted { ($0.value, $0.key) < ($1.value, $1.key) }
         let lines = all.map {
             "A certificate in \($0) \($1 < now ? "expired" : "expires") on "
                 + "\(FHIRTime.day(Int64(clamping: $1)))."

@@ -52,7 +52,8 @@ extension Doctor {
     }
 
     private func check(_ backup: ContinuousBackup) throws -> Check {
-        let (location, (lag, problem)) = (backup.plan.location, backup.status)
+        let location = backup.plan.location
+        let (lag, problem) = backup.status
         let state = "The backup in \(location.name) is \(lag.wholeSeconds) s behind"
         if let problem {
             return Check(
@@ -83,7 +84,8 @@ extension Doctor {
 
     func lostRecords() throws -> Check {
         let lost = services[LostRecords.self]
-        let (site, patients) = (try lost.siteLoss, try lost.subjects().count)
+        let site = try lost.siteLoss
+        let patients = try lost.subjects().count
         let versions = "Versions known to be lost: \(node.lostVersions)."
         guard site != nil || patients > 0 else {
             return Check(.passed, versions + " No chart awaits a review.")
@@ -145,7 +147,8 @@ extension Doctor {
     /// do not add up, because packs are rewritten after the backup.
     private func strandedFragments() throws -> Check? {
         let copied = try ProvidersFile.folders(directory).count { !$0.isDraining }
-        let (backends, needed) = (backends, backends.count - spare)
+        let backends = backends
+        let needed = backends.count - spare
         guard copied < needed else { return nil }
         let remote = try backends.count {
             $0.isNear ? try Machine.isRemote($0.place) : !$0.isLoopback

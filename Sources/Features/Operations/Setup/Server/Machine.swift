@@ -40,7 +40,8 @@ enum Machine {
     /// MAJOR:MINOR, by the layout of dev_t in makedev(3).
     private static func device(of path: String) throws -> String {
         let device = try status(path).st_dev
-        let (major, minor) = (device >> 8 & 0xfff, device & 0xff | device >> 12 & 0xfff00)
+        let major = device >> 8 & 0xfff
+        let minor = device & 0xff | device >> 12 & 0xfff00
         return "\(major):\(minor)"
     }
 

@@ -72,7 +72,9 @@ package enum CrossBorderContract: BridgePort {
         state.save(fill, as: fill.stage, key, context)
         guard side == .lock || fill.stage == .undoing else { return }
         var body = WireCrossBorderMessage()
-        (body.id, body.recipient, body.isUndo) = (command.id, fill.partner, side == .request)
+        body.id = command.id
+        body.recipient = fill.partner
+        body.isUndo = side == .request
         try state.send(
             Wire.encode(body), from: Self.self, by: member, to: fill.otherNetwork,
             deadlineMs: context.timeMs + (body.isUndo ? undoDeadlineMs : lockMs), context)
@@ -193,7 +195,8 @@ extension StateOverlay {
         _ context: BlockContext
     ) {
         var fill = fill
-        (fill.stage, fill.changedMs) = (stage, context.timeMs)
+        fill.stage = stage
+        fill.changedMs = context.timeMs
         set(key, fill)
     }
 }

@@ -50,7 +50,8 @@ struct FillLedger: Sendable {
     func outcome(of id: Identifier, within time: Duration) async throws -> WireForeignFill {
         let end = ContinuousClock.now + time
         while true {
-            let (height, leftMs) = (engine.heads.height, (end - .now).wholeMilliseconds)
+            let height = engine.heads.height
+            let leftMs = (end - .now).wholeMilliseconds
             guard let fill = try fill(id) else { throw Self.unknown }
             guard fill.stage == .pending, leftMs > 0,
                 await engine.heads.wait(above: height, atMostMs: leftMs)
@@ -69,7 +70,8 @@ struct FillLedger: Sendable {
 extension WireCrossBorderCommand.OneOf_Command {
     func encoded(for id: Identifier) -> [UInt8] {
         var wire = WireCrossBorderCommand()
-        (wire.id, wire.command) = (id.bytes.field, self)
+        wire.id = id.bytes.field
+        wire.command = self
         return Wire.encode(wire)
     }
 }

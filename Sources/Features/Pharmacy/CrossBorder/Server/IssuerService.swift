@@ -26,7 +26,8 @@ final class IssuerService: BridgeCallHandler {
     private static let lookBackMs = Duration.days(30).ms
 
     init(_ context: NodeContext) {
-        (access, locks) = (context.access, FillLedger(records: context.records, side: .lock))
+        access = context.access
+        locks = FillLedger(records: context.records, side: .lock)
         queue = RetryQueue("cross-border", context.services)
     }
 
@@ -106,8 +107,10 @@ final class IssuerService: BridgeCallHandler {
         let write = try await records.planUpdate(
             type: Self.type, id: Self.fhirID(id), body: body.bytes, WriteRequest(caller: author))
         var fill = WireForeignFill()
-        (fill.network, fill.partner) = (call.network.bytes.field, call.member.bytes.field)
-        (fill.prescription, fill.quantity) = (prescription.id.bytes.field, supply.quantity)
+        fill.network = call.network.bytes.field
+        fill.partner = call.member.bytes.field
+        fill.prescription = prescription.id.bytes.field
+        fill.quantity = supply.quantity
         let command = WireCrossBorderCommand.OneOf_Command.lock(fill).encoded(for: id)
         if let refusal = try await records.commit(
             [write], by: author, with: command, to: CrossBorderContract.name)

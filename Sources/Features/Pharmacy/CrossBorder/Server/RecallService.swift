@@ -27,7 +27,8 @@ struct RecallService: PrimaryWorker, BlockObserver {
     private let queue: RetryQueue<Identifier?>
 
     init(_ context: NodeContext) {
-        (access, requests) = (context.access, FillLedger(records: context.records, side: .request))
+        access = context.access
+        requests = FillLedger(records: context.records, side: .request)
         queue = RetryQueue("recalls-abroad", context.services)
     }
 

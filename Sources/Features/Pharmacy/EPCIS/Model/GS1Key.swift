@@ -102,7 +102,8 @@ struct GS1Key {
         if let count = scheme.digitCount {
             guard digits.count == count, digits.allSatisfy(URIText.isDigit) else { return nil }
         }
-        (self.scheme, self.digits) = (scheme, digits)
+        self.scheme = scheme
+        self.digits = digits
         suffix = scheme.hasSuffix ? GS1Key.unescaped(fields[2]) : []
     }
 
@@ -147,7 +148,8 @@ struct GS1Key {
 
     /// - Parameter number: as in a barcode, with its check digit.
     private init?(_ scheme: Scheme, number: [UInt8], _ suffix: [UInt8]) {
-        (self.scheme, self.suffix) = (scheme, suffix)
+        self.scheme = scheme
+        self.suffix = suffix
         guard let count = scheme.digitCount else {
             digits = number
             return

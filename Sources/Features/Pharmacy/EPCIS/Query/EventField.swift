@@ -17,7 +17,8 @@ struct EventField: Sendable {
     /// - Parameter paths: separated by blanks, each of keys separated by dots.
     private init(_ paths: String, _ kind: Kind = .text, index parameter: String? = nil) {
         self.paths = paths.split(separator: " ").map { $0.split(separator: ".").map(String.init) }
-        (self.kind, self.parameter) = (kind, parameter)
+        self.kind = kind
+        self.parameter = parameter
     }
 
     func texts(in event: JSONView) -> [String] {

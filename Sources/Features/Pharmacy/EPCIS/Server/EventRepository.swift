@@ -76,7 +76,8 @@ package final class EventRepository: Sendable {
         let timeMs = max(nowMs, lastMs + 1)
         defer { lastRecordTimeMs.withLock { $0 = timeMs } }
         job.duplicates += entries.count - new.count
-        (job.stored, job.finishedMs) = (new.count, timeMs)
+        job.stored = new.count
+        job.finishedMs = timeMs
         let json = try Response.jsonBytes(job.document)
         var writes = [
             try await plan(json, type: RepositoryRecord.jobType, id: job.id, timeMs, caller)

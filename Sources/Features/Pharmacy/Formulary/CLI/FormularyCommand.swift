@@ -54,12 +54,13 @@ struct FormularyCommand: AsyncParsableCommand {
                     "\(data) is not a node's data directory", hint: "give it with --data")
             }
             let files = FormularyFiles(folder: data)
-            let (old, (name, new)) = (try files.current(), try FormularyCommand.read(file, files))
-            let (before, after) = (Set(old.lines), Set(new.lines))
-            let (added, removed, weakened) = (
-                new.lines.filter { !before.contains($0) }, old.lines.filter { !after.contains($0) },
-                old.weakened(in: new)
-            )
+            let old = try files.current()
+            let (name, new) = try FormularyCommand.read(file, files)
+            let before = Set(old.lines)
+            let after = Set(new.lines)
+            let added = new.lines.filter { !before.contains($0) }
+            let removed = old.lines.filter { !after.contains($0) }
+            let weakened = old.weakened(in: new)
             if !dryRun {
                 try FileSystem.write(
                     FileSystem.read(file, limitBytes: DrugKnowledge.fileBytesMax),
@@ -97,9 +98,9 @@ struct FormularyCommand: AsyncParsableCommand {
 
         func run() async throws {
             let knowledge = try FormularyCommand.read(file, nil).knowledge
-            let (all, limited, rules) = (
-                knowledge.ingredientCount, knowledge.limits.count, knowledge.interactions.count
-            )
+            let all = knowledge.ingredientCount
+            let limited = knowledge.limits.count
+            let rules = knowledge.interactions.count
             guard output.json else {
                 return Output.line(
                     "\(knowledge.label): \(all) medicines, \(limited) with dose limits, "

@@ -189,9 +189,8 @@ struct DoseCheck {
                     given.exceeds(
                         maximum.amount.value * factor * (maximum.isPerKg ? Self.rounding : 1))
                 else { continue }
-                let (most, per) = (
-                    Measure(maximum.amount.value * factor, unit), isRelative ? "/kg" : ""
-                )
+                let most = Measure(maximum.amount.value * factor, unit)
+                let per = isRelative ? "/kg" : ""
                 let even = kg == nil ? ", even" : ""
                 let basis =
                     maximum.isPerKg && !isRelative

@@ -39,7 +39,8 @@ package struct MedicationProfile: Sendable {
 
     /// The problems and latest results that any rule depends on.
     package var relevant: [String] {
-        var (factors, texts) = (Set<String>(), Set<String>())
+        var factors = Set<String>()
+        var texts = Set<String>()
         return facts.filter {
             ($0.value == nil || factors.insert($0.factor).inserted)
                 && texts.insert($0.text).inserted
@@ -51,7 +52,8 @@ package struct MedicationProfile: Sendable {
 
 /// What the records say of a `PatientFactor`.
 struct PatientFact: Sendable {
-    static let (eGFR, pregnancy) = ("egfr", "pregnancy")
+    static let eGFR = "egfr"
+    static let pregnancy = "pregnancy"
 
     let factor, text, memberName: String
     let records: [Identifier]

@@ -32,7 +32,8 @@ package struct MedicineUsage: Sendable {
 extension DrugKnowledge {
     /// `nil` unless the directions are one plain amount and frequency, and the strength is known.
     package func usage(of medicine: ProposedMedicine) -> MedicineUsage? {
-        let (product, tokens) = (product(medicine.text), Tokens(medicine.dose ?? ""))
+        let product = product(medicine.text)
+        let tokens = Tokens(medicine.dose ?? "")
         let parts = Directions(tokens).parts
         guard parts.count == 1, let part = parts.first, part.amounts.count == 1,
             let amount = part.amounts.first, !amount.isPerKg, let times = part.timesPerDay

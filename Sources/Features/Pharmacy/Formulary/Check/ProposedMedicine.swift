@@ -20,7 +20,9 @@ package struct ProposedMedicine: Sendable {
 
     package init(text: String, codings: [(system: String, code: String)] = [], dose: String? = nil)
     {
-        (self.text, self.codings, self.dose) = (text, codings, dose?.isEmpty == true ? nil : dose)
+        self.text = text
+        self.codings = codings
+        self.dose = dose?.isEmpty == true ? nil : dose
     }
 
     /// Of a MedicationRequest, MedicationStatement or AllergyIntolerance.

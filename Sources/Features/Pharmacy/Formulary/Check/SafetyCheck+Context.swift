@@ -121,7 +121,8 @@ extension SafetyCheck {
             if rule != nil { report.skip("The quantity: it is not known how long it lasts.") }
             return
         }
-        let (days, most) = ((count / daily).rounded(), rule?.days ?? 366)
+        let days = (count / daily).rounded()
+        let most = rule?.days ?? 366
         guard days > Double(most) else { return }
         // Packs come in fixed sizes.
         report.alert(

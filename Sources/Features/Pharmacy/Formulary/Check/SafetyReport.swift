@@ -30,7 +30,9 @@ package struct SafetyAlert: Codable, Hashable, Sendable {
     private enum CodingKeys: CodingKey { case kind, severity, text, source }
 
     package init(kind: Kind, severity: Severity, text: String) {
-        (self.kind, self.severity, self.text) = (kind, severity, text)
+        self.kind = kind
+        self.severity = severity
+        self.text = text
     }
 }
 
@@ -76,7 +78,8 @@ package struct SafetyReport: Codable, Sendable {
         if let known = alerts.firstIndex(where: { $0.text == text && $0.severity == severity }) {
             return alerts[known].records += records
         }
-        (alert.records, alert.source) = (records, source)
+        alert.records = records
+        alert.source = source
         alerts.insert(alert, at: alerts.count { $0.severity.rank <= severity.rank })
     }
 

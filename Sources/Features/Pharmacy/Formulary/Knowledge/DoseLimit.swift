@@ -69,7 +69,8 @@ struct DoseLimit: Sendable {
     }
 
     static func band(_ text: String) -> (unit: String, range: Range<Double>)? {
-        var (tokens, band) = (Tokens(text).canonical, (String, Range<Double>)?.none)
+        var tokens = Tokens(text).canonical
+        var band = (String, Range<Double>)?.none
         tokens.take("# -|to|+ #? month|year|years|yrs|y|kg|egfr") { numbers, words in
             let isYears = words[3].hasPrefix("y")
             let bounds = (numbers + [.infinity]).map { isYears ? $0 * 12 : $0 }

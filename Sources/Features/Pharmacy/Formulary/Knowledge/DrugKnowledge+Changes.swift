@@ -14,7 +14,8 @@ extension DrugKnowledge {
             }
         }
         for name in medicines.reversed() {
-            let (before, after) = (tags[name] ?? [], new.tags[name] ?? [])
+            let before = tags[name] ?? []
+            let after = new.tags[name] ?? []
             for line in weakenedCautions(name, in: new) + weakenedDoses(name, in: new) {
                 lost[line] = name
             }
@@ -74,7 +75,8 @@ extension DrugKnowledge {
     }
 
     private func weakenedDoses(_ name: String, in new: DrugKnowledge) -> [String] {
-        let (before, after) = (limits[name] ?? [], new.limits[name] ?? [])
+        let before = limits[name] ?? []
+        let after = new.limits[name] ?? []
         let added = after.filter { !before.map(\.origin.line).contains($0.origin.line) }
         return before.filter { old in
             let same = after.filter {

@@ -12,9 +12,11 @@ extension DrugKnowledge {
     func product(_ text: String, lookUp: (String) -> [String]) -> Product {
         let words = Tokens(text).items
         var product = Product()
-        var (place, nameEnd) = (0, -1)
+        var place = 0
+        var nameEnd = -1
         while place < words.count {
-            let (word, match) = (words[place], name(at: place, in: words))
+            let word = words[place]
+            let match = name(at: place, in: words)
             let meanings = Vocabulary.synonyms[word] ?? [word]
             let isBesideName =
                 place == nameEnd

@@ -3,7 +3,8 @@ import Glibc
 
 /// A node's formulary: its own or the starter set, and the site's additions.
 final class FormularyFiles: Sendable {
-    static let (base, additions) = ("formulary.txt", "formulary.csv")
+    static let base = "formulary.txt"
+    static let additions = "formulary.csv"
 
     private let folder: String
     private let loaded = Mutex<(stamps: [Int], knowledge: DrugKnowledge)?>(nil)

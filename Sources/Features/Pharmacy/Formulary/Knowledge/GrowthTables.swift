@@ -35,7 +35,9 @@ enum GrowthTables {
         else { return nil }
         let share = (months - low[0]) / (high[0] - low[0])
         let row = zip(low, high).map { $0 + ($1 - $0) * share }
-        let (skew, median, spread) = (row[1] == 0 ? 1e-6 : row[1], row[2], row[3])
+        let skew = row[1] == 0 ? 1e-6 : row[1]
+        let median = row[2]
+        let spread = row[3]
         let side = value > median ? 2.0 : -2
         let base: Double = 1 + skew * spread * side
         let edge: Double = median * pow(base, 1 / skew)

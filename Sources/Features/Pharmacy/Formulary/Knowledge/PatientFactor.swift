@@ -99,7 +99,8 @@ struct Genotype: Sendable {
                     + "10:96541616:94781859:G:A"
             )
         }
-        (self.gene, self.copies) = (gene, copies)
+        self.gene = gene
+        self.copies = copies
     }
 
     private static func plain(_ text: String) -> String {

@@ -70,7 +70,8 @@ package struct Product: Sendable {
         let areSaltsAlike =
             salts.isSubset(of: prescribed.salts) || salts.isSuperset(of: prescribed.salts)
         if identity != prescribed.identity || !areSaltsAlike { found.append(.ingredient) }
-        let (mine, theirs) = (orderedStrengths, prescribed.orderedStrengths)
+        let mine = orderedStrengths
+        let theirs = prescribed.orderedStrengths
         if !mine.isEmpty, !theirs.isEmpty, !mine.elementsEqual(theirs, by: { $0.matches($1) }) {
             found.append(.strength)
         }

@@ -49,7 +49,8 @@ struct CDSCall {
             prefetch.add(key, Self.bundle("searchset", kept))
         }
         // The audit events are durable before anything leaves.
-        let (access, asking) = (context.node.access, try context.reader.request)
+        let access = context.node.access
+        let asking = try context.reader.request
         let reader = try access.reader(asking, access.trail(), access.records).sending(
             to: service.receiver)
         for found in sent where try !reader.note(.export, found, .export) {
@@ -97,7 +98,8 @@ struct CDSCall {
     /// Doses depend on the day of birth only in infancy, and on its month only in childhood.
     private func person(_ patient: StoredVersion, _ profile: MedicationProfile) throws -> JSONObject
     {
-        let (json, years) = (try patient.parsed(), (profile.ageMonths ?? 0) / 12)
+        let json = try patient.parsed()
+        let years = (profile.ageMonths ?? 0) / 12
         let birth = json["birthDate"]?.string?.prefix(years < 1 ? 10 : years < 19 ? 7 : 4)
         return JSONObject([
             "resourceType": "Patient", "id": instance, "gender": json["gender"]?.string,
@@ -164,7 +166,8 @@ struct CDSCall {
 
     /// `nil` if no complete answer came in time.
     private func post(_ body: [UInt8]) async throws -> OutsideAnswer? {
-        let (authenticator, seconds) = (context.handlers.authenticator, context.clock() / 1_000)
+        let authenticator = context.handlers.authenticator
+        let seconds = context.clock() / 1_000
         let claims = JSONObject([
             "iss": authenticator.address.base(context.call.head), "aud": service.url,
             "iat": seconds,

@@ -22,7 +22,8 @@ struct CDSService: Sendable {
         else {
             throw FormularyFault("url must be the service's https address, or http on this machine")
         }
-        (self.url, token) = (url, json["token"]?.filled)
+        self.url = url
+        token = json["token"]?.filled
         guard JSONObject(copying: json, without: ["url"]).members.count == (token == nil ? 0 : 1)
         else {
             throw FormularyFault("expected only url and an optional token, both strings")

@@ -18,7 +18,8 @@ package struct RecordCheck {
 
     /// Reads the allergies, medicines, age and weight.
     package init(of patient: StoredVersion, _ reader: RecordReader) async throws {
-        (self.patient, self.reader) = (patient, reader)
+        self.patient = patient
+        self.reader = reader
         knowledge = try reader.access.services[FormularyStore.self].current()
         profile = try await MedicationProfile(of: patient, reader)
     }
@@ -41,7 +42,8 @@ package struct RecordCheck {
             }
             if known.isWeightImplausible, try known.weight.map({ try isLeftOut($0.record) }) == true
             {
-                (known.weight, known.isWeightImplausible) = (nil, false)
+                known.weight = nil
+                known.isWeightImplausible = false
             }
             try known.facts.removeAll { try $0.records.contains(where: isLeftOut) }
             return try SafetyCheck(medicine, known, reader.access.services).report(
@@ -49,7 +51,9 @@ package struct RecordCheck {
         }
         let today = try report { $0 == order.record }
         guard today.interrupts else { return [today] }
-        (resultsMax, profile.facts, profile.sought) = (100, [], [])
+        resultsMax = 100
+        profile.facts = []
+        profile.sought = []
         try await read(for: [medicine])
         func writtenMs(_ record: Identifier) throws -> Int64 {
             try reader.records.index.version(record: record, 1)?.lastUpdatedMs ?? 0
@@ -193,7 +197,8 @@ package struct RecordCheck {
     private mutating func results(_ name: String, _ test: PatientFactor.Test) async throws
         -> [PatientFact]
     {
-        var (facts, seen) = ([PatientFact](), Set<Identifier>())
+        var facts = [PatientFact]()
+        var seen = Set<Identifier>()
         // Apart, so that other tests whose names begin alike cannot crowd it out.
         let coded = try await observations(test.codes)
         for stored in try await coded + observations([], test.names)
@@ -225,10 +230,9 @@ package struct RecordCheck {
                 name, "\(title) \(quantity?.displayText ?? "") (\(FHIRTime.date(atMs)))",
                 stored.row.record)
             let bound = value * factor
-            (found.value, found.atMs) = (
-                quantity?.comparator == "<"
-                    ? bound.nextDown : quantity?.comparator == ">" ? bound.nextUp : bound, atMs
-            )
+            found.value = quantity?.comparator == "<"
+                    ? bound.nextDown : quantity?.comparator == ">" ? bound.nextUp : bound
+            found.atMs = atMs
             facts.append(found)
         }
         return facts
@@ -244,11 +248,10 @@ package struct RecordCheck {
                 continue
             }
             // Without a sex, the lower estimate.
-            var (rate, records) = (
-                KidneyFunction.adult(
+            var rate = KidneyFunction.adult(
                     creatinine: creatinine, years: (months / 12).rounded(.down),
-                    isFemale: profile.isFemale ?? true), found.records
-            )
+                    isFemale: profile.isFemale ?? true)
+            var records = found.records
             if months < 18 * 12 {
                 // Without a height, that of a tall child: the rate is then at most this.
                 let height = try await profile.height(around: found.atMs, patient, reader)

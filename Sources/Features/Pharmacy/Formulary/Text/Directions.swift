@@ -82,7 +82,8 @@ struct Directions {
         tokens.replace("hourly") { _, _ in ["/", "hour"] }
         tokens.take("for max? # day|week|month|dose")
         tokens.take("x # day|week|month")
-        let (units, pieces) = (Measure.units, Measure.pieces)
+        let units = Measure.units
+        let pieces = Measure.pieces
         for pattern in ["# \(pieces)? x|of # \(units)", "# x? of? # \(units) \(pieces)"] {
             tokens.replace(pattern) { ["\($0[0] * $0[1])", $1[4]] }
         }
@@ -92,7 +93,8 @@ struct Directions {
     }
 
     private static func step(_ text: Tokens) -> Step {
-        var (tokens, step) = (text, Step())
+        var tokens = text
+        var step = Step()
         tokens.replace("max \(amount) /day") {
             $1.dropLast().filter { !$0.isEmpty } + ["/", "day"]
         }
@@ -113,8 +115,10 @@ struct Directions {
     }
 
     private static func part(_ text: Tokens) -> Part {
-        var (tokens, part) = (text, Part())
-        var (timesMax, divisions) = (Double?.none, Double?.none)
+        var tokens = text
+        var part = Part()
+        var timesMax = Double?.none
+        var divisions = Double?.none
         let isDivided = tokens.items.contains("divided")
         tokens.take("max # x|dose / day") { numbers, _ in timesMax = numbers[0] }
         tokens.take("in|into # divided? dose") { numbers, _ in divisions = numbers[0] }
@@ -144,7 +148,8 @@ struct Directions {
         let hours: [String: Double] = [
             "minute": 1 / 60, "hour": 1, "day": 24, "week": 168, "month": 720,
         ]
-        var (times, days) = ([Double](), [Double]())
+        var times = [Double]()
+        var days = [Double]()
         func note(_ count: Double, in length: Double, _ unit: String) {
             let daily = count * 24 / (length * (hours[unit] ?? 24))
             guard daily.isFinite, daily > 0 else { return part.unread.append("0") }
@@ -173,7 +178,8 @@ struct Directions {
         let first = tokens.items.firstIndex { moment.split(separator: "|").contains($0[...]) }
         let isAdded = tokens.items.prefix(first ?? 0).contains(where: ["and", "+"].contains)
         let before = isAdded ? max(times.max() ?? 0, tokens.items.contains("meals") ? 3 : 0) : 0
-        var (moments, weekdays) = (Set<String>(), Set<String>())
+        var moments = Set<String>()
+        var weekdays = Set<String>()
         tokens.take("every? \(moment)") { moments.insert($1[1]) }
         tokens.take("every? monday|tuesday|wednesday|thursday|friday|saturday|sunday") {
             weekdays.insert($1[1])

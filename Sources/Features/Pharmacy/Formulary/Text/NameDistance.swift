@@ -18,9 +18,11 @@ enum NameDistance {
     /// The optimal string alignment distance; `nil` above `limit`.
     static func edits(_ one: [UInt8], _ other: [UInt8], limit: Int) -> Int? {
         func within(_ left: Int, _ right: Int, _ budget: Int) -> Bool {
-            var (left, right) = (left, right)
+            var left = left
+            var right = right
             while left < one.count, right < other.count, one[left] == other[right] {
-                (left, right) = (left + 1, right + 1)
+                left = left + 1
+                right = right + 1
             }
             let rest = (one.count - left, other.count - right)
             guard abs(rest.0 - rest.1) <= budget else { return false }

@@ -9,7 +9,8 @@ struct Measure: Sendable {
 
     init(_ value: Double, _ unit: String) {
         let factor = ["g": 1_000, "mcg": 0.001][unit]
-        (self.value, self.unit) = (value * (factor ?? 1), factor == nil ? unit : "mg")
+        self.value = value * (factor ?? 1)
+        self.unit = factor == nil ? unit : "mg"
     }
 
     var isSubstance: Bool { ["mg", "unit", "mmol", "meq"].contains(unit) }
@@ -40,7 +41,8 @@ struct Strength: Sendable {
 
     /// Those of a product's text, in order.
     static func all(in text: Tokens, isCombination: Bool) -> [Strength] {
-        var (tokens, found) = (text, [Strength]())
+        var tokens = text
+        var found = [Strength]()
         let units = Measure.units
         if isCombination {
             // 875/125 mg, and 30/500, which is in mg unless it is inhaled.

@@ -99,7 +99,8 @@ struct Tokens {
         else { return }
         var start = 0
         while start < items.count {
-            var (end, matched) = (start, [String]())
+            var end = start
+            var matched = [String]()
             for element in elements {
                 if end < items.count,
                     element.words.contains(Self.number(items[end]) == nil ? items[end] : "#")

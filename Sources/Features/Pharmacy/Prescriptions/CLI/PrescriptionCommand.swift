@@ -53,7 +53,8 @@ struct PrescriptionCommand: ParsableCommand {
     }
 
     static func describe(_ reply: PrescriptionAPI.Reply) -> [String] {
-        let (patient, prescriber) = (reply.patient, reply.prescriber)
+        let patient = reply.patient
+        let prescriber = reply.prescriber
         let facts: [(String, [String?])] = [
             ("medication", [reply.medication]), ("dosage", [reply.dosage]),
             ("quantity", [reply.quantity.words(reply.unit)]), ("repeats", ["\(reply.repeats)"]),

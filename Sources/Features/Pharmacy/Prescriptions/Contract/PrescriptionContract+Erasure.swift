@@ -28,18 +28,24 @@ extension PrescriptionContract {
             guard try found([UInt8](fill.prescription), state).1.member == cause.member else {
                 throw Refusal(.unknownErasure)
             }
-            (fill.isErased, fill.memo) = (true, [UInt8]().field)
+            fill.isErased = true
+            fill.memo = [UInt8]().field
             state.set(key, fill)
             try end(record, of: member, by: id, &state)
             records.append(record)
         }
-        var (erasure, holder) = (WireErasureState(), WireErasureHolder())
+        var erasure = WireErasureState()
+        var holder = WireErasureHolder()
         holder.member = member.bytes.field
-        (erasure.member, erasure.holders) = (holder.member, [holder])
+        erasure.member = holder.member
+        erasure.holders = [holder]
         erasure.records = records.sorted().map { $0.bytes.field }
-        (erasure.ground, erasure.reason) = (ErasureGround.sharedCopy.rawValue, "source-erased")
-        (erasure.asker, erasure.officer) = (cause.asker, cause.officer)
-        (erasure.askedMs, erasure.decidedMs) = (context.timeMs, context.timeMs)
+        erasure.ground = ErasureGround.sharedCopy.rawValue
+        erasure.reason = "source-erased"
+        erasure.asker = cause.asker
+        erasure.officer = cause.officer
+        erasure.askedMs = context.timeMs
+        erasure.decidedMs = context.timeMs
         erasure.standing = .approved
         state.set(.erasure(id), erasure)
     }

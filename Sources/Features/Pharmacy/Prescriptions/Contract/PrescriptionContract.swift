@@ -75,7 +75,9 @@ package enum PrescriptionContract: LedgerContract {
         let key = StateKey.prescription(id(key: [UInt8](issue.key), of: member))
         var entry = try state.value(key, as: WirePrescriptionState.self) ?? .init()
         guard entry.cancelledMs == 0 else { throw Refusal(.notDispensable) }
-        (entry.member, entry.key, entry.terms) = (member.bytes.field, issue.key, terms)
+        entry.member = member.bytes.field
+        entry.key = issue.key
+        entry.terms = terms
         guard entry.dispensed <= entry.total else { throw Refusal(.quantityExceeded) }
         state.set(key, entry)
     }
@@ -115,8 +117,11 @@ package enum PrescriptionContract: LedgerContract {
         entry.dispensed += fill.quantity
         state.set(key, entry)
         var made = WireFillState()
-        (made.prescription, made.quantity) = (fill.prescription, fill.quantity)
-        (made.pack, made.memo, made.atMs) = (fill.pack, fill.memo, context.timeMs)
+        made.prescription = fill.prescription
+        made.quantity = fill.quantity
+        made.pack = fill.pack
+        made.memo = fill.memo
+        made.atMs = context.timeMs
         state.set(.fill(id, of: member), made)
     }
 
@@ -139,7 +144,8 @@ package enum PrescriptionContract: LedgerContract {
         var (key, entry) = try found([UInt8](fill.prescription), state)
         entry.dispensed -= fill.quantity
         state.set(key, entry)
-        (fill.undoneMs, fill.memo) = (context.timeMs, undo.memo)
+        fill.undoneMs = context.timeMs
+        fill.memo = undo.memo
         state.set(.fill(id, of: member), fill)
     }
 

@@ -53,7 +53,8 @@ struct ChannelPacks: Sendable {
     private let turns = KeyedMutex()
 
     init(_ ledger: PrescriptionLedger, _ context: NodeContext) {
-        (self.ledger, ledgers) = (ledger, context.ledgers)
+        self.ledger = ledger
+        ledgers = context.ledgers
         packs = context.services[SupplyChain.self]
         jobs = RetryQueue("prescription-packs", context.services)
     }

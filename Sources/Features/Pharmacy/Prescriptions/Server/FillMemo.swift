@@ -55,7 +55,8 @@ extension WireFillMemo {
     }
 
     mutating func name(_ caller: Caller) {
-        (pharmacist, tier) = (caller.person.bytes.field, UInt32(caller.tier.rawValue))
+        pharmacist = caller.person.bytes.field
+        tier = UInt32(caller.tier.rawValue)
     }
 
     /// The pharmacist, for whom the node finishes what they asked for.

@@ -69,7 +69,8 @@ final class Issuer: Sendable {
     private let turns = KeyedMutex()
 
     init(_ ledger: PrescriptionLedger, _ services: FeatureServices) {
-        (self.ledger, disclosures) = (ledger, services[ShareExchange.self].disclosures)
+        self.ledger = ledger
+        disclosures = services[ShareExchange.self].disclosures
         linkSources = services.all((any PatientLinkSource).self)
     }
 
@@ -270,7 +271,8 @@ final class Issuer: Sendable {
             else { throw PrescriptionToken.unknown }
             source = earlier
         }
-        let (stored, patient) = (source.stored, try await patient(of: source))
+        let stored = source.stored
+        let patient = try await patient(of: source)
         var answer = PrescriptionAnswer(height: ledger.height, version: stored.row.version)
         answer.transaction = try records.index.transaction(of: stored.row)?.description ?? ""
         answer.disclosure =

@@ -76,7 +76,8 @@ struct MedicationOrder: Sendable {
         }
         let validity = request?.period("validityPeriod")
         var terms = WirePrescriptionTerms()
-        (terms.quantity, terms.repeats) = (amount.thousandths, repeats)
+        terms.quantity = amount.thousandths
+        terms.repeats = repeats
         terms.held = status == "on-hold"
         terms.fromMs = UInt64(clamping: validity?.startMs ?? 0)
         terms.untilMs = validity?.endMs.map { UInt64(max(1, $0)) } ?? 0

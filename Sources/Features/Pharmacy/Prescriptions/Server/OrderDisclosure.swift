@@ -42,7 +42,8 @@ enum OrderDisclosure {
                 wire.salt = tree.salt(element).bytes.field
                 wire.element = String(decoding: lines[element], as: UTF8.self)
             } else {
-                (wire.leaves, wire.hash) = (UInt32(piece.leaves), piece.hash.bytes.field)
+                wire.leaves = UInt32(piece.leaves)
+                wire.hash = piece.hash.bytes.field
             }
             return wire
         }

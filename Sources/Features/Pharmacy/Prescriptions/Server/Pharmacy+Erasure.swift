@@ -24,7 +24,8 @@ extension Pharmacy {
                     continue
                 }
                 var dispense = WireDispenseRecord()
-                (dispense.fill, dispense.record) = (id.bytes.field, row.record.bytes.field)
+                dispense.fill = id.bytes.field
+                dispense.record = row.record.bytes.field
                 due.append(dispense)
             }
             if !shared.isEmpty { try await exchange.endShares(ofDispenses: shared) }
@@ -106,7 +107,8 @@ extension Pharmacy {
 extension Pharmacy: RemainderSource {
     func remainders(after erased: ErasedSet) async throws -> [Remainder] {
         let edited = try await editedDispenses()
-        var (counts, hasMemos) = ([Bool: Int](), false)
+        var counts = [Bool: Int]()
+        var hasMemos = false
         for (id, erasure) in erased.erasures {
             guard Identifier(erasure.member) != member else {
                 let contract = try records.reader.accepted(id)?.transaction.intent.contract

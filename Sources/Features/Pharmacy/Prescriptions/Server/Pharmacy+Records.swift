@@ -55,8 +55,11 @@ extension Pharmacy {
         guard try JointCommit.isActive(ledger.state.overlay),
             let memo = WireFillMemo(decrypting: fill.memo, of: id, records)
         else { return try await submitAlone(fill, id, token, supply, binding) }
-        var (made, command) = (WireFillState(), WirePrescriptionCommand())
-        (made.quantity, made.pack, made.atMs) = (fill.quantity, fill.pack, ledger.nowMs)
+        var made = WireFillState()
+        var command = WirePrescriptionCommand()
+        made.quantity = fill.quantity
+        made.pack = fill.pack
+        made.atMs = ledger.nowMs
         command.fill = fill
         let body = try await resource(id, made, memo, redeemed, supply, token.record, pharmacist)
         let write = try await records.planUpdate(

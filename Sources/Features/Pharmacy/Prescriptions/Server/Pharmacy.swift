@@ -39,11 +39,14 @@ final class Pharmacy: Sendable {
 
     init(_ issuer: Issuer, _ context: NodeContext) {
         let services = context.services
-        (self.issuer, backlog, pending) = (issuer, Backlog(services), PatientRecordStore(context))
+        self.issuer = issuer
+        backlog = Backlog(services)
+        pending = PatientRecordStore(context)
         packs = services[SupplyChain.self]
         channelPacks = ChannelPacks(issuer.ledger, context)
         formulary = services[FormularyStore.self]
-        (calls, exchange) = (services[MemberCalls.self], services[ShareExchange.self])
+        calls = services[MemberCalls.self]
+        exchange = services[ShareExchange.self]
     }
 
     var ledger: PrescriptionLedger { issuer.ledger }
@@ -187,7 +190,8 @@ final class Pharmacy: Sendable {
         }
         let earlier = try channelPacks.resume(&check, on: channel, for: id)
         let fill = try command(id, token, quantity, check, redeemed, pharmacist, namesPack: false)
-        let (supply, pack) = (try await approve(), check.code.token)
+        let supply = try await approve()
+        let pack = check.code.token
         let binding = try await channelPacks.bind(pack, on: channel, to: id, after: earlier)
         let refusal = try await submit(fill, id, token, redeemed, supply, pharmacist, binding)
         // An earlier attempt's fill may still be on its way.
@@ -217,7 +221,8 @@ final class Pharmacy: Sendable {
             if fill.undoneMs == 0 {
                 memo.name(pharmacist)
                 var undo = WireUndoFill()
-                (undo.fill, undo.memo) = (id.bytes.field, try memo.encrypted(for: id, records))
+                undo.fill = id.bytes.field
+                undo.memo = try memo.encrypted(for: id, records)
                 if let refusal = try await ledger.submit(.undo(undo)), refusal != .fillUndone {
                     throw Self.error(refusal)
                 }
@@ -285,18 +290,23 @@ final class Pharmacy: Sendable {
             throw redeemed.view.conflict(asking: quantity)
         }
         var memo = WireFillMemo()
-        (memo.token, memo.version) = (token.bytes.field, redeemed.answer.version)
+        memo.token = token.bytes.field
+        memo.version = redeemed.answer.version
         memo.prescriber = redeemed.view.signature.person.bytes.field
         memo.name(pharmacist)
         var fill = WireFillPrescription()
         if let check {
             try check.requireGenuine()
             if namesPack { fill.pack = check.code.token.bytes.field }
-            (memo.gtin, memo.serial) = (check.code.gtin, check.code.serial)
-            (memo.lot, memo.expiry) = (check.code.lot ?? "", check.code.expiry?.description ?? "")
+            memo.gtin = check.code.gtin
+            memo.serial = check.code.serial
+            memo.lot = check.code.lot ?? ""
+            memo.expiry = check.code.expiry?.description ?? ""
         }
-        (fill.prescription, fill.fill) = (redeemed.view.id.bytes.field, id.bytes.field)
-        (fill.quantity, fill.memo) = (quantity.thousandths, try memo.encrypted(for: id, records))
+        fill.prescription = redeemed.view.id.bytes.field
+        fill.fill = id.bytes.field
+        fill.quantity = quantity.thousandths
+        fill.memo = try memo.encrypted(for: id, records)
         fill.signature = try token.key().signature(
             for: PrescriptionContract.message(fill, by: member, network: records.committer.network))
         return fill

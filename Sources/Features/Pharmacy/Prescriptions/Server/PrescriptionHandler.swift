@@ -26,7 +26,8 @@ struct PrescriptionHandler: RouteHandler {
 
     init(context: RouteContext) throws {
         self.context = context
-        (caller, reader) = (try context.caller, try context.reader)
+        caller = try context.caller
+        reader = try context.reader
         pharmacy = context.services[Pharmacy.self]
     }
 
@@ -94,7 +95,8 @@ struct PrescriptionHandler: RouteHandler {
         }
         let issuing = !draft.isEnded && blocking == nil
         let source = try await issuer.synchronize(stored.row.record, issuing: issuing) ?? draft
-        let (row, author) = (source.stored.row, source.stored.sidecar.author)
+        let row = source.stored.row
+        let author = source.stored.sidecar.author
         let isPending = ledger.state.pending.contains(record: row.record)
         let isWaiting =
             try !source.isEnded && (isPending || issuing && ledger.entry(source.id) == nil)

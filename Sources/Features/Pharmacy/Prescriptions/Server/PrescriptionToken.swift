@@ -28,7 +28,8 @@ struct PrescriptionToken: Equatable, Sendable {
             let record = Identifier(bytes.prefix(Identifier.size)),
             let secret = Identifier(bytes.suffix(Identifier.size))
         else { return nil }
-        (self.record, self.secret) = (record, secret)
+        self.record = record
+        self.secret = secret
     }
 
     /// Reads it in either case, with or without blanks and hyphens.

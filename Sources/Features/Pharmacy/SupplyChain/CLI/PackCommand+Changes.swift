@@ -25,7 +25,10 @@ extension PackCommand {
 
         func call() throws -> PrintedCall {
             try change.call(.register) {
-                ($0.gtin, $0.name, $0.minCelsius, $0.maxCelsius) = (gtin, name, min, max)
+                $0.gtin = gtin
+                $0.name = name
+                $0.minCelsius = min
+                $0.maxCelsius = max
             }
         }
     }
@@ -54,7 +57,10 @@ extension PackCommand {
 
         func call() throws -> PrintedCall {
             try change.call(.commission) {
-                ($0.gtin, $0.lot, $0.expiry, $0.count) = (gtin, lot, expiry, count)
+                $0.gtin = gtin
+                $0.lot = lot
+                $0.expiry = expiry
+                $0.count = count
                 let given = try serials.all()
                 $0.serials = given.isEmpty ? nil : given
             }
@@ -71,7 +77,8 @@ extension PackCommand {
 
         func call() throws -> PrintedCall {
             try change.call(.aggregate) {
-                ($0.container, $0.codes) = (container, try codes.all())
+                $0.container = container
+                $0.codes = try codes.all()
             }
         }
     }
@@ -85,7 +92,8 @@ extension PackCommand {
 
         func call() throws -> PrintedCall {
             try change.call(.unpack) {
-                ($0.container, $0.codes) = (container, try codes.all())
+                $0.container = container
+                $0.codes = try codes.all()
             }
         }
     }
@@ -99,7 +107,9 @@ extension PackCommand {
         @OptionGroup var change: Change
 
         func call() throws -> PrintedCall {
-            try change.call(.ship) { ($0.codes, $0.to) = (try codes.all(), to) }
+            try change.call(.ship) { 
+                                     $0.codes = try codes.all()
+                                     $0.to = to }
         }
     }
 
@@ -184,7 +194,9 @@ extension PackCommand {
         @OptionGroup var change: Change
 
         func call() throws -> PrintedCall {
-            try change.call(.move) { ($0.codes, $0.to) = (try codes.all(), to) }
+            try change.call(.move) { 
+                                     $0.codes = try codes.all()
+                                     $0.to = to }
         }
     }
 
@@ -206,7 +218,10 @@ extension PackCommand {
         @OptionGroup var change: Change
 
         func call() throws -> PrintedCall {
-            try change.call(.recall) { ($0.gtin, $0.lot, $0.reason) = (gtin, lot, reason) }
+            try change.call(.recall) { 
+                                       $0.gtin = gtin
+                                       $0.lot = lot
+                                       $0.reason = reason }
         }
     }
 }

@@ -94,7 +94,8 @@ package enum GS1 {
     }
 
     static func unescaped(_ bytes: [UInt8]) -> String {
-        var (plain, index) = ([UInt8](), 0)
+        var plain = [UInt8]()
+        var index = 0
         while index < bytes.count {
             if bytes[index] == UInt8(ascii: "%"), index + 2 < bytes.count,
                 let byte = UInt8(

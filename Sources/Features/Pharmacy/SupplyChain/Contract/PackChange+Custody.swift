@@ -106,12 +106,14 @@ extension PackChange {
             throw PackRefusal(.unknownSubject)
         }
         var shipment = WireShipmentState()
-        (shipment.sender, shipment.recipient) = (member.bytes.field, shipping.recipient)
+        shipment.sender = member.bytes.field
+        shipment.recipient = shipping.recipient
         shipment.atMs = timeMs
         state.set(.shipment(id), shipment)
         try move(tokens(shipping.units), &state) { change, token, unit in
             try change.requireInStock(token, unit)
-            (unit.shipment, unit.recipient) = (id.bytes.field, shipping.recipient)
+            unit.shipment = id.bytes.field
+            unit.recipient = shipping.recipient
         }
     }
 
@@ -122,9 +124,9 @@ extension PackChange {
             }
             unit.receivedMs = change.timeMs
             unit.formerHolders = change.remember(unit.holder, in: unit.formerHolders).field
-            (unit.holder, unit.shipment, unit.recipient) = (
-                unit.recipient, [UInt8]().field, [UInt8]().field
-            )
+            unit.holder = unit.recipient
+            unit.shipment = [UInt8]().field
+            unit.recipient = [UInt8]().field
         }
     }
 
@@ -135,14 +137,16 @@ extension PackChange {
             guard !unit.shipment.isEmpty, parties.contains(change.member) else {
                 throw PackRefusal(.packNotShipped, token)
             }
-            (unit.shipment, unit.recipient) = ([UInt8]().field, [UInt8]().field)
+            unit.shipment = [UInt8]().field
+            unit.recipient = [UInt8]().field
         }
     }
 
     mutating func destroy(_ units: [Identifier], _ state: inout StateOverlay) throws {
         try move(units, &state) { change, token, unit in
             try change.requireInStock(token, unit)
-            (unit.status, unit.statusMs) = (.destroyed, change.timeMs)
+            unit.status = .destroyed
+            unit.statusMs = change.timeMs
         }
     }
 
@@ -167,7 +171,9 @@ extension PackChange {
         }
         try requireInStock(token, old)
         var unit = old
-        (unit.status, unit.statusMs, unit.fill) = (.dispensed, timeMs, fill.field)
+        unit.status = .dispensed
+        unit.statusMs = timeMs
+        unit.fill = fill.field
         unit.parent = [UInt8]().field
         try write(token, unit, was: old, &state)
     }
@@ -184,7 +190,9 @@ extension PackChange {
             throw PackRefusal(.packUndoExpired, token)
         }
         var unit = old
-        (unit.status, unit.statusMs, unit.fill) = (.active, 0, [UInt8]().field)
+        unit.status = .active
+        unit.statusMs = 0
+        unit.fill = [UInt8]().field
         try write(token, unit, was: old, &state)
     }
 

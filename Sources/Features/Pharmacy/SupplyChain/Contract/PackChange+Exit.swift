@@ -12,7 +12,8 @@ extension PackChange {
             throw PackRefusal(.channelSilent)
         }
         guard !link.exit.frozen, try state.pendingExit(from: terms.name) == nil else { return }
-        (link.exit.claimant, link.exit.height) = (member.bytes.field, anchor.height)
+        link.exit.claimant = member.bytes.field
+        link.exit.height = anchor.height
         link.exit.deadlineMs = timeMs + terms.challengeMs
         state.set(.packLink(terms.name), link)
     }
@@ -23,7 +24,8 @@ extension PackChange {
         guard let exit = try state.pendingExit(from: terms.name), timeMs >= exit.deadlineMs,
             let anchor = try state.lastAnchor(of: terms.name)
         else { throw PackRefusal(.exitNotDue) }
-        (link.exit.frozen, link.exit.height) = (true, anchor.height)
+        link.exit.frozen = true
+        link.exit.height = anchor.height
         state.set(.packLink(terms.name), link)
     }
 

@@ -75,7 +75,8 @@ extension PackChange {
         let destination = channel == nil ? name : Execution.main
         try move(roots, &state) { change, token, unit in
             try change.requireInStock(token, unit)
-            (unit.away, unit.statusMs) = (destination, change.timeMs)
+            unit.away = destination
+            unit.statusMs = change.timeMs
         }
         let units = try state.contents(of: roots)
         guard units.count <= Packs.transferUnitsMax else { throw PackRefusal(.transferTooLarge) }
@@ -101,7 +102,9 @@ extension PackChange {
             return
         }
         var lot = WireLotState()
-        (lot.product, lot.expiryDay, lot.home) = (packs.product, packs.expiryDay, name)
+        lot.product = packs.product
+        lot.expiryDay = packs.expiryDay
+        lot.home = name
         state.set(.lot(lotToken), lot)
         if var owner = try state.product(product), !owner.channels.contains(name) {
             owner.channels.append(name)
@@ -128,7 +131,9 @@ extension PackChange {
             state.set(.lot(lotToken), lot)
         }
         var copy = WireLotCopy()
-        (copy.token, copy.lot, copy.owner) = (lotToken.bytes.field, lot, owner.member)
+        copy.token = lotToken.bytes.field
+        copy.lot = lot
+        copy.owner = owner.member
         copy.lot.channels = []
         return copy
     }
@@ -175,15 +180,19 @@ extension PackChange {
             else { continue }
             if unit.holder != sent.holder {
                 unit.formerHolders = remember(unit.holder, in: unit.formerHolders).field
-                (unit.holder, unit.receivedMs) = (sent.holder, unit.statusMs)
+                unit.holder = sent.holder
+                unit.receivedMs = unit.statusMs
             }
             // An exit brings former holders along, who can report late temperatures only here.
             for former in [Identifier](packed: sent.formerHolders).suffix(Self.historyMax) {
                 unit.formerHolders = remember(former.bytes, in: unit.formerHolders).field
                 unit.receivedMs = sent.receivedMs
             }
-            (unit.away, unit.parent, unit.children) = ("", [UInt8]().field, [UInt8]().field)
-            (unit.status, unit.statusMs) = (sent.status, sent.status == .active ? 0 : timeMs)
+            unit.away = ""
+            unit.parent = [UInt8]().field
+            unit.children = [UInt8]().field
+            unit.status = sent.status
+            unit.statusMs = sent.status == .active ? 0 : timeMs
             if sent.coldChainBroken { unit.coldChainBroken = true }
             if !unit.channels.contains(source) { unit.channels.append(source) }
             try write(token, unit, was: nil, &state)
@@ -202,7 +211,9 @@ extension PackChange {
         _ token: Identifier, _ sent: WirePackState, from source: String, _ state: StateOverlay
     ) throws -> WirePackState? {
         var unit = WirePackState()
-        (unit.lot, unit.holder, unit.away) = (sent.lot, sent.holder, source)
+        unit.lot = sent.lot
+        unit.holder = sent.holder
+        unit.away = source
         guard channel == nil else { return unit }
         guard let origin = Identifier(sent.origin) else { return nil }
         if sent.lot.isEmpty { return token == PackToken.container(origin) ? unit : nil }
@@ -241,11 +252,14 @@ extension PackChange {
 extension WirePackGroup {
     /// What the other ledger learns of units: nothing of their history.
     static func groups(of units: [(Identifier, WirePackState)]) -> [WirePackGroup] {
-        var (groups, places) = ([WirePackGroup](), [WirePackState: [Bool: Int]]())
+        var groups = [WirePackGroup]()
+        var places = [WirePackState: [Bool: Int]]()
         for (token, unit) in units {
             var group = WirePackGroup()
-            (group.state.lot, group.state.holder) = (unit.lot, unit.holder)
-            (group.state.parent, group.state.coldChainBroken) = (unit.parent, unit.coldChainBroken)
+            group.state.lot = unit.lot
+            group.state.holder = unit.holder
+            group.state.parent = unit.parent
+            group.state.coldChainBroken = unit.coldChainBroken
             let place = places[group.state]?[unit.origin.isEmpty] ?? groups.count
             if place == groups.count {
                 places[group.state, default: [:]][unit.origin.isEmpty] = place
@@ -261,7 +275,8 @@ extension WirePackGroup {
         let names = [Identifier](packed: origins)
         return [Identifier](packed: units).enumerated().map { place, token in
             var unit = state
-            (unit.status, unit.formerHolders) = (.active, [UInt8]().field)
+            unit.status = .active
+            unit.formerHolders = [UInt8]().field
             if place < names.count { unit.origin = names[place].bytes.field }
             return (token, unit)
         }

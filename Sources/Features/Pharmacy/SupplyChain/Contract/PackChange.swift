@@ -20,7 +20,9 @@ struct PackChange {
     /// Former holders and containers that a pack remembers, for its journey.
     static let historyMax = 16
 
-    init(member: Identifier, timeMs: UInt64) { (self.member, self.timeMs) = (member, timeMs) }
+    init(member: Identifier, timeMs: UInt64) { 
+                                               self.member = member
+                                               self.timeMs = timeMs }
 
     mutating func apply(
         _ step: WirePackStep.OneOf_Step, id: Identifier, _ state: inout StateOverlay
@@ -153,7 +155,8 @@ struct PackChange {
     /// Registers a product or a location. The first member to do so keeps it.
     private func claim(_ key: StateKey, facts: [UInt8] = [], _ state: inout StateOverlay) throws {
         var owner = WirePackOwner()
-        (owner.member, owner.facts) = (member.bytes.field, facts.field)
+        owner.member = member.bytes.field
+        owner.facts = facts.field
         if let known = try state.value(key, as: WirePackOwner.self) {
             guard known.member == owner.member else { throw PackRefusal(.notOwner) }
             owner.channels = known.channels
@@ -170,12 +173,14 @@ struct PackChange {
     private mutating func commission(_ packs: WireCommissionPacks, _ state: inout StateOverlay)
         throws
     {
-        let (product, serials) = (try token(packs.product), try tokens(packs.serials))
+        let product = try token(packs.product)
+        let serials = try tokens(packs.serials)
         try requireOwner(of: product, state)
         try spend(serials.count)
         let lotToken = PackToken.lot(product, try token(packs.lot))
         var unit = WirePackState()
-        (unit.lot, unit.holder) = (lotToken.bytes.field, member.bytes.field)
+        unit.lot = lotToken.bytes.field
+        unit.holder = member.bytes.field
         if let lot = try state.lot(unit.lot) {
             guard lot.expiryDay == packs.expiryDay else { throw PackRefusal(.lotExpiryDiffers) }
             guard lot.recalledMs == 0 else { throw PackRefusal(.packRecalled) }
@@ -183,7 +188,8 @@ struct PackChange {
         } else {
             guard channel == nil else { throw PackRefusal(.lotUnknown) }
             var lot = WireLotState()
-            (lot.product, lot.expiryDay) = (packs.product, packs.expiryDay)
+            lot.product = packs.product
+            lot.expiryDay = packs.expiryDay
             state.set(.lot(lotToken), lot)
         }
         var added: Int64 = 0
@@ -202,7 +208,8 @@ struct PackChange {
 
     private func recall(_ lotToken: Identifier, _ state: inout StateOverlay) throws {
         var recall = WireLotRecall()
-        (recall.lot, recall.atMs) = (lotToken.bytes.field, timeMs)
+        recall.lot = lotToken.bytes.field
+        recall.atMs = timeMs
         guard var lot = try state.lot(recall.lot) else { throw PackRefusal(.lotUnknown) }
         try requireOwner(of: token(lot.product), state)
         guard lot.recalledMs == 0 else { return }

@@ -113,12 +113,15 @@ package struct PackCheck: Sendable {
     }
 
     private init(_ code: PackCode, faults: [ScannerFault]) {
-        (verdict, self.code, self.faults) = (.scannerFault, code, faults)
+        verdict = .scannerFault
+        self.code = code
+        self.faults = faults
     }
 
     /// Compares a code as it is. A lot or an expiry that it does not have is not compared.
     package init(_ code: PackCode, _ state: StateOverlay, nowMs: UInt64) throws {
-        (verdict, self.code) = (.unknownSerial, code)
+        verdict = .unknownSerial
+        self.code = code
         guard let pack = try state.pack(code.token), let lot = try state.lot(pack.lot) else {
             if try !state.isChannel() { try findPrivateLot(state, nowMs: nowMs) }
             return
@@ -128,7 +131,9 @@ package struct PackCheck: Sendable {
             return
         }
         if let expiry = code.expiry, expiry.day != lot.expiryDay { return }
-        (verdict, self.pack, self.lot) = (PackVerdict(pack, lot, nowMs: nowMs), pack, lot)
+        verdict = PackVerdict(pack, lot, nowMs: nowMs)
+        self.pack = pack
+        self.lot = lot
         if !pack.away.isEmpty { channels = [pack.away] }
     }
 
@@ -142,14 +147,17 @@ package struct PackCheck: Sendable {
         guard let lot = try state.lot(PackToken.lot(code.gtin, number).bytes), !lot.home.isEmpty
         else { return }
         var pack = WirePackState()
-        (pack.away, channels) = (lot.home, [lot.home])
+        pack.away = lot.home
+        channels = [lot.home]
         let differs = code.expiry.map { $0.day != lot.expiryDay } ?? false
         verdict = differs ? .mismatch : PackVerdict(pack, lot, nowMs: nowMs)
     }
 
     /// Takes the word of whoever can see `channels` on whether one of them has the pack.
     package mutating func confirm(_ exists: Bool) {
-        if exists { isConfirmed = true } else { (verdict, channels) = (.unknownSerial, []) }
+        if exists { isConfirmed = true } else { 
+                                                verdict = .unknownSerial
+                                                channels = [] }
     }
 
     /// Where a product has private lots, no contract keeps their serial numbers apart. A code
@@ -158,7 +166,8 @@ package struct PackCheck: Sendable {
         guard code.lot == nil, verdict == .genuine || verdict == .alreadyDispensed,
             try main.product(PackToken.product(code.gtin))?.channels.isEmpty == false
         else { return }
-        (verdict, faults) = (.scannerFault, [.missingLot])
+        verdict = .scannerFault
+        faults = [.missingLot]
     }
 
     /// Judges a dispensed pack as if it were in stock, for another attempt at the same dispense.
@@ -176,7 +185,8 @@ package struct PackCheck: Sendable {
                 return String(decoding: bytes, as: UTF8.self)
             }
             var copy = code
-            (copy.serial, copy.lot) = (text(code.serial), code.lot.map(text))
+            copy.serial = text(code.serial)
+            copy.lot = code.lot.map(text)
             return copy
         }
         let changed: [([ScannerFault], PackCode)] = [

@@ -7,7 +7,8 @@ package struct PackRefusal: Error, Hashable, Sendable {
     package let unit: Identifier?
 
     init(_ reason: RefusalReason, _ unit: Identifier? = nil) {
-        (self.reason, self.unit) = (reason, unit)
+        self.reason = reason
+        self.unit = unit
     }
 }
 

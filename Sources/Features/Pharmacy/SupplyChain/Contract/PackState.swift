@@ -184,7 +184,8 @@ extension StateOverlay {
     package func contents(of tokens: [Identifier]) throws -> [(Identifier, WirePackState)] {
         var seen = Set<Identifier>()
         var found = try tokens.filter { seen.insert($0).inserted }.map { ($0, try known($0)) }
-        var (next, reads) = (0, found.count)
+        var next = 0
+        var reads = found.count
         while next < found.count {
             let (token, unit) = found[next]
             next += 1

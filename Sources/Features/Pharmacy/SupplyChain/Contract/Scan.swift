@@ -117,7 +117,9 @@ struct Scan {
 
     /// `(01)…(21)…`. Brackets around anything but two to four digits belong to the value.
     private func bracketedElements() -> Elements? {
-        var (found, rest, current) = ([String: [UInt8]](), bytes[...], "")
+        var found = [String: [UInt8]]()
+        var rest = bytes[...]
+        var current = ""
         while let byte = rest.popFirst() {
             let digits = rest.prefix { (48...57).contains($0) }
             if byte == UInt8(ascii: "("), (2...4).contains(digits.count),

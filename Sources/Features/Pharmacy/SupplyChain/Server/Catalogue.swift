@@ -23,7 +23,9 @@ package final class Catalogue: Sendable {
     private static let askedMax = 1_000
 
     init(_ context: NodeContext) throws {
-        (records, member, services) = (context.records, context.identity.member, context.services)
+        records = context.records
+        member = context.identity.member
+        services = context.services
         ledgers = context.ledgers
         copies = try FeatureStore(bytes: Catalogue.declaration, context)
     }
@@ -47,7 +49,8 @@ package final class Catalogue: Sendable {
     /// Those of the lots that are known here or whose owners answer.
     func lots(_ tokens: [Identifier]) async throws -> [Identifier: Lot] {
         let state = records.state.overlay
-        var (byOwner, recalled) = ([Identifier: [Identifier]](), Set<Identifier>())
+        var byOwner = [Identifier: [Identifier]]()
+        var recalled = Set<Identifier>()
         for token in tokens {
             guard let lot = try state.lot(token.bytes),
                 let product = try Identifier(lot.product).flatMap(state.product),
@@ -105,7 +108,8 @@ package final class Catalogue: Sendable {
     private func entries<Entry: CatalogueEntry>(
         _ ids: [Identifier], _ name: String, of owner: Identifier, asks: Bool
     ) async throws -> [Entry] {
-        var (found, missing) = ([Entry](), [Identifier]())
+        var found = [Entry]()
+        var missing = [Identifier]()
         for id in ids {
             if let entry = known.withLock({ $0[id] }) as? Entry {
                 found.append(entry)

@@ -17,7 +17,8 @@ extension EventPlan {
         for case .sgtin(let gtin, let serial) in epcs { serials[gtin, default: []].append(serial) }
         for (gtin, serials) in serials.sorted(by: { $0.key < $1.key }) {
             guard try state.product(PackToken.product(gtin)) != nil else { continue }
-            let (number, date) = (event.ilmd("lotNumber"), event.ilmd("itemExpirationDate"))
+            let number = event.ilmd("lotNumber")
+            let date = event.ilmd("itemExpirationDate")
             guard let number, let expiry = date.flatMap({ ExpiryDate(String($0.prefix(10))) })
             else {
                 // Some systems say ADD when a known pack enters their stock.
@@ -131,9 +132,8 @@ extension EventPlan {
                     + "\(SupplyChain.memberPrefix)ID, or a GLN that it has registered")
         }
         var shipping = WireShipPacks()
-        (shipping.recipient, shipping.units) = (
-            recipient.bytes.field, new.map(\.token).packed.field
-        )
+        shipping.recipient = recipient.bytes.field
+        shipping.units = new.map(\.token).packed.field
         let shipment = try add { $0.ship = shipping }
         notes.append(Manifest(shipment: "\(shipment)", epcs: new.map(\.epc.uri)))
     }
@@ -183,7 +183,8 @@ extension EventPlan {
             }
             guard let firstMs = outside.map(\.timeMs).min() else { continue }
             var excursion = WireBreakColdChain()
-            (excursion.products, excursion.atMs) = (token.bytes.field, UInt64(clamping: firstMs))
+            excursion.products = token.bytes.field
+            excursion.atMs = UInt64(clamping: firstMs)
             try add(units) {
                 excursion.units = $1
                 $0.breakColdChain = excursion

@@ -46,7 +46,9 @@ struct EventPlan {
     static let reasonKey = "urn:cairn:reason"
 
     init(_ service: SupplyChain, caller: Caller) {
-        (self.service, self.caller, state) = (service, caller, service.overlay)
+        self.service = service
+        self.caller = caller
+        state = service.overlay
     }
 
     var member: Identifier { service.member }
@@ -75,7 +77,8 @@ struct EventPlan {
 
     private mutating func plan(_ event: EPCISEvent) async throws {
         let isAggregation = event.type == "AggregationEvent"
-        let (step, action) = (event.bizStep, event.action)
+        let step = event.bizStep
+        let action = event.action
         let listed = event.epcs
         if event.type == "ObjectEvent", action == "ADD" { try await commission(listed, event) }
         try await commission(event.outputEPCs, event)
@@ -167,7 +170,9 @@ struct EventPlan {
     }
 
     private mutating func attempt(_ step: WirePackStep) throws -> Int {
-        let (member, nowMs, ledger) = (member, service.records.clock(), service.ledger.name)
+        let member = member
+        let nowMs = service.records.clock()
+        let ledger = service.ledger.name
         var cost = 0
         try state.attempt {
             cost = try Packs.apply(step, by: member, atMs: nowMs, on: ledger, state: &$0)

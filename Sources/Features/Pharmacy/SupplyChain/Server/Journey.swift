@@ -67,8 +67,10 @@ extension SupplyChain {
         }
         let product = try await catalogue.product(gtin: check.code.gtin)
         let uri = EPC.sgtin(gtin: check.code.gtin, serial: check.code.serial).uri
-        var (containers, asked) = (Set<String>(), [Identifier: Int]())
-        var (answers, silent) = ([Identifier: [JourneyEvent]](), [Identifier]())
+        var containers = Set<String>()
+        var asked = [Identifier: Int]()
+        var answers = [Identifier: [JourneyEvent]]()
+        var silent = [Identifier]()
         // One member may name a container about which another, asked before, has events.
         while let next = pack.members.first(where: {
             !silent.contains($0) && asked[$0] != containers.count
@@ -111,7 +113,8 @@ extension SupplyChain {
         -> ([Journey.Step], [Journey.Reading])
     {
         var parents: [String: String] = [:]
-        var (steps, readings) = ([Journey.Step](), [Journey.Reading]())
+        var steps = [Journey.Step]()
+        var readings = [Journey.Reading]()
         func chain() -> [String] {
             Array(sequence(first: pack) { parents[$0] }.prefix(containersMax))
         }
@@ -166,7 +169,8 @@ extension SupplyChain {
         -> Set<String>
     {
         guard let pack = try history(of: pack, for: other) else { return [] }
-        var (tokens, open) = (Set<Identifier>(), [Identifier](packed: pack.containers))
+        var tokens = Set<Identifier>()
+        var open = [Identifier](packed: pack.containers)
         while tokens.count < SupplyChain.containersMax, let token = open.popLast() {
             guard tokens.insert(token).inserted, let unit = try history(of: token, for: other)
             else { continue }
@@ -193,7 +197,8 @@ extension SupplyChain {
         else { throw NodeError(.forbidden, "the asking member never held this pack") }
         let named = Array(question.containers.prefix(SupplyChain.containersMax))
         var uris = try known(named, around: pack.token, for: asker).union([pack.epc.uri])
-        var (events, count) = ([EPCISEvent](), 0)
+        var events = [EPCISEvent]()
+        var count = 0
         while count < uris.count {
             count = uris.count
             events = try await repository.events(

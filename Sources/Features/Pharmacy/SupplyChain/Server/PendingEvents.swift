@@ -58,7 +58,8 @@ final class PendingEvents: Sendable {
     }
 
     func keep(_ event: EPCISEvent, step: Identifier, by caller: Caller) throws {
-        let (names, size) = (names(of: event), PendingEvents.pieceBytes)
+        let names = names(of: event)
+        let size = PendingEvents.pieceBytes
         own.withLock { $0.formUnion(names) }
         for (index, name) in names.enumerated() {
             let piece = Piece(
@@ -89,7 +90,8 @@ extension SupplyChain: PrimaryWorker {
     /// Stores the events that the last run or the former primary has left, and whose steps the
     /// ledger has.
     package func run(_ environment: WorkerEnvironment) async {
-        let (end, retries) = (ContinuousClock.now + SupplyChain.orderingTime, pending.retries)
+        let end = ContinuousClock.now + SupplyChain.orderingTime
+        let retries = pending.retries
         await retries.run(startingWith: [.findLeftovers]) { job in
             guard case .finish(let name) = job else {
                 for name in try pending.leftovers() { retries.add(.finish(name)) }

@@ -269,7 +269,8 @@ private struct ActionRun {
     }
 
     private func measure() async throws -> PackOutcome {
-        let (units, readings) = (try units(), request.readings ?? [])
+        let units = try units()
+        let readings = request.readings ?? []
         guard !readings.isEmpty else { throw NodeError(.badRequest, "readings is required") }
         let reports = try readings.map { reading in
             guard reading.time.map({ Instant.parse($0) != nil }) ?? true else {

@@ -118,8 +118,10 @@ extension SupplyChain {
             // The stock returns to main, but a recall still concerns what was dispensed here.
             if isFrozen {
                 if holding.dispensed + holding.destroyed == 0, lot.recalledMs == 0 { continue }
-                (holding.available, holding.coldChainBroken) = (0, 0)
-                (holding.incoming, holding.outgoing) = (0, 0)
+                holding.available = 0
+                holding.coldChainBroken = 0
+                holding.incoming = 0
+                holding.outgoing = 0
             }
             if isWanted(lot, holding) { held.append((token, lot, holding)) }
         }
@@ -130,7 +132,8 @@ extension SupplyChain {
         }
         let nowMs = records.clock()
         return held.map { token, state, holding in
-            let (lot, expiry) = (lots[token], ExpiryDate(day: state.expiryDay))
+            let lot = lots[token]
+            let expiry = ExpiryDate(day: state.expiryDay)
             let days = expiry.daysLeft(atMs: nowMs)
             let status: StockLine.Status =
                 state.recalledMs != 0
@@ -156,7 +159,8 @@ extension SupplyChain {
         let state = overlay
         return try tokens(after: StateKey.shipmentPrefix).compactMap { id in
             guard let shipment = try state.shipment(id) else { return nil }
-            let (from, to) = (Identifier(shipment.sender), Identifier(shipment.recipient))
+            let from = Identifier(shipment.sender)
+            let to = Identifier(shipment.recipient)
             guard from == member || to == member else { return nil }
             return try ShipmentLine(
                 id: "\(id)", from: name(of: from), to: name(of: to),

@@ -23,16 +23,23 @@ package final class SupplyChain: Sendable {
     static let commandBytesMax = WireLimit.intentBytes - 4_096
 
     init(_ context: NodeContext) throws {
-        (records, member, services) = (context.records, context.identity.member, context.services)
+        records = context.records
+        member = context.identity.member
+        services = context.services
         catalogue = try Catalogue(context)
         pending = try PendingEvents(context)
-        (ledgers, ledger) = (context.ledgers, context.ledgers.main)
+        ledgers = context.ledgers
+        ledger = context.ledgers.main
     }
 
     private init(_ other: SupplyChain, on ledger: ChannelLedger) {
-        (records, member, services) = (other.records, other.member, other.services)
-        (catalogue, pending) = (other.catalogue, other.pending)
-        (ledgers, self.ledger) = (other.ledgers, ledger)
+        records = other.records
+        member = other.member
+        services = other.services
+        catalogue = other.catalogue
+        pending = other.pending
+        ledgers = other.ledgers
+        self.ledger = ledger
     }
 
     /// The same service, trading on another ledger.
@@ -45,17 +52,22 @@ package final class SupplyChain: Sendable {
 
     /// Submits steps in order, in as few transactions as their limits allow.
     func submit(_ steps: [PlannedStep]) async throws {
-        var (command, bytes, cost) = (WirePacksCommand(), 0, 0)
+        var command = WirePacksCommand()
+        var bytes = 0
+        var cost = 0
         for planned in steps {
             if !command.steps.isEmpty,
                 bytes + planned.bytes > SupplyChain.commandBytesMax
                     || cost + planned.cost > Packs.unitsMax
             {
                 try await submit(command)
-                (command, bytes, cost) = (WirePacksCommand(), 0, 0)
+                command = WirePacksCommand()
+                bytes = 0
+                cost = 0
             }
             command.steps.append(planned.step)
-            (bytes, cost) = (bytes + planned.bytes, cost + planned.cost)
+            bytes = bytes + planned.bytes
+            cost = cost + planned.cost
         }
         if !command.steps.isEmpty { try await submit(command) }
     }

@@ -64,7 +64,8 @@ struct AccessTrace {
             return try await node.searchReceipts(
                 of: subject, newest: count, before: before, where: isWanted)
         }
-        var (shown, total) = ([WireAccessReceipt](), UInt64(0))
+        var shown = [WireAccessReceipt]()
+        var total = UInt64(0)
         var page = try await node.searchReceipts(of: subject, newest: .max, before: nil) {
             guard let event = try guardian.redacted($0), try !withholds($0) else { return false }
             total += 1
@@ -73,7 +74,8 @@ struct AccessTrace {
             }
             return false
         }
-        (page.receipts, page.total) = (Array(shown.prefix(count)), total)
+        page.receipts = Array(shown.prefix(count))
+        page.total = total
         page.nextBefore = shown.count > count ? page.receipts.last?.number : nil
         return page
     }

@@ -20,7 +20,9 @@ package struct StudyQueries: Sendable {
     package let count: UInt64
 
     package init(firstMs: UInt64, lastMs: UInt64, count: UInt64) {
-        (self.firstMs, self.lastMs, self.count) = (firstMs, lastMs, count)
+        self.firstMs = firstMs
+        self.lastMs = lastMs
+        self.count = count
     }
 
     /// `nil` for every other event.

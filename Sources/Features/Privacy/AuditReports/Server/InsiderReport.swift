@@ -248,7 +248,8 @@ private struct Reads {
         let isOfLast = receipt.atMs == atMs && grounds.insert(ground).inserted && count > 0
         if receipt.number != next, !isOfLast {
             count += 1
-            (atMs, grounds) = (receipt.atMs, [ground])
+            atMs = receipt.atMs
+            grounds = [ground]
         }
         next = receipt.records.count < AccessNote.recordsMax ? nil : receipt.number + 1
         if isExport { isTaken = true }

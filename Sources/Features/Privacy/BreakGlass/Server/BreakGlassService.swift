@@ -61,7 +61,8 @@ package final class BreakGlassService: Sendable {
     private static let wantedBytesMax = 512
 
     init(_ context: NodeContext) throws {
-        let (identity, services) = (context.identity, context.services)
+        let identity = context.identity
+        let services = context.services
         let directory = context.configuration.directory
         // In the order in which they are written to.
         let journals = [
@@ -185,9 +186,8 @@ package final class BreakGlassService: Sendable {
     /// Lets who broke the glass read what is here of the patients; gives their references.
     private func open(_ glass: BrokenGlass) throws -> [String] {
         let rule = AccessRule(emergency: glass.id, by: glass.person, untilMs: glass.untilMs)
-        let (now, rows) = (
-            clock(), try find(glass.terms.wanted, isCareProvider ? [] : [CopyMark.absent])
-        )
+        let now = clock()
+        let rows = try find(glass.terms.wanted, isCareProvider ? [] : [CopyMark.absent])
         state.withLock { state in
             state.rules = state.rules.mapValues { $0.filter { $0.untilMs > now } }
                 .filter { !$0.value.isEmpty }

@@ -125,7 +125,8 @@ struct ConsentOptions: ParsableArguments {
         }
         let rest = parts[1].split(separator: "@", maxSplits: 1, omittingEmptySubsequences: false)
             .map(String.init)
-        let (value, member) = (rest.first ?? "", rest.count == 2 ? rest[1] : nil)
+        let value = rest.first ?? ""
+        let member = rest.count == 2 ? rest[1] : nil
         switch parts[0] {
         case "role" where Name.isValid(value): return (.role(value), member)
         case "attribute" where value.contains("="): return (.attribute(value), member)
@@ -167,7 +168,9 @@ struct ConsentOptions: ParsableArguments {
         _ kind: AccessRule.Kind, statute: String? = nil, witness: String?, _ signing: SigningOptions
     ) async throws {
         let (asked, member) = try draft(forbids: kind == .objection)
-        let (subject, whom, except) = (subject, whom ?? "", try OptionList.parts(except))
+        let subject = subject
+        let whom = whom ?? ""
+        let except = try OptionList.parts(except)
         try await signing.server.withClient { client, wallet in
             var draft = asked
             if let member {
@@ -188,7 +191,8 @@ struct ConsentOptions: ParsableArguments {
             Output.error(TerminalText.escaped("\(verb) access to \(patient)") + "\n")
             let receipt = try await ConsentContractCommand.open(command).receipt(
                 client, wallet, witness: witness, signing.channel)
-            let (what, id) = (kind == .duty ? "duty" : "consent", receipt.transaction)
+            let what = kind == .duty ? "duty" : "consent"
+            let id = receipt.transaction
             signing.output.tell("\(what) \(id)", [(what, "\(id)")], receipt)
         }
     }

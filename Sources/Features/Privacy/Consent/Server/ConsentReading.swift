@@ -181,7 +181,8 @@ extension ConsentDocument {
     private static func data(
         _ provision: JSONView
     ) throws -> (records: [String], contexts: [String]) {
-        var (records, contexts): ([String], [String]) = ([], [])
+        var records: [String] = []
+        var contexts: [String] = []
         for data in try elements(provision, "data") {
             guard let meaning = data["meaning"]?.string,
                 let record = ReferenceView(data["reference"])?.literal

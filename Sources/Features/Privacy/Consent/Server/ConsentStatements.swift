@@ -53,7 +53,8 @@ extension ConsentDocument {
         // It is empty if nothing was stated.
         let stated = try? JSONDocument(parsing: stated).root
         func others(_ name: String) -> [JSONValue] { stated?.items(name).map(\.jsonValue) ?? [] }
-        let (time, source) = (stated?["dateTime"]?.string, stated?["sourceReference"])
+        let time = stated?["dateTime"]?.string
+        let source = stated?["sourceReference"]
         let head = JSONObject([
             "policy": [JSONObject(["uri": rules]).jsonValue] + others("policy"),
             "sourceReference": source,

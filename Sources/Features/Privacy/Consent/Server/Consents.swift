@@ -104,7 +104,8 @@ package final class Consents: Sendable {
         guard command.untilMs == 0 || command.untilMs > max(command.fromMs, clock()) else {
             throw NodeError(.badRequest, "the period ends in the past or before it starts")
         }
-        let (parameters, role) = (try records.state.parameters(), terms.provision.role)
+        let parameters = try records.state.parameters()
+        let role = terms.provision.role
         guard AccessRule(.zero, command, terms) != nil,
             ([terms.provision] + terms.exceptions).allSatisfy({
                 $0.role.isEmpty || parameters.knows($0.role)

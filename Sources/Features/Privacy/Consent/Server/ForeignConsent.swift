@@ -9,12 +9,16 @@ package struct ForeignConsent: Sendable {
     let untilMs: UInt64
 
     package init(id: Identifier, grantee: String, classes: Choice<Sensitivity>, untilMs: UInt64) {
-        (self.id, self.grantee, self.classes, self.untilMs) = (id, grantee, classes, untilMs)
+        self.id = id
+        self.grantee = grantee
+        self.classes = classes
+        self.untilMs = untilMs
     }
 
     func resource(subject: String) throws -> JSONObject {
         var draft = ConsentDraft()
-        (draft.untilMs, draft.provision.purposes) = (untilMs, [PurposeOfUse.treat.rawValue])
+        draft.untilMs = untilMs
+        draft.provision.purposes = [PurposeOfUse.treat.rawValue]
         draft.provision.sensitivity = classes.codes
         let consent = try ConsentDocument.resource(draft, subject: subject, stamped: nil).parsed()
         let actor = JSONObject([

@@ -34,7 +34,8 @@ package final class OfflineWithdrawals: Sendable {
     private let known = Mutex<[Digest: Waiting]>([:])
 
     init(_ context: NodeContext, _ consents: Consents) throws {
-        (records, self.consents) = (context.records, consents)
+        records = context.records
+        self.consents = consents
         store = try FeatureStore(Self.declaration, context)
         jobs = RetryQueue("consent-withdrawals", context.services)
         for stored in try store.all().values {
@@ -156,7 +157,8 @@ extension OfflineWithdrawals: BackgroundWorker {
 
     /// Whether the ledger has it, or it has expired.
     private func isSettled(_ id: Digest) throws -> Bool {
-        let (entry, nowMs) = (try onLedger(id), engine.head.tip.timeMs)
+        let entry = try onLedger(id)
+        let nowMs = engine.head.tip.timeMs
         guard let objection = local.objections[id] else {
             return entry?.isOver(atMs: nowMs) == true
         }

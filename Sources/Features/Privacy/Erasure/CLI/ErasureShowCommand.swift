@@ -28,7 +28,8 @@ extension ErasureOutcome {
                 Output.error(TerminalText.escaped(note) + "\n")
             }
         }
-        (file, followUpFiles) = (out, files)
+        file = out
+        followUpFiles = files
     }
 
     var lines: [String] {

@@ -36,7 +36,8 @@ package struct BackupPlaces {
     /// Root may make a backup of another user's node: that one has to read where it lies, and to
     /// tell it what is erased.
     private func giveToNode(_ target: String) {
-        var (node, backup) = (stat(), stat())
+        var node = stat()
+        var backup = stat()
         guard geteuid() == 0, stat(directory.path, &node) == 0, node.st_uid != 0,
             stat(target, &backup) == 0
         else { return }

@@ -94,7 +94,8 @@ struct ErasureOutcomes: Sendable {
             else { return }
             later.append((other, erasure, intent))
         }
-        var (words, count) = ([Digest: String](), 0)
+        var words = [Digest: String]()
+        var count = 0
         while count < erased.erasures.count {
             count = erased.erasures.count
             for one in later where one.id != id {

@@ -41,14 +41,17 @@ package struct Remainder: Codable, Hashable, Sendable {
     let isPending: Bool
 
     package init(_ what: String, because reason: String) {
-        (self.what, self.reason, isPending) = (what, reason, false)
+        self.what = what
+        self.reason = reason
+        isPending = false
     }
 
     /// Something that a node erases by itself.
     ///
     /// - Parameter isHeld: whether a legal hold, or a request that waits, keeps it from that.
     package init(_ what: String, isHeld: Bool) {
-        (self.what, isPending) = (what, !isHeld)
+        self.what = what
+        isPending = !isHeld
         reason =
             isHeld
             ? "a legal hold or an undecided erasure request there delays the erasure"

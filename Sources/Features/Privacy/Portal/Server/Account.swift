@@ -12,7 +12,10 @@ package struct Account: Sendable {
     package let isWard: Bool
 
     package init(row: VersionRow, subject: Identifier, person: Identifier, isWard: Bool) {
-        (self.row, self.subject, self.person, self.isWard) = (row, subject, person, isWard)
+        self.row = row
+        self.subject = subject
+        self.person = person
+        self.isWard = isWard
     }
 
     /// Of the chart.
@@ -60,7 +63,8 @@ package struct Accounts {
 
     /// An account's connections that are in force, by the name of their member.
     package func connections(of account: Account) throws -> [Connection] {
-        let (shares, keystore) = (node.access.shares, records.vault.keystore)
+        let shares = node.access.shares
+        let keystore = records.vault.keystore
         let named = try shares.named.shares(naming: account.person) { id in
             guard let terms = shares.share(id).flatMap({ Digest($0.terms) }) else { return nil }
             return try keystore.terms(terms)?.terms.madeMs

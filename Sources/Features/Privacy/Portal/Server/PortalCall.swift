@@ -39,7 +39,8 @@ enum PortalCall: String {
 
         /// Whether both could describe one child, with something left out of either.
         func resembles(_ other: Ward) -> Bool {
-            let (names, others) = (Set(givenNames), Set(other.givenNames))
+            let names = Set(givenNames)
+            let others = Set(other.givenNames)
             return birthDate == other.birthDate
                 && (names.isSubset(of: others) || others.isSubset(of: names))
                 && (birthOrder == nil || other.birthOrder == nil || birthOrder == other.birthOrder)

@@ -40,7 +40,8 @@ extension RecordsRequests {
     private func send(_ entry: PatientRecordStore<Kept>.Entry, to member: Identifier) async throws
         -> Bool
     {
-        let (request, record) = (entry.value.request, entry.row.record)
+        let request = entry.value.request
+        let record = entry.row.record
         let ground: Disclosure.Ground = request.answer == nil ? .agreement : .required
         let disclosure = Disclosure(
             [record], to: .person(member), at: member, for: .treat, on: ground, topic: record)

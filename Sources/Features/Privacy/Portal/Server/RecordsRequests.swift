@@ -31,7 +31,8 @@ final class RecordsRequests: Sendable {
     private static let sweepPause = Duration.hours(1)
 
     init(_ context: NodeContext) throws {
-        (access, store) = (context.access, PatientRecordStore(context))
+        access = context.access
+        store = PatientRecordStore(context)
         jobs = RetryQueue(
             "access-requests", context.services, pauses: .milliseconds(250) ... .seconds(5))
         try store.migrate(Self.formerFolder, context) { [self] (_, kept: Kept) in
@@ -54,7 +55,8 @@ final class RecordsRequests: Sendable {
         return try await stored().map { kept in
             guard let grantedMs = try grantedMs(of: kept, by: fresh) else { return kept }
             var kept = kept
-            (kept.request.answer, kept.answeredMs) = (.granted, grantedMs)
+            kept.request.answer = .granted
+            kept.answeredMs = grantedMs
             return kept
         }
     }
@@ -101,7 +103,8 @@ final class RecordsRequests: Sendable {
             guard var kept = known, kept.request.answer != answer, kept.request.answer != .granted
             else { return nil }
             kept.request.answer = answer
-            (kept.answeredMs, kept.isDelivered) = (access.clock(), isDelivered)
+            kept.answeredMs = access.clock()
+            kept.isDelivered = isDelivered
             return kept
         }
         if let kept, !kept.isDelivered { jobs.add(.deliver(to: otherMember(of: kept.request))) }

@@ -15,7 +15,8 @@ struct ErasureNotifier: ErasureParticipant, RemainderSource {
     private let store: FeatureStore<[Remainder]>
 
     init(_ context: NodeContext) throws {
-        (access, store) = (context.access, try FeatureStore(Self.declaration, context))
+        access = context.access
+        store = try FeatureStore(Self.declaration, context)
     }
 
     func willErase(_ erasure: WireErasureState) async {

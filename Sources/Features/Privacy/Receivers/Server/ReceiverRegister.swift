@@ -22,7 +22,8 @@ final class ReceiverRegister: ReceiverPolicy {
     private let cache = Mutex<(revision: UInt64, value: Decisions)?>(nil)
 
     init(_ context: NodeContext) throws {
-        (access, store) = (context.access, try FeatureStore(Self.declaration, context))
+        access = context.access
+        store = try FeatureStore(Self.declaration, context)
     }
 
     var decisions: Decisions {
@@ -55,7 +56,8 @@ final class ReceiverRegister: ReceiverPolicy {
     }
 
     func refusal(of receiver: Receiver) throws -> NodeError? {
-        let (decisions, hint) = (try decisions, "a privacy officer decides at /receivers")
+        let decisions = try decisions
+        let hint = "a privacy officer decides at /receivers"
         if decisions.stopped.contains(receiver.key) {
             return NodeError(.forbidden, "a privacy officer has stopped this receiver", hint: hint)
         }

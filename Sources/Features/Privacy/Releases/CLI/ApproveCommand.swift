@@ -25,7 +25,8 @@ struct ApproveCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (id, refusal) = (try LedgerArgument.id(id), refuse)
+        let id = try LedgerArgument.id(id)
+        let refusal = refuse
         try await signing.server.withClient { client, wallet in
             let known = try await ApproveCommand.find(id, client)
             let verb = refusal == nil ? "approving" : "refusing"

@@ -129,7 +129,8 @@ struct ReleasePolicyCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (text, openMs) = (policy, Duration.days(openDays).ms)
+        let text = policy
+        let openMs = Duration.days(openDays).ms
         try await signing.server.withClient { client, wallet in
             let now = WallClock.nowMs()
             let status = try await client.contracts(channel: signing.channel)

@@ -59,7 +59,8 @@ struct ShareOpenCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (names, untilMs) = (try OptionList.parts(records), try untilMs())
+        let names = try OptionList.parts(records)
+        let untilMs = try untilMs()
         try await signing.server.withClient { client, wallet in
             let grantee = try await MemberLookup.find(member, client, signing.channel)
             let prepared = try await client.prepareShare(subject: subject, records: names)

@@ -81,7 +81,8 @@ final class AuditEventForwarder: Sendable {
     private func newest(
         of custodian: Identifier, upTo count: UInt64, atMs: UInt64
     ) throws -> UInt64 {
-        var (low, high) = (UInt64(0), count)
+        var low = UInt64(0)
+        var high = count
         while low < high {
             let middle = high - (high - low) / 2
             let isLater = try receipt(middle, of: custodian)?.atMs ?? 0 > atMs
@@ -188,9 +189,8 @@ final class AuditEventForwarder: Sendable {
             try access.otherPatients(of: data).compactMap(\.subject).map { subject in
                 var listing = receipt
                 listing.kind = AccessNote.Kind.listing.rawValue
-                (listing.subject, listing.records) = (
-                    subject.bytes.field, [data.record.bytes.field]
-                )
+                listing.subject = subject.bytes.field
+                listing.records = [data.record.bytes.field]
                 listing.salt = WireAccessReceipt.freshSalt()
                 // These name the first patient's consent and other records.
                 listing.basis = [UInt8]().field

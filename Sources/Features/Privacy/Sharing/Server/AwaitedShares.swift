@@ -57,7 +57,8 @@ extension ShareExchange {
         of shares: [Digest], from member: Identifier, atMost limit: Duration,
         until isHere: () throws -> Bool
     ) async rethrows -> Bool {
-        let (awaited, end) = (receiver.awaited, ContinuousClock.now + limit)
+        let awaited = receiver.awaited
+        let end = ContinuousClock.now + limit
         awaited.count(shares, by: 1)
         defer { awaited.count(shares, by: -1) }
         var seen: Int?

@@ -53,8 +53,12 @@ package struct Disclosure: Hashable, Sendable {
         for purpose: PurposeOfUse, on ground: Ground, topic: Identifier, duty: Digest? = nil
     ) {
         self.records = Set(records).sorted()
-        (self.audience, self.member, self.purpose) = (audience, member, purpose)
-        (self.ground, self.topic, self.duty) = (ground, topic, duty)
+        self.audience = audience
+        self.member = member
+        self.purpose = purpose
+        self.ground = ground
+        self.topic = topic
+        self.duty = duty
     }
 
     /// `nil` for any other basis.

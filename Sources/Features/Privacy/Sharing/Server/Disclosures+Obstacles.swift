@@ -9,7 +9,8 @@ extension Disclosures {
         -> Disclosure.Obstacle?
     {
         guard disclosure.ground != .required else { return nil }
-        let (data, member) = (found.data, disclosure.member)
+        let data = found.data
+        let member = disclosure.member
         var rules = try objections(of: data.subject, to: member, for: disclosure.purpose)
         rules += try access.jointObjections(
             about: data, to: member, for: Choice([disclosure.purpose]))
@@ -54,7 +55,8 @@ extension Disclosures {
         var question = AccessQuestion(
             caller, purpose, .read, record: data.record, custodian: access.member,
             timeMs: access.clock())
-        (question.sensitivity, question.dataMs) = (data.sensitivity, data.dataMs)
+        question.sensitivity = data.sensitivity
+        question.dataMs = data.dataMs
         if rules.contains(where: \.namesContexts) {
             question.contexts = try records.contexts.ids(of: data)
         }

@@ -44,7 +44,9 @@ package final class Disclosures: Sendable {
     private static let reviewMs: UInt64 = 600_000
 
     init(_ access: AccessControl, _ eraser: Eraser, _ bases: RecordBases) {
-        (self.access, self.eraser, self.bases) = (access, eraser, bases)
+        self.access = access
+        self.eraser = eraser
+        self.bases = bases
         let given = eraser.table.given { !$0.purpose.isEmpty && $0.endedBy.isEmpty }
         state = Mutex(State(unread: Set(given.map(\.id))))
     }
@@ -212,7 +214,8 @@ package final class Disclosures: Sendable {
     /// Ends or narrows what may not be shared any more. What fails keeps nothing else back, and is
     /// tried again.
     func review() async throws {
-        let (patients, now) = (records.committer.indexer.changes, access.clock())
+        let patients = records.committer.indexer.changes
+        let now = access.clock()
         let (changes, last) = state.withLock { ($0.changes, $0.reviewed) }
         let sequence = patients.sequence
         let isWhole = last.map { $0.changes != changes || $0.wholeMs + Self.reviewMs < now } ?? true

@@ -42,7 +42,8 @@ struct ForbiddenParts {
                 || parts.sizeBytes > (tellsParts ? ShareReceiver.forbiddenBytesMax / 2 : 0)
         else { return }
         // Whoever says so much gets more than they asked for, and nobody else waits for it.
-        (isAll, parts) = (true, [])
+        isAll = true
+        parts = []
     }
 
     /// Whether the other node has yet to hear of some of it.

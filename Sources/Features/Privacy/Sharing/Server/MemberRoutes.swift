@@ -19,7 +19,9 @@ final class MemberRoutes: Sendable {
     private static let retryWithin = Duration.milliseconds(500)
 
     init(_ peers: PeerNetwork, _ state: LedgerState, own member: Identifier) {
-        (self.peers, self.state, own) = (peers, state, member)
+        self.peers = peers
+        self.state = state
+        own = member
     }
 
     var isLinkSlow: Bool { peers.isLinkSlow }
@@ -49,7 +51,8 @@ final class MemberRoutes: Sendable {
         _ work: (SharingTransport) async throws -> Void
     ) async throws {
         let nodes = known.withLock { known in
-            let (nodes, last) = (known.nodes[member] ?? [], known.answered[member])
+            let nodes = known.nodes[member] ?? []
+            let last = known.answered[member]
             return nodes.filter { $0 == last } + nodes.filter { $0 != last }
         }
         var failure: (any Error)?
@@ -86,7 +89,8 @@ final class MemberRoutes: Sendable {
     /// Every message may arrive twice.
     private func post(_ body: [UInt8], to node: Identifier, _ path: String) async throws -> [UInt8]
     {
-        let (start, limit) = (ContinuousClock.now, ShareSender.messageBytesMax)
+        let start = ContinuousClock.now
+        let limit = ShareSender.messageBytesMax
         do {
             return try await peers.post(node, path, body, answerBytesMax: limit)
         } catch is NodeError where ContinuousClock.now < start + MemberRoutes.retryWithin {

@@ -100,7 +100,9 @@ final class Orders: Sendable {
             seen = Set(accepted)
         }
         state.withLock { [fromMs, seen, early] in
-            ($0.fromMs, $0.seen, $0.early) = (fromMs, seen, early)
+            $0.fromMs = fromMs
+            $0.seen = seen
+            $0.early = early
         }
         if let problem { throw problem }
     }
@@ -277,7 +279,8 @@ final class Orders: Sendable {
     private func results(
         of report: FoundRecord
     ) async throws -> (here: [Identifier], missing: [String]) {
-        var (here, missing) = ([Identifier](), [String]())
+        var here = [Identifier]()
+        var missing = [String]()
         guard report.row.type == "DiagnosticReport" else { return (here, missing) }
         let results = try await resource(report.row).references("result")
         for id in results.compactMap({ $0.id(ofType: "Observation") }) {

@@ -22,7 +22,8 @@ extension ShareExchange {
     /// Withholds each `PortalConsent` that has no account here any more, and destroys the copies of
     /// those that either member withholds. They come again if it resumes.
     func suspendPortalShares() async throws {
-        let (keystore, now) = (eraser.vault.keystore, sender.clock())
+        let keystore = eraser.vault.keystore
+        let now = sender.clock()
         let purpose = PurposeOfUse.patrqt.rawValue
         for (id, share) in table.had(where: { $0.purpose == purpose && !$0.isOver(atMs: now) }) {
             guard let terms = try keystore.shareTerms(share.terms), terms.portalToken != nil

@@ -47,7 +47,9 @@ extension ShareExchange {
             WireShareProgressList.self, from: [UInt8](progress.list), what: "progress",
             limitBytes: ShareSender.messageBytesMax)
         list.nameOnce()
-        var (messages, sent, room) = ([Data](), Set<Data>(), Self.bulkBytesMax)
+        var messages = [Data]()
+        var sent = Set<Data>()
+        var room = Self.bulkBytesMax
         for start in stride(from: 0, to: list.shares.count, by: Self.bulkWidth) {
             var some = list
             some.shares = Array(list.shares[start...].prefix(Self.bulkWidth))
@@ -83,7 +85,9 @@ extension ShareExchange {
                 limitBytes: Self.bulkBytesMax)
         }
         let intents = try Arrivals.intents(batches.flatMap(\.intents), access.state)
-        var (group, names, count) = ([WireShareBatch](), Set<Data>(), 0)
+        var group = [WireShareBatch]()
+        var names = Set<Data>()
+        var count = 0
         for batch in batches {
             // A batch has to see what an earlier one of its share or its records has brought.
             let own = [batch.share] + batch.versions.map(\.record) + batch.withdrawn
@@ -91,7 +95,9 @@ extension ShareExchange {
                 || count + batch.versions.count > ShareSender.versionsMax
             {
                 try await receiver.take(group, from: custodian, intents: intents)
-                (group, names, count) = ([], [], 0)
+                group = []
+                names = []
+                count = 0
             }
             group.append(batch)
             names.formUnion(own)

@@ -50,7 +50,9 @@ package final class ShareExchange: Sendable {
     private static let listingsPerSecond = 8
 
     init(_ context: NodeContext) throws {
-        let (records, identity, clock) = (context.records, context.identity, context.clock)
+        let records = context.records
+        let identity = context.identity
+        let clock = context.clock
         eraser = context.services[Eraser.self]
         table = eraser.table
         access = context.access
@@ -128,7 +130,8 @@ package final class ShareExchange: Sendable {
         _ routes: MemberRoutes, mayGive: @escaping @Sendable () -> Bool
     ) async {
         await withDiscardingTaskGroup { group in
-            var (listing, sharing) = (Set<Identifier>(), Set<Identifier>())
+            var listing = Set<Identifier>()
+            var sharing = Set<Identifier>()
             while !Task.isCancelled {
                 let calls = table.news.withLock { $0.calls }
                 var members: [Identifier] = []
@@ -162,11 +165,14 @@ package final class ShareExchange: Sendable {
     private func repeatListings(among members: () -> Int = { 1 }, _ work: () async throws -> Void)
         async
     {
-        var (height, since) = (UInt64(0), ContinuousClock.now)
+        var height = UInt64(0)
+        var since = ContinuousClock.now
         while !Task.isCancelled {
             let seen = table.news.withLock { $0.height }
             // An unreachable member is reported by the exchange of records, which does not wait.
-            if (try? await work()) == nil || seen != height { (height, since) = (seen, .now) }
+            if (try? await work()) == nil || seen != height { 
+                                                              height = seen
+                                                              since = .now }
             try? await Task.sleep(for: .seconds(1 + members() / ShareExchange.listingsPerSecond))
             // A listing changes with a block, and takes a few rounds to reach every member.
             let rest = min((.now - since) / 4, .milliseconds(ShareExchange.restMs))
@@ -254,7 +260,8 @@ package final class ShareExchange: Sendable {
         guard table.isPartner(peer.member), try sender.state.member(peer.member)?.isStruck != true
         else { return }
         // What cannot be taken keeps nothing back that this member gives, or its patients forbid.
-        var (isDone, problem) = (false, (any Error)?.none)
+        var isDone = false
+        var problem = (any Error)?.none
         do { isDone = try await fetch(from: peer, transport, link) } catch { problem = error }
         lagging.withLock { _ = isDone ? $0.remove(peer.member) : $0.update(with: peer.member) }
         do {

@@ -213,7 +213,9 @@ package final class ShareReceiver: Sendable {
     }
 
     private func noteProgress(_ opened: OpenedBatch) throws {
-        let (batch, id, arrivals) = (opened.batch, opened.id, opened.arrivals)
+        let batch = opened.batch
+        let id = opened.id
+        let arrivals = opened.arrivals
         var kept = opened.kept
         kept.clearNote()
         kept.progress.segments = 0

@@ -55,7 +55,8 @@ extension ShareSender {
     func barredIssues(namedBy given: Given, of patient: Identifier) throws
         -> (issues: [Data], causes: [Identifier])
     {
-        var (barred, causes) = ([Data](), Set<Identifier>())
+        var barred = [Data]()
+        var causes = Set<Identifier>()
         for issue in given.records.isEmpty ? [] : try issues(in: given, of: patient) {
             let quoted = try records.index.quoted(by: issue)
             guard try isBeyond(given, quoted, of: patient) else { continue }

@@ -307,7 +307,8 @@ extension ShareSender {
         // A Medication is about nobody and stays here. What it is called goes along.
         if let medicine = try await records.medicine(of: stored), maySay(medicine.classes) {
             var reference = WireSharedReference()
-            (reference.text, reference.target) = (Medicine.mark, medicine.name)
+            reference.text = Medicine.mark
+            reference.target = medicine.name
             wire.references.append(reference)
             classes.bits |= medicine.classes.bits
         }

@@ -14,7 +14,8 @@ package struct SharedValue: Codable, Sendable {
     package static func noteRead(of record: Identifier, _ reader: RecordReader) throws {
         var note = AccessNote(.opening, of: nil, nil)
         let records = reader.records
-        (note.step, note.source) = (.order, try records.index.found(record: record)?.data.share)
+        note.step = .order
+        note.source = try records.index.found(record: record)?.data.share
         note.custodian = try records.state.record(record).flatMap { Identifier($0.custodian) }
         reader.trail.add(note, record: record)
     }
@@ -53,7 +54,8 @@ extension ShareExchange {
         guard let record = Identifier(hex: shared.record) else {
             throw NodeError(.badRequest, "a shared value has a malformed id")
         }
-        let (records, shares) = (access.records, shared.shares.compactMap { Digest(hex: $0) })
+        let records = access.records
+        let shares = shared.shares.compactMap { Digest(hex: $0) }
         let isHere = try await awaitCopies(of: shares, from: member, atMost: Self.valueTime) {
             try records.index.current(record: record)?.version ?? 0 >= shared.version
         }

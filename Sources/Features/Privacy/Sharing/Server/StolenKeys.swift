@@ -26,7 +26,8 @@ final class StolenKeys: BlockObserver {
     private let loaded = Mutex<UInt64?>(nil)
 
     init(_ context: NodeContext, _ sender: ShareSender) throws {
-        (store, self.sender) = (try FeatureStore(Self.declaration, context), sender)
+        store = try FeatureStore(Self.declaration, context)
+        self.sender = sender
         try load()
     }
 
@@ -69,7 +70,9 @@ final class StolenKeys: BlockObserver {
     private func signed(by key: Digest, of person: Identifier, sinceMs: UInt64) throws -> (
         TheftReport, grants: [Digest]
     ) {
-        var (report, grants, writes) = (TheftReport(), [Digest](), 0)
+        var report = TheftReport()
+        var grants = [Digest]()
+        var writes = 0
         for height in stride(from: sender.engine.head.tip.height, to: 0, by: -1) {
             guard let block = try sender.records.reader.block(height) else {
                 report.toReview.append(

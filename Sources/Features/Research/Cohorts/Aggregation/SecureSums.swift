@@ -30,7 +30,8 @@ package struct QueryPrivacy: Codable, Sendable {
 
     /// - Parameter spent: in thousandths of epsilon.
     package init(spent: UInt64, of study: Study, in round: SumRound) {
-        (epsilonSpent, epsilonLeft) = (Double(spent) / 1_000, Double(study.remaining) / 1_000)
+        epsilonSpent = Double(spent) / 1_000
+        epsilonLeft = Double(study.remaining) / 1_000
         secureAggregation = round.members.count >= SumRound.hidingMembersMin
     }
 }
@@ -50,7 +51,8 @@ package final class SecureSums: Sendable {
     private unowned let services: FeatureServices
 
     init(_ context: NodeContext) {
-        (own, engine) = (context.identity.member, context.records.committer.engine)
+        own = context.identity.member
+        engine = context.records.committer.engine
         services = context.services
     }
 

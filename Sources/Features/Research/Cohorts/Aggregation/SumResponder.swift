@@ -29,7 +29,9 @@ final class SumResponder: MemberCallHandler {
     private let turns = KeyedMutex()
 
     init(_ context: NodeContext) {
-        (records, identity, clock) = (context.records, context.identity, context.clock)
+        records = context.records
+        identity = context.identity
+        clock = context.clock
         services = context.services
     }
 

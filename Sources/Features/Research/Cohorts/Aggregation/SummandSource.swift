@@ -10,7 +10,8 @@ package struct Summand: Codable, Sendable {
     package var labels: [String]
 
     package init(values: [Int64], labels: [String] = []) {
-        (self.values, self.labels) = (values, labels)
+        self.values = values
+        self.labels = labels
     }
 }
 
@@ -55,7 +56,10 @@ package struct SumQuestion: Codable, Sendable {
     package let length: Int
 
     package init(name: String, body: String, milliEpsilon: UInt64, length: Int) {
-        (self.name, self.body, self.milliEpsilon, self.length) = (name, body, milliEpsilon, length)
+        self.name = name
+        self.body = body
+        self.milliEpsilon = milliEpsilon
+        self.length = length
     }
 
     /// A question whose body is a value in canonical JSON.

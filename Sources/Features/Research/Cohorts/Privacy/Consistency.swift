@@ -5,7 +5,8 @@ enum Consistency {
     static func fit(_ noisy: [Int64], to total: Int64) -> [Int64] {
         guard total > 0, let most = noisy.max() else { return noisy.map { _ in 0 } }
         func lowered(by shift: Int64) -> [Int64] { noisy.map { max(0, $0 - shift) } }
-        var (low, high) = (most - total, most)
+        var low = most - total
+        var high = most
         while low < high {
             let middle = low + (high - low) / 2
             if lowered(by: middle).reduce(0, +) > total { low = middle + 1 } else { high = middle }

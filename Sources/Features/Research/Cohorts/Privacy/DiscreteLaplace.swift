@@ -12,7 +12,8 @@ package struct DiscreteLaplace: Sendable {
     ///   - sensitivity: the most that one patient changes a vector, in the L1 norm; 1 to 2^40.
     ///   - milliEpsilon: the privacy loss in thousandths; positive.
     package init(sensitivity: Int64, milliEpsilon: Int) {
-        (numerator, denominator) = (sensitivity * 1_000, Int64(milliEpsilon))
+        numerator = sensitivity * 1_000
+        denominator = Int64(milliEpsilon)
     }
 
     /// One draw for a member's part of a sum.

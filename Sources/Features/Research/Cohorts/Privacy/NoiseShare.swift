@@ -16,7 +16,8 @@ package struct NoiseShare: Sendable {
 
     /// - Parameter coversAll: whether this is the member that adds the larger noise.
     package init(members: Int, coversAll: Bool) {
-        (self.members, factor) = (members, coversAll ? members : 1)
+        self.members = members
+        factor = coversAll ? members : 1
     }
 
     /// The standard deviation of all members' noise together, at scale 1.

@@ -54,7 +54,8 @@ package struct Criterion: Hashable, Comparable, Codable, Sendable {
 
     private static func split(_ type: String, _ pairs: SearchQuery.Pairs) throws -> [Criterion] {
         _ = try parse(type, [])
-        var (own, others) = ([Parameter](), [Criterion]())
+        var own = [Parameter]()
+        var others = [Criterion]()
         for (name, value) in pairs {
             guard name.utf8.count <= nameBytesMax else {
                 throw NodeError(.badRequest, "a parameter's name exceeds \(nameBytesMax) bytes")

@@ -21,7 +21,10 @@ package struct Measure: Hashable, Codable, Sendable {
 
     package init(code: String, min: Double, max: Double, unit: String?) {
         // Adding zero turns -0 into 0, which JSON would tell apart.
-        (self.code, self.min, self.max, self.unit) = (code, min + 0, max + 0, unit)
+        self.code = code
+        self.min = min + 0
+        self.max = max + 0
+        self.unit = unit
     }
 
     /// Common LOINC codes, which need no range.

@@ -12,7 +12,8 @@ struct CohortEvaluator {
     private var determinants: [Breakdown: Set<Identifier>] = [:]
 
     init(_ index: RecordIndex, _ participants: Participants) {
-        (self.index, self.participants) = (index, participants)
+        self.index = index
+        self.participants = participants
     }
 
     /// The participants of each region.

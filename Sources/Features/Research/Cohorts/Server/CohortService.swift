@@ -31,9 +31,10 @@ final class CohortService: Sendable {
     private let turns = KeyedMutex()
 
     init(_ context: NodeContext, _ sums: SecureSums) throws {
-        (records, self.sums, clock, services) = (
-            context.records, sums, context.clock, context.services
-        )
+        records = context.records
+        self.sums = sums
+        clock = context.clock
+        services = context.services
         kept = try FeatureStore(Self.declaration, context)
     }
 
@@ -103,7 +104,8 @@ final class CohortService: Sendable {
         guard !question.statistics.isEmpty else { return [:] }
         let sum = try await sums.sum(
             try question.sumQuestion, in: round, magnitudeMax: NoisyVector.magnitudeMax)
-        var (values, vectors) = (sum.values[...], [Statistic: NoisyVector]())
+        var values = sum.values[...]
+        var vectors = [Statistic: NoisyVector]()
         for statistic in question.statistics {
             let vector = NoisyVector(
                 dataVersion: round.dataVersion, milliEpsilon: question.milliEpsilon,

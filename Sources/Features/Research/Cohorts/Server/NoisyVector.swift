@@ -24,7 +24,8 @@ struct Estimate {
 
     /// Counts that are not negative and add up to `total`, or to their own noisy sum.
     func counts(total: Int64? = nil) -> [(count: Int64, interval: CohortResult.Interval<Int64>)] {
-        let (noisy, margin) = (vector.values, margin(at: 0, risk: 0.05))
+        let noisy = vector.values
+        let margin = margin(at: 0, risk: 0.05)
         return zip(Consistency.fit(noisy, to: total ?? noisy.reduce(0, +)), noisy).map {
             ($0, .init(low: min($0, max(0, $1 - margin)), high: max($0, $1 + margin, margin)))
         }
@@ -32,9 +33,11 @@ struct Estimate {
 
     /// Each group's mean. Its interval holds when those of its count and its sum both do.
     func means(of measure: Measure) -> [CohortResult.Mean] {
-        let (countMargin, sumMargin) = (margin(at: 0, risk: 0.025), margin(at: 1, risk: 0.025))
+        let countMargin = margin(at: 0, risk: 0.025)
+        let sumMargin = margin(at: 1, risk: 0.025)
         return stride(from: 0, to: vector.values.count, by: 2).map { place in
-            let (count, sum) = (vector.values[place], vector.values[place + 1])
+            let count = vector.values[place]
+            let sum = vector.values[place + 1]
             let corners = [max(1, count - countMargin), max(1, count + countMargin)].flatMap { n in
                 [sum - sumMargin, sum + sumMargin].map {
                     measure.value(steps: Double($0) / Double(n))
@@ -57,7 +60,8 @@ extension CohortResult {
         case .regions: break
         case .count where statistic.by.isEmpty:
             let first = estimate.counts().first
-            (total, interval) = (first?.count, first?.interval)
+            total = first?.count
+            interval = first?.interval
         case .count:
             var labels: [[(by: Breakdown, name: String)]] = [[]]
             for (by, names) in zip(statistic.by, statistic.domains) {
@@ -67,7 +71,8 @@ extension CohortResult {
                 Group(labels: $0, count: $1.count, interval: $1.interval)
             }
         case .mean(let measure) where statistic.by.isEmpty:
-            (self.measure, mean) = (measure, estimate.means(of: measure).first)
+            self.measure = measure
+            mean = estimate.means(of: measure).first
         case .mean(let measure):
             for (place, mean) in zip(groups.indices, estimate.means(of: measure)) {
                 groups[place].mean = mean

@@ -27,7 +27,8 @@ struct Deidentifier {
     init(patient: JSONView, records: Set<String>, key: PseudonymKey, nowMs: Int64) {
         let shiftDays = key.shiftDays(patient: patient["id"]?.string ?? "")
         time = PatientTime(patient, shiftDays: shiftDays, nowMs: nowMs)
-        (self.key, self.records) = (key, records)
+        self.key = key
+        self.records = records
     }
 
     /// The resource as it may leave the member; `nil` if none of it may.

@@ -75,7 +75,8 @@ enum Terminologies {
     /// A valid UCUM expression, without its other annotations.
     static func unit(_ text: String) -> String? {
         guard text.utf8.count <= unitBytesMax else { return nil }
-        var (unit, rest) = ("", text[...])
+        var unit = ""
+        var rest = text[...]
         while let open = rest.firstIndex(of: "{"), let close = rest[open...].firstIndex(of: "}") {
             unit += rest[..<open]
             if annotations.contains(rest[open..<close].dropFirst()) {

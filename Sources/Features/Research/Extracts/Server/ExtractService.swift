@@ -20,7 +20,9 @@ final class ExtractService: Sendable {
     private let turns = KeyedMutex()
 
     init(_ context: NodeContext) {
-        (records, own, clock) = (context.records, context.identity.member, context.clock)
+        records = context.records
+        own = context.identity.member
+        clock = context.clock
         services = context.services
     }
 
@@ -106,7 +108,8 @@ final class ExtractService: Sendable {
     private func share(of member: Identifier, _ first: PageQuestion, _ run: TableRun) async throws
         -> Share
     {
-        var (question, share) = (first, Share(tables: run.tables.map { _ in ([], 0) }))
+        var question = first
+        var share = Share(tables: run.tables.map { _ in ([], 0) })
         while true {
             try run.checkLimits()
             let page: ExtractPage

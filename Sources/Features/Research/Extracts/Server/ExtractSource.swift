@@ -53,7 +53,8 @@ final class ExtractSource: MemberCallHandler {
     /// Longer than an extract may take. One entry in the audit log covers no later reads.
     private static let sessionMs: UInt64 = 120_000
     /// A page ends after either, well within what a call between members may take.
-    private static let (pageBytes, pageTime) = (512 << 10, Duration.seconds(1))
+    private static let pageBytes = 512 << 10
+    private static let pageTime = Duration.seconds(1)
     private static let blockWaitMs = 3_000
 
     let permits: ExtractPermits
@@ -65,8 +66,11 @@ final class ExtractSource: MemberCallHandler {
     private let sessions = Mutex<[Session]>([])
 
     init(_ context: NodeContext) throws {
-        (records, member, clock) = (context.records, context.identity.member, context.clock)
-        (permits, services) = (try ExtractPermits(context), context.services)
+        records = context.records
+        member = context.identity.member
+        clock = context.clock
+        permits = try ExtractPermits(context)
+        services = context.services
     }
 
     private var studies: StudyService { services[StudyService.self] }
@@ -120,7 +124,9 @@ final class ExtractSource: MemberCallHandler {
         let reader = ChartReader(
             records: records, participants: participants, key: key, nowMs: Int64(clock()))
         let end = ContinuousClock.now + Self.pageTime
-        var (cursor, lines, patients) = (question.cursor, [UInt8](), 0)
+        var cursor = question.cursor
+        var lines = [UInt8]()
+        var patients = 0
         var isFull: Bool { lines.count >= Self.pageBytes || ContinuousClock.now >= end }
         while subjects.indices.contains(cursor.patient) {
             let chart = try await reader.chart(of: subjects[cursor.patient], types: question.types)

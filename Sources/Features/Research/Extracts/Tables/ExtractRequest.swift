@@ -27,7 +27,9 @@ struct ExtractRequest: Sendable {
         guard views.count <= Self.viewsMax else {
             throw NodeError(.badRequest, "an extract has at most \(Self.viewsMax) views")
         }
-        (self.study, self.format, self.views) = (study, known, views)
+        self.study = study
+        self.format = known
+        self.views = views
     }
 
     init(json bytes: [UInt8]) throws {

@@ -15,7 +15,9 @@ final class TableRun: Sendable {
     private let written = Atomic(0)
 
     init(_ tables: [ExtractRequest.Table], _ format: TableFormat, nowMs: Int64) {
-        (self.tables, self.format, self.nowMs) = (tables, format, nowMs)
+        self.tables = tables
+        self.format = format
+        self.nowMs = nowMs
     }
 
     func checkLimits() throws {

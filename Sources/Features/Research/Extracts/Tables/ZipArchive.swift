@@ -9,7 +9,8 @@ enum ZipArchive {
     private static let headerBytes = 30
 
     static func bytes(of files: [File]) -> [UInt8] {
-        var (archive, directory) = ([UInt8](), [UInt8]())
+        var archive = [UInt8]()
+        var directory = [UInt8]()
         archive.reserveCapacity(files.reduce(0) { $0 + $1.bytes.count + 256 })
         for (name, bytes) in files {
             let checksum = Int(crc32(0, bytes, UInt32(bytes.count)))
@@ -34,12 +35,14 @@ enum ZipArchive {
 
     /// Reads what `bytes(of:)` wrote, up to the first file that is not whole.
     static func files(in archive: [UInt8]) -> [File] {
-        var (files, rest) = ([File](), archive[...])
+        var files = [File]()
+        var rest = archive[...]
         func number(at offset: Int, _ size: Int) -> Int {
             rest.dropFirst(offset).prefix(size).reversed().reduce(0) { $0 << 8 | Int($1) }
         }
         while rest.count >= headerBytes, number(at: 0, 4) == fileSignature {
-            let (size, nameSize) = (number(at: 18, 4), number(at: 26, 2))
+            let size = number(at: 18, 4)
+            let nameSize = number(at: 26, 2)
             guard rest.count >= headerBytes + nameSize + size else { break }
             rest.removeFirst(headerBytes)
             let name = String(decoding: rest.prefix(nameSize), as: UTF8.self)

@@ -39,7 +39,8 @@ struct BeaconDocuments {
     init(_ context: RouteContext) throws {
         member = context.node.identity.member
         memberName = try context.node.studies.name(of: member)
-        (origin, version) = (context.call.origin, context.handlers.configuration.version)
+        origin = context.call.origin
+        version = context.handlers.configuration.version
     }
 
     private var id: String { "cairn.\(member)" }
@@ -124,7 +125,9 @@ struct BeaconDocuments {
     func answer(_ count: CarrierCount, to request: BeaconRequest) throws -> JSONObject {
         let isBoolean = request.granularity == "boolean"
         var shown = count
-        if isBoolean { (shown.total, shown.interval) = (nil, nil) }
+        if isBoolean { 
+                       shown.total = nil
+                       shown.interval = nil }
         return JSONObject([
             "meta": meta(requested: request.granularity, returned: isBoolean ? "boolean" : "count"),
             "responseSummary": JSONObject([

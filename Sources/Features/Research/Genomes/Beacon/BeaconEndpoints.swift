@@ -67,7 +67,8 @@ extension GenomeHandler {
 extension GenomeHandler {
     /// GET and POST /carriers
     func carriersPage() async throws -> Response {
-        let (caller, title) = (try caller, "Carriers")
+        let caller = try caller
+        let title = "Carriers"
         let studies = try node.studies.studies(of: caller.person)
             .filter { $0.status == .active && $0.coversGenomes }.map { ("\($0.id)", $0.title) }
         guard let first = studies.first else {

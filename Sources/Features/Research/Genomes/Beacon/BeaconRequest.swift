@@ -30,7 +30,8 @@ struct BeaconRequest {
                     hint: "the parameters are " + Self.parameters.joined(separator: ", "))
             }
         }
-        (query, study) = (try VariantQuery(values), values["study"])
+        query = try VariantQuery(values)
+        study = values["study"]
         granularity = values["requestedGranularity"] ?? "count"
         guard ["boolean", "count", "record"].contains(granularity) else {
             throw NodeError(.badRequest, "requestedGranularity must be boolean or count")

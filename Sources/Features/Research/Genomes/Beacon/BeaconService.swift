@@ -57,7 +57,8 @@ final class BeaconService: Sendable {
     private let turns = KeyedMutex()
 
     init(_ context: NodeContext) throws {
-        (records, services) = (context.records, context.services)
+        records = context.records
+        services = context.services
         kept = try FeatureStore(Self.declaration, context)
     }
 

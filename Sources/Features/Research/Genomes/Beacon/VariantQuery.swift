@@ -27,7 +27,8 @@ struct VariantQuery: Codable, Equatable, Sendable {
         guard let name = values["referenceName"], name.utf8.count <= GenomeLimits.nameBytesMax,
             let start = try values.number("start", in: positions)
         else { throw Self.invalid("referenceName and start are required") }
-        (chromosome, self.start) = (Chromosome.name(name), start)
+        chromosome = Chromosome.name(name)
+        self.start = start
         end = try values.number("end", in: positions)
         assembly = try values["assemblyId"].map(Assembly.init(named:))
         if let implied = Assembly(accession: name) {
@@ -53,7 +54,8 @@ struct VariantQuery: Codable, Equatable, Sendable {
             throw Self.invalid("alternateBases must differ from referenceBases")
         }
         let allele = Allele(start: start, reference, alternate).trimmed()
-        (self.reference, self.alternate) = (allele.reference.text, allele.alternate.text)
+        self.reference = allele.reference.text
+        self.alternate = allele.alternate.text
         if end == nil { start = allele.start }
         // The bases say it already.
         if type == allele.type { type = nil }

@@ -30,7 +30,8 @@ struct GenomeRecord: Sendable {
         func value(_ name: String) -> String? {
             resource.extensions("\(Self.system):\(name)").first?.choiceValue?.value.scalarText
         }
-        (id, sample) = (stored.row.fhirID, value("sample"))
+        id = stored.row.fhirID
+        sample = value("sample")
         assembly = value("assembly").flatMap { Assembly(rawValue: $0) }
         variantCount = value("variant-count").flatMap { Int($0) } ?? 0
         blocks = resource.extensions("\(Self.system):block").compactMap { block in
@@ -129,7 +130,9 @@ struct GenomeRecord: Sendable {
     private static func block(from rest: inout ArraySlice<Variant>) -> (
         text: [UInt8], regions: String
     ) {
-        var (text, regions, count) = ([UInt8](), [Region](), 0)
+        var text = [UInt8]()
+        var regions = [Region]()
+        var count = 0
         while count < blockVariantsMax, text.count < blockBytes, let variant = rest.popFirst() {
             text += variant.line.utf8
             count += 1

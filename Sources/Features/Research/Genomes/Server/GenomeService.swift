@@ -120,7 +120,8 @@ package struct GenomeReader: Sendable {
         -> VariantPage
     {
         let genomes = try await genomes(of: patient)
-        var (page, skipped) = (VariantPage(genomes: genomes.map(\.summary)), 0)
+        var page = VariantPage(genomes: genomes.map(\.summary))
+        var skipped = 0
         for genome in genomes {
             for block in genome.blocks(in: region) {
                 let binary = try await reader.read(type: "Binary", id: block.binary)
@@ -184,7 +185,8 @@ extension GenomeService: Refiler {
     func refile(_ refiling: inout Refiling) async throws {
         let turn = await turns.take(["files"])
         defer { turn.end() }
-        let (records, record) = (refiling.records, try GenomeRecord(refiling.stored))
+        let records = refiling.records
+        let record = try GenomeRecord(refiling.stored)
         var variants: [Variant] = []
         for block in record.blocks {
             // Without all of its blocks, the genome stays withheld.

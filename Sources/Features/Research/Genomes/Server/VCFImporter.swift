@@ -17,7 +17,9 @@ extension GenomeService: Importer {
 
     /// The first bytes of a stream that is cut off, which `Gzip` refuses.
     private static func start(ofGzip head: [UInt8]) -> [UInt8] {
-        var (stream, input, output) = (z_stream(), head, [UInt8](repeating: 0, count: 32))
+        var stream = z_stream()
+        var input = head
+        var output = [UInt8](repeating: 0, count: 32)
         withUnsafeMutablePointer(to: &stream) { stream in
             guard cairn_gunzip_begin(stream) == Z_OK else { return }
             defer { inflateEnd(stream) }

@@ -22,7 +22,8 @@ struct MetaLine {
         try require(
             parts.count == 2 && !parts[0].isEmpty && !parts[1].isEmpty,
             "expected ##key=value, with a key and a value")
-        (key, value) = (parts[0].text, parts[1])
+        key = parts[0].text
+        value = parts[1]
         guard value.first == UInt8(ascii: "<") else { return }
         guard var rest = value.bracketed else { throw VCFProblem("the line does not end with >") }
         repeat { attributes.append(try Self.attribute(from: &rest)) } while rest.popFirst() != nil
@@ -104,7 +105,8 @@ struct MetaLine {
     }
 
     private func check(_ attribute: Attribute) throws(VCFProblem) {
-        let (value, name) = (attribute.value, attribute.name)
+        let value = attribute.value
+        let name = attribute.name
         let isDefinition = ["INFO", "FORMAT", "ALT", "META"].contains(key)
         let expected: String? =
             switch name {
@@ -132,7 +134,8 @@ struct MetaLine {
     private func checkDefinition(of id: Bytes) throws(VCFProblem) {
         try checkStart(Self.definition)
         try require(FieldDefinition.isKey(id), "\(id.quoted) is not a valid \(key) key")
-        let (isInfo, own) = (key == "INFO", fieldDefinition)
+        let isInfo = key == "INFO"
+        let own = fieldDefinition
         try require(isInfo || own.type != "Flag", "a FORMAT key cannot be a Flag")
         let table = isInfo ? FieldDefinition.reservedInfo : FieldDefinition.reservedFormat
         guard let reserved = table[id.text], reserved != own else { return }

@@ -62,7 +62,8 @@ struct RecordRules {
         guard parts.count == 3, parts[0].isEmpty != parts[2].isEmpty,
             let colon = parts[1].lastIndex(of: UInt8(ascii: ":"))
         else { return false }
-        let (bases, mate) = (parts[0] + parts[2], parts[1][..<colon])
+        let bases = parts[0] + parts[2]
+        let mate = parts[1][..<colon]
         return (bases.isBases || bases.isMissing) && MetaLine.isContig(mate.bracketed ?? mate)
             && parts[1][(colon + 1)...].natural != nil
     }
@@ -136,7 +137,8 @@ struct RecordRules {
     }
 
     private mutating func checkOrder(_ fields: [Bytes], _ alternates: [Bytes]) throws(VCFProblem) {
-        let (contig, position) = (fields[0].bracketed ?? fields[0], fields[1].natural ?? 0)
+        let contig = fields[0].bracketed ?? fields[0]
+        let position = fields[1].natural ?? 0
         if contig == last.contig {
             try require(
                 position >= last.position, "POS \(position) follows \(last.position); sort the file"

@@ -27,7 +27,8 @@ struct VCFFile: Sendable {
     /// - Throws: `NodeError`.
     init(_ bytes: [UInt8], sample wanted: String?) throws {
         let plain = try Self.plainText(bytes)
-        var (lines, number) = (Lines(plain), 1)
+        var lines = Lines(plain)
+        var number = 1
         do {
             let first = lines.next()?.text ?? []
             header = try VCFHeader(firstLine: first.prefix(GenomeLimits.nameBytesMax))
@@ -118,7 +119,8 @@ struct VCFFile: Sendable {
 
     private mutating func readRecords(_ lines: inout Lines, _ number: inout Int, column: Int) throws
     {
-        var (rules, skipped) = (RecordRules(header), 0)
+        var rules = RecordRules(header)
+        var skipped = 0
         while let line = try next(&lines, &number) {
             guard lineNumbers.count + skipped < GenomeLimits.recordsMax else {
                 throw GenomeLimits.exceeded("\(GenomeLimits.recordsMax) records")

@@ -34,15 +34,22 @@ struct Genome: Sendable {
 
     /// A genome whose file has nothing but its variants, under a neutral sample name.
     init(anonymous variants: [Variant], assembly: Assembly?) {
-        (sample, self.assembly, self.variants) = ("SAMPLE", assembly, variants)
-        (file, warnings) = ([], [])
+        sample = "SAMPLE"
+        self.assembly = assembly
+        self.variants = variants
+        file = []
+        warnings = []
         file = ownFile
     }
 
     private init(_ bytes: [UInt8], _ vcf: VCFFile, rows: [UInt8], _ given: Assembly?) throws {
-        (sample, assembly) = (vcf.sample, given ?? vcf.header.assembly)
-        (file, warnings) = (bytes, vcf.warnings)
-        var (byContig, count, sizeBytes) = ([String: [Variant]](), 0, 0)
+        sample = vcf.sample
+        assembly = given ?? vcf.header.assembly
+        file = bytes
+        warnings = vcf.warnings
+        var byContig = [String: [Variant]]()
+        var count = 0
+        var sizeBytes = 0
         for row in Lines(rows[...]) where sample != nil {
             for variant in calls(row.text.fields("\t"), ends: vcf.ends[row.number - 1] ?? []) {
                 byContig[variant.chromosome, default: []].append(variant)
@@ -94,10 +101,10 @@ struct Genome: Sendable {
             guard alternate.isBases else { return variant }
             let allele = Allele(start: position, variant.reference, variant.alternate)
                 .trimmed(keeping: 1)
-            (variant.position, variant.end) = (
-                allele.start, allele.start + allele.reference.count - 1
-            )
-            (variant.reference, variant.alternate) = (allele.reference.text, allele.alternate.text)
+            variant.position = allele.start
+            variant.end = allele.start + allele.reference.count - 1
+            variant.reference = allele.reference.text
+            variant.alternate = allele.alternate.text
             return variant.reference == variant.alternate ? nil : variant
         }
     }

@@ -59,7 +59,8 @@ struct FitCommand: RouteCommand {
             criteria: criteria, exclude: exclude, treatment: treatment, comparator: comparator,
             epsilon: epsilon, rounds: rounds)
         return try ModelRoutes.fit.call(body: request).printing { model in
-            let (spent, left) = (model.privacy.epsilonSpent ?? 0, model.privacy.epsilonLeft ?? 0)
+            let spent = model.privacy.epsilonSpent ?? 0
+            let left = model.privacy.epsilonLeft ?? 0
             return model.lines + ["privacy budget: \(spent.exact) spent, \(left.exact) left"]
         }
     }

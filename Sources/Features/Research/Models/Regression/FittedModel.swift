@@ -81,7 +81,8 @@ extension FittedModel {
     /// Takes the solvers of `FitPlan.regressions`. Those after an inconclusive one are absent.
     mutating func take(_ solvers: [NewtonSolver]) {
         guard let first = solvers.first, let last = solvers.last else { return }
-        (status, patients) = (last.status, Int(max(0, first.patients).rounded()))
+        status = last.status
+        patients = Int(max(0, first.patients).rounded())
         if specification.isComparison {
             warnings.append(
                 "Observational comparison: patients were not randomised, so a difference may "
@@ -114,7 +115,8 @@ extension FittedModel {
         coefficients: [Coefficient], covariance: Matrix
     ) {
         let covariates = specification.covariates.prefix(solver.layout.size - 1)
-        let (isLinear, outcome) = (specification.family == .linear, specification.outcome.range)
+        let isLinear = specification.family == .linear
+        let outcome = specification.outcome.range
         let gain = isLinear ? (outcome.max - outcome.min) / 2 : 1
         var transform = Matrix.square(solver.layout.size) { $0 + $1 == 0 ? gain : 0 }
         for (place, range) in zip(1..., covariates.map(\.range)) {
@@ -123,9 +125,8 @@ extension FittedModel {
         }
         var values = transform.times(solver.coefficients)
         if isLinear { values[0] += (outcome.max + outcome.min) / 2 }
-        let (sampling, noise) = (
-            transform.sandwich(solver.sampling), transform.sandwich(solver.noise)
-        )
+        let sampling = transform.sandwich(solver.sampling)
+        let noise = transform.sandwich(solver.noise)
         let covariance = Matrix.square(values.count) { sampling[$0][$1] + noise[$0][$1] }
         let coefficients = (["Intercept"] + covariates.map(\.name)).enumerated().map {
             place, name in

@@ -18,13 +18,15 @@ struct NewtonSolver {
     private(set) var status = FittedModel.Status.notConverged
 
     init(_ layout: NewtonSums, deviation: Double) {
-        (self.layout, self.deviation) = (layout, deviation)
+        self.layout = layout
+        self.deviation = deviation
         coefficients = Array(repeating: 0, count: layout.size)
     }
 
     /// Takes the sums at the present coefficients, and makes one step.
     mutating func step(_ integers: [Int64]) {
-        let (sums, size) = (integers.map { Double($0) / Double(NewtonSums.one) }, layout.size)
+        let sums = integers.map { Double($0) / Double(NewtonSums.one) }
+        let size = layout.size
         rounds += 1
         // At zero, every weight is 1.
         if rounds == 1 { patients = sums[0] }

@@ -27,7 +27,9 @@ struct NewtonSums {
             if !unit[row] { cells.append([(row, row)]) }
             for column in row + 1..<size { cells.append([(row, column), (column, row)]) }
         }
-        (self.family, self.size, self.cells) = (family, size, cells)
+        self.family = family
+        self.size = size
+        self.cells = cells
     }
 
     var length: Int { cells.count + size + (family == .linear ? 1 : 0) }
@@ -52,10 +54,12 @@ struct NewtonSums {
         let pairs = cells.map { $0[0] }
         for row in rows {
             let z = [1] + row[1..<size]
-            var (weight, residual) = (1.0, row[0])
+            var weight = 1.0
+            var residual = row[0]
             if family == .logistic {
                 let risk = logistic(z.dot(coefficients))
-                (weight, residual) = (4 * risk * (1 - risk), (row[0] + 1) / 2 - risk)
+                weight = 4 * risk * (1 - risk)
+                residual = (row[0] + 1) / 2 - risk
             } else {
                 add(residual * residual, at: length - 1)
             }

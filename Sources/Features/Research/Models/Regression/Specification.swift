@@ -57,7 +57,8 @@ struct Specification: Codable, Sendable {
                 .badRequest, "logistic regression needs a yes/no outcome",
                 hint: "use a search as the outcome, such as Observation?code=…&value-quantity=gt7")
         }
-        var (types, seen) = (try cohort.types(), Set<Variable.Source>())
+        var types = try cohort.types()
+        var seen = Set<Variable.Source>()
         for variable in variables {
             types.formUnion(try variable.types())
             guard seen.insert(variable.source).inserted else {

@@ -14,7 +14,9 @@ final class FitService: Sendable {
     private let turns = KeyedMutex()
 
     init(_ context: NodeContext, _ store: ModelStore) {
-        (records, self.store, clock) = (context.records, store, context.clock)
+        records = context.records
+        self.store = store
+        clock = context.clock
         services = context.services
     }
 
@@ -70,7 +72,8 @@ final class FitService: Sendable {
     private func solve(_ plan: FitPlan, _ study: Study, _ first: SumRound, _ spent: inout UInt64)
         async throws -> [NewtonSolver]
     {
-        var (solvers, unused) = ([NewtonSolver](), Optional(first))
+        var solvers = [NewtonSolver]()
+        var unused = Optional(first)
         for count in plan.regressions where solvers.last?.status != .inconclusive {
             let specification = plan.specification
             let layout = NewtonSums(specification.family, specification.covariates.prefix(count))

@@ -35,7 +35,8 @@ final class ModelStore: MemberCallHandler {
 
     init(_ context: NodeContext) throws {
         store = try FeatureStore(Self.declaration, context)
-        (own, services) = (context.identity.member, context.services)
+        own = context.identity.member
+        services = context.services
     }
 
     func stored(_ id: Identifier) throws -> FittedModel? { try store.read(id) }
@@ -65,7 +66,8 @@ final class ModelStore: MemberCallHandler {
     }
 
     func model(_ name: String, for caller: Caller) async throws -> FittedModel {
-        let (studies, id) = (try studies(of: caller), Identifier(hex: name))
+        let studies = try studies(of: caller)
+        let id = Identifier(hex: name)
         if let id, try stored(id) == nil { _ = try await fetch(studies) }
         guard let model = try id.flatMap(stored),
             studies.contains(where: { "\($0.id)" == model.study })

@@ -24,9 +24,8 @@ extension SecondOpinion {
         guard let estimate = model.prediction(for: values) else {
             throw NodeError(.unprocessable, "the model's coefficients are out of range")
         }
-        let (outcome, isRisk) = (
-            model.specification.outcome, model.specification.family == .logistic
-        )
+        let outcome = model.specification.outcome
+        let isRisk = model.specification.family == .logistic
         let figures = isRisk ? estimate.map { (1_000 * $0).rounded() / 10 } : estimate
         let unit = isRisk ? "%" : outcome.unit.map { " \($0)" } ?? ""
         let inputs = zip(model.specification.covariates, values).map { variable, value in
@@ -52,9 +51,8 @@ extension SecondOpinion {
     private static func result(
         _ number: JSONValue, of specification: Specification, _ sources: [VersionRow]
     ) -> JSONObject {
-        let (outcome, references) = (
-            specification.outcome, sources.map { JSONObject.reference($0.reference) }
-        )
+        let outcome = specification.outcome
+        let references = sources.map { JSONObject.reference($0.reference) }
         guard specification.family == .linear else {
             let risk = JSONObject([
                 "outcome": JSONObject(["text": outcome.name]), "probabilityDecimal": number,

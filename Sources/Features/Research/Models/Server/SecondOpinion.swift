@@ -7,10 +7,8 @@ struct SecondOpinion {
     static let tag = "software"
     static let notice = "Produced by software. This is not a clinician's finding."
     private static let deviceSystem = "urn:cairn:software"
-    private static let (deviceURL, ownURL) = (
-        "urn:uuid:00000000-0000-4000-8000-000000000001",
-        "urn:uuid:00000000-0000-4000-8000-000000000002"
-    )
+    private static let deviceURL = "urn:uuid:00000000-0000-4000-8000-000000000001"
+    private static let ownURL = "urn:uuid:00000000-0000-4000-8000-000000000002"
 
     /// Whose opinion it is.
     struct Software {
@@ -34,7 +32,8 @@ struct SecondOpinion {
 
     /// The entries of its transaction: the Device unless it exists, the opinion, the Provenance.
     func entries(by person: JSONObject, nowMs: Int64) -> [JSONObject] {
-        let (now, isRisk) = (Instant.format(nowMs), type == "RiskAssessment")
+        let now = Instant.format(nowMs)
+        let isRisk = type == "RiskAssessment"
         let author = JSONObject.reference(Self.deviceURL, display: software.name)
         let references = sources.map { JSONObject.reference($0) }
         var opinion = JSONObject([

@@ -36,7 +36,8 @@ final class PeerExchange: Sendable {
     private let senders = Mutex(RateLimiter(atOnce: burstMax, pause: .seconds(60)))
 
     init(_ context: NodeContext, _ store: PeerStore) {
-        (access, self.store) = (context.access, store)
+        access = context.access
+        self.store = store
     }
 
     private static let unreachable = NodeError(
@@ -91,8 +92,10 @@ final class PeerExchange: Sendable {
 
     /// Both sides' messages. They then count as read.
     func conversation(of profile: Profile, with peer: String) async throws -> Conversation {
-        let (own, contact) = (profile.pseudonym, profile.contacts[peer])
-        var (state, received) = (Conversation.State.blocked, [PeerMessage]())
+        let own = profile.pseudonym
+        let contact = profile.contacts[peer]
+        var state = Conversation.State.blocked
+        var received = [PeerMessage]()
         if contact?.isBlocked != true {
             let answer = await ask(
                 try await member(of: peer, for: profile), .messages(from: peer, to: own))
@@ -203,7 +206,9 @@ final class PeerExchange: Sendable {
             let nowMs = access.clock()
             try await store.update(recipient) {
                 try $0.note(sender, at: member, nowMs: nowMs) {
-                    ($0.token, $0.lastMs, $0.unreadMs) = (token, nowMs, nowMs)
+                    $0.token = token
+                    $0.lastMs = nowMs
+                    $0.unreadMs = nowMs
                 }
             }
             return Answer()

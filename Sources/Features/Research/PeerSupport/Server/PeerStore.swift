@@ -20,7 +20,8 @@ final class PeerStore: Sendable {
 
     init(_ context: NodeContext) throws {
         records = context.records
-        (profiles, messages) = (PatientRecordStore(context), PatientRecordStore(context))
+        profiles = PatientRecordStore(context)
+        messages = PatientRecordStore(context)
         let sent = try FeatureStore<[PeerMessage]>(Self.formerMessages, context)
         try profiles.migrate(Self.formerProfiles, context) { [self] (_, profile: Profile) in
             try await adopt(profile, sent)

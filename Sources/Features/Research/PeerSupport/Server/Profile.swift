@@ -85,7 +85,10 @@ struct SentMessage: PatientRecordValue {
         _ message: PeerMessage, id: String, by sender: Profile, _ record: Identifier,
         to peer: String
     ) {
-        (self.message, self.id, patient, profile) = (message, id, sender.patient, "\(record)")
+        self.message = message
+        self.id = id
+        patient = sender.patient
+        profile = "\(record)"
         conversation = Self.key(from: sender.pseudonym, to: peer)
     }
 

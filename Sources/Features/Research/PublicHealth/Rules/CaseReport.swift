@@ -26,9 +26,11 @@ struct CaseReport: Codable, Equatable, Sendable {
         let status = Self.short([CodeList.Code](concept: record["verificationStatus"]).first?.code)
         evidence = Self.isResult(record) ? "laboratory-positive" : status ?? "diagnosed"
         (date, onset) = Self.dates(of: record)
-        (source, patient) = (reference(record), reference(person))
+        source = reference(record)
+        patient = reference(person)
         name = Self.short(person["name"]?.humanName)
-        (birthDate, gender) = (person["birthDate"]?.string, person["gender"]?.string)
+        birthDate = person["birthDate"]?.string
+        gender = person["gender"]?.string
         let home = Self.home(of: person)
         let parts =
             (home?.items("line") ?? []).compactMap(\.filled)
@@ -37,7 +39,8 @@ struct CaseReport: Codable, Equatable, Sendable {
         let number = person.items("telecom").first {
             $0["system"]?.string == "phone" && $0["use"]?.string != "old"
         }
-        (phone, region) = (Self.short(number?["value"]?.filled), Self.region(of: person))
+        phone = Self.short(number?["value"]?.filled)
+        region = Self.region(of: person)
     }
 
     var title: String { condition.display ?? condition.code }

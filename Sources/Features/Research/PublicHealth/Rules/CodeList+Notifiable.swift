@@ -46,7 +46,8 @@ extension CodeList {
             throw NodeError(.unprocessable, "the notifiable conditions must be a FHIR ValueSet")
         }
         if let expansion = root["expansion"] {
-            var (open, count) = (expansion.items("contains"), 0)
+            var open = expansion.items("contains")
+            var count = 0
             while count < open.count {
                 let entry = open[count]
                 open += entry.items("contains")

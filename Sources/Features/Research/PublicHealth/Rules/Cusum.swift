@@ -14,7 +14,8 @@ enum Cusum {
     static let leadDays = baselineDays + guardDays
     /// The reference value k and the decision interval h, in standard deviations. They keep false
     /// alarms below one a year in `CusumTests`.
-    private static let (reference, interval) = (2.0, 2.5)
+    private static let reference = 2.0
+    private static let interval = 2.5
     /// Cases by which a weekday's factor is drawn towards 1, since few cases say little about it.
     private static let weekdayPrior = 5.0
     /// Below this the transformation would make single cases add up to an alarm.
@@ -25,7 +26,8 @@ enum Cusum {
         var sum = 0.0
         return counts.indices.dropFirst(leadDays).map { day in
             let (expected, dispersion) = fit(counts, for: day)
-            let (count, mean) = (Double(counts[day]), max(expected, expectedMin))
+            let count = Double(counts[day])
+            let mean = max(expected, expectedMin)
             let score =
                 (count - 3 * mean + 2 * (count * mean).squareRoot())
                 / (2 * (mean * dispersion).squareRoot())

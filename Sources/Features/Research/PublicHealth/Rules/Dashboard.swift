@@ -46,7 +46,8 @@ struct Dashboard: Codable, Sendable {
         dates = (Cusum.leadDays..<Self.countedDays).map {
             "\(CivilDate(dayNumber: Int(firstDay) + $0))"
         }
-        (self.members, self.missing) = (members, missing)
+        self.members = members
+        self.missing = missing
         for syndrome in Syndrome.allCases where !members.isEmpty {
             let own = parts.filter { $0.syndrome == syndrome }
             add(own, syndrome, nil)
@@ -60,7 +61,8 @@ struct Dashboard: Codable, Sendable {
 
     private mutating func add(_ parts: [DailyCounts], _ syndrome: Syndrome, _ region: String?) {
         let sums = (0..<Self.countedDays).map { day in parts.reduce(0) { $0 + $1.counts[day] } }
-        let (chart, counts) = (Cusum.chart(sums), Array(sums.dropFirst(Cusum.leadDays)))
+        let chart = Cusum.chart(sums)
+        let counts = Array(sums.dropFirst(Cusum.leadDays))
         let expected = chart.map { ($0.expected * 10).rounded() / 10 }
         series.append(
             Series(syndrome: syndrome, region: region, counts: counts, expected: expected))

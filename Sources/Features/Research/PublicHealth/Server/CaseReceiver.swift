@@ -67,7 +67,8 @@ final class CaseReceiver: Sendable {
                 .forbidden, "the report in share \(share) names a foreign duty or record")
         }
         let unshared = try await register.reports.get(name(ofUnshared: filed.source))?.value
-        let (id, now) = (try CaseRegister.id(of: filed.source, from: member), access.clock())
+        let id = try CaseRegister.id(of: filed.source, from: member)
+        let now = access.clock()
         try register.update(id) { known in
             guard known?.share != "\(share)" else { return nil }
             let isNews = unshared?.report != filed.report && known?.record != "\(record)"

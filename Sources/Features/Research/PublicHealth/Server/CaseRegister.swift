@@ -46,7 +46,8 @@ final class CaseRegister: Sendable {
     private static let reportBytesMax = 32_768
 
     init(_ context: NodeContext, _ duties: ReportingDuties) throws {
-        (access, self.duties) = (context.access, duties)
+        access = context.access
+        self.duties = duties
         reports = PatientRecordStore(context)
         cases = try FeatureStore(Self.store, context)
     }
@@ -192,7 +193,8 @@ final class CaseRegister: Sendable {
         let trail = access.trail()
         for entry in shown where entry.report != nil {
             var note = AccessNote(kind, of: nil, nil)
-            (note.step, note.source) = (.duty, Digest(hex: entry.duty))
+            note.step = .duty
+            note.source = Digest(hex: entry.duty)
             note.custodian = Identifier(hex: entry.member)
             note.records = [Identifier(hex: entry.record)].compactMap { $0 }
             trail.add(note)

@@ -31,7 +31,8 @@ final class CaseReporter: Sendable {
     private static let skewMs = Duration.minutes(1).signedMs
 
     init(_ context: NodeContext, _ duties: ReportingDuties) {
-        (access, self.duties) = (context.access, duties)
+        access = context.access
+        self.duties = duties
         reports = PatientRecordStore(context)
         calls = context.services[MemberCalls.self]
         disclosures = context.services[ShareExchange.self].disclosures
@@ -152,7 +153,8 @@ final class CaseReporter: Sendable {
     /// Files and shares, or retracts, the reports that only the authority has.
     private func migrate(_ finder: CaseFinder) async throws {
         let authority = finder.duty.authority
-        var (after, problem) = ("", (any Error)?.none)
+        var after = ""
+        var problem = (any Error)?.none
         while true {
             let page: [FiledReport] = try await calls.ask(authority, CaseMessage.unshared, after)
             guard let last = page.last, last.source > after else { break }
@@ -234,7 +236,8 @@ extension CaseReporter: BlockObserver {
     func note(_ blocks: [ExecutedBlock]) throws {
         let own = try duties.all().filter { $0.member == access.member }
         guard !own.isEmpty else { return }
-        var (records, isEverything) = (Set<Identifier>(), false)
+        var records = Set<Identifier>()
+        var isEverything = false
         for outcome in blocks.lazy.flatMap(\.outcomes) where outcome.refusal == nil {
             let intent = outcome.transaction.intent
             if intent.contract == Contracts.Name.records.rawValue {

@@ -21,7 +21,10 @@ struct ReportingDuty: Sendable {
             let member = Identifier(basis.custodian),
             let authority = Identifier(basis.opened.grantee)
         else { return nil }
-        (self.id, self.member, self.authority, self.basis) = (id, member, authority, basis)
+        self.id = id
+        self.member = member
+        self.authority = authority
+        self.basis = basis
     }
 
     /// The audit event of a use of a patient's records for the authority.
@@ -29,11 +32,15 @@ struct ReportingDuty: Sendable {
         _ kind: AccessNote.Kind, of subject: Identifier, _ records: [Identifier], atMs: UInt64
     ) -> WireAccessReceipt {
         var receipt = WireAccessReceipt()
-        (receipt.atMs, receipt.salt) = (atMs, WireAccessReceipt.freshSalt())
-        (receipt.member, receipt.basis) = (authority.bytes.field, id.bytes.field)
-        (receipt.rule, receipt.kind) = (AccessStep.duty.rawValue, kind.rawValue)
+        receipt.atMs = atMs
+        receipt.salt = WireAccessReceipt.freshSalt()
+        receipt.member = authority.bytes.field
+        receipt.basis = id.bytes.field
+        receipt.rule = AccessStep.duty.rawValue
+        receipt.kind = kind.rawValue
         receipt.purpose = PurposeOfUse.pubhlth.rawValue
-        (receipt.subject, receipt.records) = (subject.bytes.field, records.map(\.bytes.field))
+        receipt.subject = subject.bytes.field
+        receipt.records = records.map(\.bytes.field)
         return receipt
     }
 
@@ -42,8 +49,10 @@ struct ReportingDuty: Sendable {
         -> ConsentContractCommand
     {
         var open = WireOpenBasis()
-        (open.kind, open.capacity) = (AccessRule.Kind.duty.rawValue, Capacity.officer.rawValue)
-        (open.grantee, open.statute) = (authority.bytes.field, statute)
+        open.kind = AccessRule.Kind.duty.rawValue
+        open.capacity = Capacity.officer.rawValue
+        open.grantee = authority.bytes.field
+        open.statute = statute
         open.operations = [AccessOperation.read.rawValue]
         open.purposes = [PurposeOfUse.pubhlth.rawValue]
         open.handles = [handle]

@@ -25,7 +25,8 @@ final class Surveillance: Sendable {
     private static let countMax = 10_000_000
 
     init(_ context: NodeContext, _ duties: ReportingDuties) throws {
-        (access, self.duties) = (context.access, duties)
+        access = context.access
+        self.duties = duties
         calls = context.services[MemberCalls.self]
         raised = try FeatureStore(Self.store, context)
         queue = RetryQueue(

@@ -32,7 +32,8 @@ final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
     private static let void = ["entered-in-error", "refuted", "cancelled", "planned"]
 
     init(_ context: NodeContext, _ duties: ReportingDuties) {
-        (access, self.duties) = (context.access, duties)
+        access = context.access
+        self.duties = duties
     }
 
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {
@@ -78,7 +79,8 @@ final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
         let lists = Syndrome.allCases.map { (syndrome: $0, codes: $0.codes) }
         let all = CodeList(included: lists.flatMap(\.codes.included))
         let period = fromMs..<fromMs + Duration.days(Dashboard.countedDays).signedMs
-        var (sightings, counted) = (Set<Sighting>(), Counted())
+        var sightings = Set<Sighting>()
+        var counted = Counted()
         for source in Self.sources {
             let stands = IndexClause.token(
                 parameter: source.status, anyOf: Self.void.map { .anySystem(code: $0) },

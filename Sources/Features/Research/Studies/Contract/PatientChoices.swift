@@ -62,7 +62,8 @@ package enum PatientChoices {
     ) throws -> ([Identifier], WireResearchChoiceState) {
         let tokens = command.tokens.compactMap { Identifier($0) }
         var entry = WireResearchChoiceState()
-        (entry.answer, entry.atMs) = (command.answer, nowMs)
+        entry.answer = command.answer
+        entry.atMs = nowMs
         entry.isRecorded = authority.author == authority.node
         guard (1...tokensMax).contains(tokens.count), tokens.count == command.tokens.count,
             tokens.isAscending, [.unspecified, .yes, .no].contains(command.answer),

@@ -84,7 +84,8 @@ package enum StudyContract: LedgerContract {
         guard try state.study(id) == nil else { throw Refusal(.alreadyExists) }
         try YearlyBudget.require(terms.budget, of: authority.member, nowMs, state)
         var study = WireStudyState()
-        (study.terms, study.proposedMs) = (terms, nowMs)
+        study.terms = terms
+        study.proposedMs = nowMs
         study.researcher = authority.author.bytes.field
         study.sponsor = authority.member.bytes.field
         for member in study.members {
@@ -139,7 +140,8 @@ package enum StudyContract: LedgerContract {
             let sponsor = try Identifier(field: study.sponsor, of: "sponsor")
             try YearlyBudget.charge(study.terms.budget, to: sponsor, nowMs, &state)
         }
-        (decision.person, decision.atMs) = (authority.author.bytes.field, nowMs)
+        decision.person = authority.author.bytes.field
+        decision.atMs = nowMs
         study.decisions[place] = decision
         state.set(.study(id), study)
     }
@@ -178,7 +180,8 @@ package enum StudyContract: LedgerContract {
         study.spent += command.epsilon
         study.queries += 1
         var paid = WireSpendState()
-        (paid.epsilon, paid.atMs) = (command.epsilon, nowMs)
+        paid.epsilon = command.epsilon
+        paid.atMs = nowMs
         state.set(.spend(query, of: id), paid)
         state.set(.study(id), study)
     }
@@ -202,10 +205,12 @@ package enum StudyContract: LedgerContract {
         }
         if command.isOptOut != research.isOptOut {
             var vote = WireResearchVote()
-            (vote.member, vote.atMs) = (member, nowMs)
+            vote.member = member
+            vote.atMs = nowMs
             research.votes.append(vote)
             if research.votes.count > roll.members.count / 2 {
-                (research.isOptOut, research.sinceMs) = (command.isOptOut, nowMs)
+                research.isOptOut = command.isOptOut
+                research.sinceMs = nowMs
                 research.votes = []
             }
         } else if !hasVoted {

@@ -19,10 +19,12 @@ package enum StudyContractCommand: Sendable {
         switch self {
         case .propose(let terms): command.propose = terms
         case .decide(let study, let approves):
-            (command.decide.study, command.decide.approves) = (study.bytes.field, approves)
+            command.decide.study = study.bytes.field
+            command.decide.approves = approves
         case .close(let study): command.close.study = study.bytes.field
         case .spend(let study, let query, let epsilon):
-            (command.spend.study, command.spend.query) = (study.bytes.field, query.bytes.field)
+            command.spend.study = study.bytes.field
+            command.spend.query = query.bytes.field
             command.spend.epsilon = epsilon
         case .vote(let isOptOut): command.vote.isOptOut = isOptOut
         case .choose(let tokens, let answer, let recorder):
@@ -38,7 +40,8 @@ package enum StudyContractCommand: Sendable {
     ) -> WireResearchChoices {
         var choices = WireResearchChoices()
         choices.tokens = Set(tokens).sorted().map { $0.bytes.field }
-        (choices.answer, choices.recorder) = (answer, (recorder?.bytes ?? []).field)
+        choices.answer = answer
+        choices.recorder = (recorder?.bytes ?? []).field
         return choices
     }
 }

@@ -75,7 +75,8 @@ struct PatientAnswer: Hashable, Sendable {
     let isRecorded: Bool
 
     init(_ entry: WireResearchChoiceState) {
-        (isIn, isRecorded) = (entry.answer == .yes, entry.isRecorded)
+        isIn = entry.answer == .yes
+        isRecorded = entry.isRecorded
     }
 
     /// What a patient's answers come to; `nil` where the network's policy decides.

@@ -18,7 +18,8 @@ struct ResearchObjection: Sendable {
                 : rule.exceptions.contains(where: \.namesResearch),
             let subject = try Identifier(terms.patient).flatMap(access.records.index.subject(of:))
         else { return nil }
-        (self.subject, self.rule) = (subject, rule)
+        self.subject = subject
+        self.rule = rule
     }
 
     /// One that names research holds against every study. One for all purposes holds against the

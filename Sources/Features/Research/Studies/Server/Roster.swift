@@ -74,7 +74,8 @@ final class Roster: Sendable {
                 }
                 .map(\.subject))
             guard consenting.isEmpty else {
-                var (assumed, yes) = (contents, WireResearchChoiceState())
+                var assumed = contents
+                var yes = WireResearchChoiceState()
                 yes.answer = .yes
                 for subject in consenting {
                     assumed.answers[try ResearchToken.choice(subject, study.id)] = .init(yes)
@@ -150,12 +151,14 @@ final class Roster: Sendable {
             }
             let patient = try patient(found, mayHaveLinks: true)
             guard patient != contents.patients[record] else { continue }
-            (contents.patients[record], contents.selected) = (patient, [:])
+            contents.patients[record] = patient
+            contents.selected = [:]
         }
         for token in noted.tokens {
             let entry = try state.overlay.value(
                 .choice(token, of: access.member), as: WireResearchChoiceState.self)
-            (contents.answers[token], contents.selected) = (entry.map(PatientAnswer.init), [:])
+            contents.answers[token] = entry.map(PatientAnswer.init)
+            contents.selected = [:]
         }
         for id in noted.bases {
             contents.objections[id] = try state.basis(id).flatMap {

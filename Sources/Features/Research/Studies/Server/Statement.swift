@@ -90,7 +90,8 @@ extension StudyService {
 
     func statement(_ action: StudyAction, _ study: Study, by caller: Caller) throws -> Statement {
         if let error = obstacle(to: action, study, for: caller) { throw error }
-        let (own, title) = (try name(of: member), "the study “\(study.title)”")
+        let own = try name(of: member)
+        let title = "the study “\(study.title)”"
         let terms = study.entry.terms
         switch action {
         case .approve:
@@ -168,7 +169,8 @@ extension StudyService {
     }
 
     func policy() throws -> PolicyStanding {
-        let (roll, research) = (try roll(), try state.overlay.research())
+        let roll = try roll()
+        let research = try state.overlay.research()
         let voters = research.votes.filter { $0.atMs + Approvals.windowMaxMs >= nowMs }
             .map { Identifier($0.member) }
         let cap = try state.overlay.yearlyResearchBudget()

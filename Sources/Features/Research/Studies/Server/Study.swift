@@ -15,7 +15,9 @@ package struct Study: Sendable {
     package let entry: WireStudyState
 
     init(_ id: Identifier, _ entry: WireStudyState, atMs nowMs: UInt64) throws {
-        (self.id, self.entry, status) = (id, entry, entry.status(atMs: nowMs))
+        self.id = id
+        self.entry = entry
+        status = entry.status(atMs: nowMs)
         researcher = try Identifier(field: entry.researcher, of: "researcher")
         sponsor = try Identifier(field: entry.sponsor, of: "sponsor")
         types = entry.terms.types

@@ -19,7 +19,9 @@ package struct StudyProposal: Sendable {
     package var protocolDigest: String?
 
     package init(title: String, purpose: String, budget: String) {
-        (self.title, self.purpose, self.budget) = (title, purpose, budget)
+        self.title = title
+        self.purpose = purpose
+        self.budget = budget
     }
 
     /// What is wrong with one of its fields.
@@ -27,7 +29,9 @@ package struct StudyProposal: Sendable {
         let field: String
         let message: String
 
-        init(_ field: String, _ message: String) { (self.field, self.message) = (field, message) }
+        init(_ field: String, _ message: String) { 
+                                                   self.field = field
+                                                   self.message = message }
     }
 
     /// The classes that a study can name.
@@ -69,7 +73,8 @@ package struct StudyProposal: Sendable {
     }
 
     private func codes() throws(Problem) -> [String] {
-        let (named, all) = (Set(Self.words(sensitive)), Self.classes.map(\.rawValue))
+        let named = Set(Self.words(sensitive))
+        let all = Self.classes.map(\.rawValue)
         guard named.isSubset(of: all + ["all", "none"]) else {
             throw Problem(
                 "sensitive", "sensitive data must be all, or some of " + all.joined(separator: ", ")

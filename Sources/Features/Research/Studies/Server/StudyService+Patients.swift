@@ -149,7 +149,8 @@ extension StudyService {
     }
 
     func standing(of patient: ResearchPatient) throws -> ResearchStanding {
-        let (subject, nowMs) = (patient.subject, nowMs)
+        let subject = patient.subject
+        let nowMs = nowMs
         let isOptOut = try state.overlay.research().isOptOut
         let general = try answer(of: subject, nil)
         let objections = try objections(of: patient)

@@ -96,7 +96,8 @@ extension WireStudyUse {
 
     /// The same in pieces that fit a file, of which the last is the use itself.
     var parts: [WireStudyUse] {
-        var (rest, parts) = (self, [WireStudyUse]())
+        var rest = self
+        var parts = [WireStudyUse]()
         while rest.added.count + rest.removed.count > UseFiles.marksMax {
             var part = rest
             part.query = withUnsafeBytes(of: UInt64(parts.count).bigEndian) { [UInt8]($0) }.field

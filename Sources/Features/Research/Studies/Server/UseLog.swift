@@ -27,14 +27,17 @@ final class UseLog: Sendable {
     private let turns = KeyedMutex()
 
     init(_ context: NodeContext) throws {
-        (access, files) = (context.access, try UseFiles(context))
+        access = context.access
+        files = try UseFiles(context)
         migration = RetryQueue("study-uses-migration", context.services)
     }
 
     func record(_ participants: Participants, query: Digest, isExport: Bool) async throws {
         let study = participants.study
         var use = WireStudyUse()
-        (use.study, use.query, use.isExport) = (study.id.bytes.field, query.bytes.field, isExport)
+        use.study = study.id.bytes.field
+        use.query = query.bytes.field
+        use.isExport = isExport
         let bytes = try withContents { contents in
             use.atMs = max(access.clock(), contents.newestMs + 1)
             if contents.versions[study.id] != participants.version {
@@ -49,7 +52,8 @@ final class UseLog: Sendable {
             try files.write(use)
             contents.revision = files.revision
             contents.uses[study.id, default: []].append(use)
-            (contents.newestMs, contents.versions[study.id]) = (use.atMs, participants.version)
+            contents.newestMs = use.atMs
+            contents.versions[study.id] = participants.version
             return Wire.encode(use)
         }
         var receipt = receipt(of: study.id, study.entry, isExport: isExport)
@@ -75,12 +79,15 @@ final class UseLog: Sendable {
         -> WireAccessReceipt
     {
         var receipt = WireAccessReceipt()
-        (receipt.atMs, receipt.salt) = (access.clock(), WireAccessReceipt.freshSalt())
-        (receipt.person, receipt.member) = (study.researcher, study.sponsor)
+        receipt.atMs = access.clock()
+        receipt.salt = WireAccessReceipt.freshSalt()
+        receipt.person = study.researcher
+        receipt.member = study.sponsor
         receipt.roles = [Role.researcher.rawValue]
         receipt.purpose = PurposeOfUse.hresch.rawValue
         receipt.kind = (isExport ? AccessNote.Kind.export : .listing).rawValue
-        (receipt.rule, receipt.basis) = (StudyQueries.rule, id.bytes.field)
+        receipt.rule = StudyQueries.rule
+        receipt.basis = id.bytes.field
         return receipt
     }
 
@@ -183,7 +190,8 @@ extension UseLog: DeferredAuditSource {
 extension [UInt64] {
     /// Binary search.
     fileprivate func hasSorted(_ value: UInt64) -> Bool {
-        var (low, high) = (0, count)
+        var low = 0
+        var high = count
         while low < high {
             let middle = (low + high) / 2
             if self[middle] < value { low = middle + 1 } else { high = middle }

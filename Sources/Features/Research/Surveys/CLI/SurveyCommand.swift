@@ -137,7 +137,8 @@ struct SurveyCommand: ParsableCommand {
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            let (token, address) = (try Token.read(file), try server.address(nil))
+            let token = try Token.read(file)
+            let address = try server.address(nil)
             guard let signature = token.signature else {
                 throw CommandFailure.usage(
                     "\(file) is not signed yet", hint: "run `cairn survey token` with it again")

@@ -17,7 +17,8 @@ extension Survey {
     func isProven(by proof: [UInt8], in network: Digest, trust: ProofTrust?) throws -> Bool {
         let trust = try trust ?? .genesis(Array(ProofFile.read(proof).genesis))
         let report = try ProofVerifier(trust: trust).verify(proof)
-        let (record, content) = (try Self.record(numbered: number), report.content ?? [])
+        let record = try Self.record(numbered: number)
+        let content = report.content ?? []
         guard report.network == "\(network)", report.channel == "main",
             report.record == "\(record)", report.version == 1
         else { return false }

@@ -91,7 +91,9 @@ struct Survey: Codable, Sendable {
             ["cairn/v1/survey", modulus, question.title, question.medicine ?? ""]
             + ["\(question.batch)"] + question.effects
         id = "\(Digest.sha256(Array(lines.joined(separator: "\n").utf8)))"
-        (self.question, self.modulus, self.number) = (question, modulus, number)
+        self.question = question
+        self.modulus = modulus
+        self.number = number
         counts = question.options.map { _ in 0 }
     }
 }

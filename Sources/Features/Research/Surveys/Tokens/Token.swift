@@ -15,12 +15,14 @@ struct Token: Codable, Sendable {
         nonce = Hex.encode(Blinding.random(Self.nonceBytes))
         let blinding = try Blinding(modulus: survey.modulus)
         let secret = blinding.newInverse()
-        (blinded, inverse) = (try blinding.blind(survey.id + nonce, inverse: secret), secret)
+        blinded = try blinding.blind(survey.id + nonce, inverse: secret)
+        inverse = secret
     }
 
     mutating func finalize(_ blindSignature: String, modulus: String) throws {
         signature = try Blinding(modulus: modulus)
             .finalize(blindSignature, of: survey + nonce, inverse: inverse ?? "")
-        (blinded, inverse) = (nil, nil)
+        blinded = nil
+        inverse = nil
     }
 }

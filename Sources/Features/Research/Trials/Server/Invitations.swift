@@ -39,7 +39,8 @@ final class Invitations: Sendable {
     private let store: PatientRecordStore<Invitation>
 
     init(_ context: NodeContext) throws {
-        (access, store) = (context.access, PatientRecordStore(context))
+        access = context.access
+        store = PatientRecordStore(context)
         try store.migrate(Self.formerFolder, context) { [store] (_, invitation: Invitation) in
             try await store.adopt(invitation)
         }
@@ -76,7 +77,8 @@ final class Invitations: Sendable {
 
     /// Of the patients for whom the caller decides, those who were invited or have signed.
     func own(in study: Study, _ reader: RecordReader) async throws -> [Standing] {
-        let (caller, index) = (reader.request.caller, access.records.index)
+        let caller = reader.request.caller
+        let index = access.records.index
         guard caller.scope == nil else { return [] }
         var standings: [Standing] = []
         for subject in reader.request.own.sorted() {

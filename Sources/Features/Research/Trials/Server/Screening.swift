@@ -15,7 +15,8 @@ final class Screening: Sendable {
     private let logged = Mutex<[Identifier: Digest]>([:])
 
     init(_ context: NodeContext, _ invitations: Invitations) {
-        (access, self.invitations) = (context.access, invitations)
+        access = context.access
+        self.invitations = invitations
     }
 
     /// A trial's researcher never screens for it, whatever other roles they hold.
@@ -27,7 +28,8 @@ final class Screening: Sendable {
     /// Those who are eligible or whom the caller invited, the candidates first. A colleague's
     /// invitation alone lists nobody: it may rest on a record that is hidden from the caller.
     func patients(for trial: Trial, _ reader: RecordReader) async throws -> [Invitations.Standing] {
-        let (study, index) = (trial.study, access.records.index)
+        let study = trial.study
+        let index = access.records.index
         let eligible = try await eligible(for: trial, reader)
             .flatMap { try index.records(ofSubject: $0, type: "Patient") }.map(\.record)
         let invited = try await invitations.patients(
@@ -65,7 +67,8 @@ final class Screening: Sendable {
 
     private func eligible(for trial: Trial, _ reader: RecordReader) async throws -> Set<Identifier>
     {
-        let (study, studies) = (trial.study, access.services[StudyService.self])
+        let study = trial.study
+        let studies = access.services[StudyService.self]
         guard trial.isOpen else {
             throw NodeError(
                 .conflict, "this trial is not open at your member",

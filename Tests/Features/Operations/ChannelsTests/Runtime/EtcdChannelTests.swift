@@ -55,7 +55,9 @@ struct EtcdChannelTests {
                 try FileSystem.writePrivate(Array(file.utf8), to: $0.directory.providersFile)
             }
         } _: { network in
-            let (rival, maker, pharmacy) = (network[0], network[1], network[2])
+            let rival = network[0]
+            let maker = network[1]
+            let pharmacy = network[2]
             let trade = try await network.channel("trade", [maker, pharmacy])
             let (client, prefix) = try #require(trade[0].consortium.etcd)
             // A queue that is not empty also makes nodes queue their own submissions.

@@ -21,7 +21,9 @@ import Testing
 struct LocalChannelTests {
     @Test func onlyMembersStoreAndReachAChannel() async throws {
         try await TestNetwork.with(["Rival", "Maker", "Pharmacy"]) { network in
-            let (rival, maker, pharmacy) = (network[0], network[1], network[2])
+            let rival = network[0]
+            let maker = network[1]
+            let pharmacy = network[2]
             let trade = try await network.channel("trade", [maker, pharmacy])
             #expect(trade.map(\.isLeader) == [true, false])
             let marker = try await pharmacy.writeMarker(on: "trade")
@@ -83,7 +85,8 @@ struct LocalChannelTests {
             let text = String(buffer: try await anonymous.body.collect(upTo: 1 << 16))
             #expect(text.contains("channel not found"), "\(paths)")
         }
-        let (admin, base) = (member.administrator, "/api/v1/ledger/trade/")
+        let admin = member.administrator
+        let base = "/api/v1/ledger/trade/"
         let first = try #require(try member.node.ledgers["trade"]?.reader.headerBytes(0))
         let shown = [
             "head": "/trade", "log/checkpoint": "/trade\n", "ordering": #""members":2"#,
@@ -101,7 +104,8 @@ struct LocalChannelTests {
     }
 
     private func expectOnlyItsContracts(at member: TestMember) async throws {
-        let (admin, marker) = (member.administrator, UUID().uuidString)
+        let admin = member.administrator
+        let marker = UUID().uuidString
         let all = try member.node.engine.state.contracts().contracts.map(\.name)
         for contract in all where !Contracts.Name(rawValue: contract).runsOnChannels {
             let refused = await #expect(throws: SharingParty.Refused.self) {
@@ -118,8 +122,10 @@ struct LocalChannelTests {
             let key = admin.wallet.defaultKey.signingKey
             let stamp = try EStamp(
                 intent: Intent.id(of: intent), purpose: .author, signingWith: key)
-            var (request, item) = (WireSubmitRequest(), WireSubmitItem())
-            (item.intent, item.stamps) = (intent.field, [stamp.wire])
+            var request = WireSubmitRequest()
+            var item = WireSubmitItem()
+            item.intent = intent.field
+            item.stamps = [stamp.wire]
             request.items = [item]
             let reply = try await admin.send(
                 "POST", "/api/v1/ledger/\(path)/transactions?wait=final",
@@ -131,7 +137,8 @@ struct LocalChannelTests {
 
     @Test func aChannelOutlivesRestartsLostFoldersAndNewKeys() async throws {
         try await TestNetwork.with(["Pharmacy", "Maker"]) { network in
-            let (pharmacy, maker) = (network[0], network[1])
+            let pharmacy = network[0]
+            let maker = network[1]
             try await network.channel("trade", [maker, pharmacy])
             let marker = try await pharmacy.writeMarker(on: "trade")
             try await pharmacy.administrator.wait("/metrics", for: "cairn_channels_stuck 0")
@@ -161,7 +168,8 @@ struct LocalChannelTests {
 
     /// It must not begin a second history, and takes back only blocks that it signed.
     private func loseTheOrderersFolder(_ network: TestNetwork) async throws {
-        let (pharmacy, maker) = (network[0], network[1])
+        let pharmacy = network[0]
+        let maker = network[1]
         let path = pharmacy.directory.channel("trade").peer + "/signatures"
         let file = try #require(FileHandle(forUpdatingAtPath: path))
         let signatures = try #require(try file.readToEnd())

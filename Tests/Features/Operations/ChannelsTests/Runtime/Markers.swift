@@ -43,7 +43,8 @@ extension TestMember {
         for route in [
             "head", "checkpoint", "submissions", "cosign", "lost", "lost-blocks", "channel-key",
         ] {
-            let (real, absent) = await (answer(route, channel), answer(route, "absent"))
+            let real = await answer(route, channel)
+            let absent = await answer(route, "absent")
             #expect(real == absent && real.contains("share no channel"), "\(route): \(real)")
         }
         var address = try #require(node.consortium.peers.address(of: other.node.identity.node))

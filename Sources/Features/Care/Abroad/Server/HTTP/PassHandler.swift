@@ -91,7 +91,8 @@ struct PassHandler: RouteHandler {
             ?? PassReport(id: pass.id, provider: pass.scope.provider.name, copy: "none")
         // A pass that an objection blocks would work again, so it can still be withdrawn.
         if pass.isInForce(atMs: clock()), try !service.hasRevokedKey(pass) {
-            (report.code, report.untilMs) = (pass.code, pass.scope.untilMs)
+            report.code = pass.code
+            report.untilMs = pass.scope.untilMs
             report.identified = pass.identification(atMs: clock())
         }
         return report

@@ -31,9 +31,12 @@ extension PassHandler {
             _ = try await withdraw(FormValues(call)["pass"] ?? "")
             return .saved(next: "/travel")
         }
-        let (accounts, reader) = (Accounts(node: node), try reader)
-        let (all, own) = (try accounts.all(of: caller), try await own())
-        var (sections, patients) = ([PageSection](), [Field.Option]())
+        let accounts = Accounts(node: node)
+        let reader = try reader
+        let all = try accounts.all(of: caller)
+        let own = try await own()
+        var sections = [PageSection]()
+        var patients = [Field.Option]()
         for account in all {
             let name = try await Account.name(ofPatient: account.row, reader)
             patients.append((account.row.fhirID, name))

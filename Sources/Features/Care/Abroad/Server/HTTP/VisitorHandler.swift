@@ -78,7 +78,8 @@ struct VisitorHandler: RouteHandler {
     /// With `?note=N`, its form corrects that note.
     func summaryPage() async throws -> Response {
         guard let id = Identifier(hex: call.argument(0)) else { throw VisitorService.unknown }
-        let (path, number) = ("/visitors/\(id)", try parameters.value("note").flatMap { Int($0) })
+        let path = "/visitors/\(id)"
+        let number = try parameters.value("note").flatMap { Int($0) }
         var form = Self.noteForm(at: path, correcting: number)
         if call.head.method == .post {
             return try await answer(form) {

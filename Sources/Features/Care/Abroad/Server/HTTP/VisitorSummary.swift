@@ -42,7 +42,8 @@ struct VisitorSummary: Codable, Sendable {
 
     init(_ reading: VisitorService.Reading, home: String) throws {
         var items: [String: [SummaryItem]] = [:]
-        var (births, unproven) = (Set<String>(), 0)
+        var births = Set<String>()
+        var unproven = 0
         var stopped: [String] = []
         let extracts = try SummaryExtract.markingStops(in: reading.parts.map(\.part.summary))
         for ((source, part), extract) in zip(reading.parts, extracts) {
@@ -87,7 +88,9 @@ struct VisitorSummary: Codable, Sendable {
                     + "missing. The patient can connect them under Sharing.")
         }
         if unproven > 0 { gaps.append("Not proven: \(unproven) of these records.") }
-        (self.home, warnings, notes) = (home, gaps + [PassService.caveat], reading.admission.notes)
+        self.home = home
+        warnings = gaps + [PassService.caveat]
+        notes = reading.admission.notes
         identified = reading.admission.identified
         let known = ["Patient"] + SummaryExtract.sectionTitles
         sections = (known + Set(items.keys).subtracting(known).sorted()).compactMap { title in

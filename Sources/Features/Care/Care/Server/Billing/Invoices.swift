@@ -6,9 +6,9 @@ private enum InvoiceMark {
     /// An identifier system.
     static let visit = "urn:cairn:invoiced-visit"
     /// Extensions.
-    static let (paid, method, cashier) = (
-        "urn:cairn:paid", "urn:cairn:payment-method", "urn:cairn:cashier"
-    )
+    static let paid = "urn:cairn:paid"
+    static let method = "urn:cairn:payment-method"
+    static let cashier = "urn:cairn:cashier"
 }
 
 extension EntryForm {
@@ -95,9 +95,10 @@ extension CareHandler {
                     invoice.total?.description, LocalTime.words(invoice.json["date"]?.string)),
                 badge: invoice.mark(InvoiceMark.method))
         }
-        var (unbilled, unpaid, paid, takings) = (
-            [WorkItem](), [WorkItem](), [WorkItem](), [String: Money]()
-        )
+        var unbilled = [WorkItem]()
+        var unpaid = [WorkItem]()
+        var paid = [WorkItem]()
+        var takings = [String: Money]()
         for visit in try await own("Encounter", recentVisits + [("status", "finished")])
         where try !isInvoiced(visit) {
             unbilled.append(

@@ -27,7 +27,9 @@ struct Basket {
 
     /// - Parameter typed: `values` without the answers to a review.
     init(_ values: FormValues, typed: FormValues, _ panel: ConsultationPanel) async throws {
-        (chart, visit, self.typed) = (panel.chart, panel.visit, typed)
+        chart = panel.chart
+        visit = panel.visit
+        self.typed = typed
         guard visit.reading.mistake == nil, visit.reading.state != "cancelled" else {
             throw FormError(
                 nil, localized("This visit was withdrawn. Copy your text, and check the patient."))

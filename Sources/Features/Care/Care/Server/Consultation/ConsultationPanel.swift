@@ -40,7 +40,8 @@ struct ConsultationPanel {
         }
         var chart = try await Chart(handler, patient: patient.id)
         chart.visit = visit
-        (self.chart, self.visit) = (chart, visit)
+        self.chart = chart
+        self.visit = visit
         draftName = ConsultationDraft.name(handler.caller.person, visit)
         title = line(visit.summary, try await handler.reason(for: visit))
         rows = [
@@ -102,7 +103,8 @@ struct ConsultationPanel {
     /// POST /care/visits/{id}/consultation: the review, and then the signature.
     func submit(_ sent: FormValues) async throws -> Response {
         let values = sent.withASCIIDigits(in: fields)
-        var (errors, basket) = (values.errors(in: fields), Basket?.none)
+        var errors = values.errors(in: fields)
+        var basket = Basket?.none
         if errors.isEmpty {
             do { basket = try await Basket(values, typed: typed(in: values), self) } catch let error
                 as FormError
@@ -192,7 +194,8 @@ extension CareHandler {
     /// The routes of the panel's form.
     func consult(isDraft: Bool) async throws -> Response {
         try parameters.requireOnly(["patient"])
-        let (values, id) = try await (FormValues(call), call.resourceID(0))
+        let values = try await FormValues(call)
+        let id = try await call.resourceID(0)
         let turn = await service.turns.take(["Encounter/\(id)"])
         defer { turn.end() }
         let panel = try await ConsultationPanel(read("Encounter", id), self)

@@ -45,7 +45,9 @@ extension CareHandler {
         try requireNoQuery()
         let visit = try await read("Encounter", call.resourceID(0))
         var parts = [(title: String, lines: [PageSection])]()
-        var (list, ids, local) = ([MedicationEntry](), [visit.patientID], CareRecord?.none)
+        var list = [MedicationEntry]()
+        var ids = [visit.patientID]
+        var local = CareRecord?.none
         var isSensitive = visit.isSensitive
         if let patient = try await patient(of: visit) {
             let all = try await MedicationList(
@@ -111,9 +113,8 @@ extension CareHandler {
     }
 
     private func entry(_ record: CareRecord, _ medicines: [MedicationEntry]) -> PageSection {
-        var (title, path) = (
-            record.reading.shownTitle, "\(record.chartPath ?? "")#\(record.reference)"
-        )
+        var title = record.reading.shownTitle
+        var path = "\(record.chartPath ?? "")#\(record.reference)"
         var detail = record.reading.ending(nowMs: nowMs).map(translated)
         switch record.type {
         case "Observation":
@@ -125,9 +126,8 @@ extension CareHandler {
             detail = line(detail, record.json.references("author").first?.display)
         case "MedicationRequest":
             let entry = medicines.first { $0.stored.row.record == record.stored.row.record }
-            (title, detail) = (
-                entry?.title ?? title, entry?.detail ?? record.reading.state.map(translatedTerm)
-            )
+            title = entry?.title ?? title
+            detail = entry?.detail ?? record.reading.state.map(translatedTerm)
             if !record.isCopy, may(CareRoles.doctors),
                 record.json["dispenseRequest"]?["quantity"] != nil
             {

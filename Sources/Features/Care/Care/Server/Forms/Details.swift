@@ -9,7 +9,8 @@ extension EntryForm {
             "To change a recorded value, choose Amend details on the chart."),
         roles: CareRoles.reception, fields: { try await $0.missingDetails() },
         entries: { chart, values in
-            let (handler, old) = (chart.handler, chart.patient.json)
+            let handler = chart.handler
+            let old = chart.patient.json
             let missing = Set(try await chart.missingDetails().map(\.name))
             let typed = values.values.filter { $0.key != "form-key" }
             guard missing.isSuperset(of: typed.keys) else {

@@ -12,8 +12,11 @@ private struct VitalSign {
     init(
         _ name: String, _ label: String, _ loinc: String, _ unit: String, ucum: String? = nil
     ) {
-        (self.name, self.label, self.loinc) = (name, label, loinc)
-        (self.unit, self.ucum) = (unit, ucum ?? unit)
+        self.name = name
+        self.label = label
+        self.loinc = loinc
+        self.unit = unit
+        self.ucum = ucum ?? unit
     }
 
     static let pressure = [
@@ -217,7 +220,8 @@ extension Chart {
     fileprivate func observations(
         _ category: String, _ findings: [JSONObject?], _ values: FormValues
     ) throws -> [JSONObject] {
-        let (given, time) = (findings.compactMap { $0 }, try handler.past("time", values))
+        let given = findings.compactMap { $0 }
+        let time = try handler.past("time", values)
         guard !given.isEmpty else { throw FormError(nil, localized("Enter at least one value.")) }
         let dated = try (findings + [VitalSign.bodyMassIndex(values)]).compactMap {
             try $0?.adding(["effectiveDateTime": time]).parsed()

@@ -130,9 +130,8 @@ extension Chart {
                 String(slot.1), Int64(slot.2).map { LocalTime(ms: $0).text }, String(slot.3),
             ]
         } else if let booked = try await bookedAppointment() {
-            let (start, end) = (
-                LocalTime(booked.json["start"]?.string), LocalTime(booked.json["end"]?.string)
-            )
+            let start = LocalTime(booked.json["start"]?.string)
+            let end = LocalTime(booked.json["end"]?.string)
             let length = Duration.milliseconds((end?.ms ?? 0) - (start?.ms ?? 0))
             initial = [
                 try handler.person(booked.clinician)?.description, start?.text,

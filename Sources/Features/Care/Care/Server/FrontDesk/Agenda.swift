@@ -16,7 +16,8 @@ struct Agenda {
     }
 
     /// Extensions of a Schedule.
-    static let (slotMinutes, online) = ("urn:cairn:slot-minutes", "urn:cairn:online-booking")
+    static let slotMinutes = "urn:cairn:slot-minutes"
+    static let online = "urn:cairn:online-booking"
     static let slotLengths = 5...480
     /// The statuses of an Appointment that takes up time.
     private static let kept = StatusChange.appointment.states + ["fulfilled", "pending"]
@@ -27,9 +28,8 @@ struct Agenda {
 
     /// Reads a day more at both ends, which covers every time zone.
     init(fromMs: Int64, days: Int, _ handler: CareHandler) async throws {
-        let (low, high) = (
-            fromMs - Duration.days(1).signedMs, fromMs + Duration.days(days + 1).signedMs
-        )
+        let low = fromMs - Duration.days(1).signedMs
+        let high = fromMs + Duration.days(days + 1).signedMs
         let within: [IndexClause] = [
             .date(parameter: "date", anyOf: [DateMatch(.greaterOrEqual, lowMs: low, highMs: low)]),
             .date(parameter: "date", anyOf: [DateMatch(.lessOrEqual, lowMs: high, highMs: high)]),

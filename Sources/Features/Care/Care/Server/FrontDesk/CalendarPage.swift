@@ -124,7 +124,8 @@ extension CareHandler {
         guard let record = try shown(slot.record) else {
             return { $0.element("li", "\(clock) Taken") }
         }
-        let (name, change) = (try await patientName(record), StatusChange.appointment)
+        let name = try await patientName(record)
+        let change = StatusChange.appointment
         let isOpen = change.applies(to: record)
         return { html in
             html.element("li") { html in
@@ -153,7 +154,8 @@ extension CareHandler {
     /// GET /care/book: finds the patient for a slot.
     func bookingPage() async throws -> Response {
         try parameters.requireOnly(["slot", "q"])
-        let (slot, words) = (try parameters.value("slot") ?? "", try parameters.value("q") ?? "")
+        let slot = try parameters.value("slot") ?? ""
+        let words = try parameters.value("q") ?? ""
         let criteria = words.split { $0 == " " || $0 == "," }.prefix(5).map { word in
             let isDay = word.count == 10 && LocalTime(String(word)) != nil
             return (

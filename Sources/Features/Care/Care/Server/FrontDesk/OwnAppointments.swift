@@ -4,14 +4,17 @@ import Portal
 /// A patient's own bookings. The ledger takes FHIR resources only from staff, so the node writes
 /// for the clinician, and an extension names who acted.
 extension CareHandler {
-    private static let (daysAhead, bookingsMax) = (28, 3)
-    private static let (bookedBy, cancelledBy) = ("urn:cairn:booked-by", "urn:cairn:cancelled-by")
+    private static let daysAhead = 28
+    private static let bookingsMax = 3
+    private static let bookedBy = "urn:cairn:booked-by"
+    private static let cancelledBy = "urn:cairn:cancelled-by"
 
     /// GET and POST /patients/{id}/appointments
     func ownAppointmentsPage() async throws -> Response {
         try requireNoQuery()
         let account = try Account(context)
-        let (patient, own) = try await (read("Patient", account.row.fhirID), coming(account))
+        let patient = try await read("Patient", account.row.fhirID)
+        let own = try await coming(account)
         let acts = try await mayAct(for: account) && !patient.isDeceased && !patient.isReplaced
         let slots = acts ? try await onlineSlots() : []
         let list: PageSection = { html in
@@ -72,7 +75,8 @@ extension CareHandler {
 
     /// POST /patients/{id}/appointments/{appointment}
     func cancelOwnAppointment() async throws -> Response {
-        let (_, account) = try await (FormValues(call), Account(context))
+        _ = try await FormValues(call)
+        let account = try await Account(context)
         guard try await mayAct(for: account),
             let booked = try await coming(account).first(where: { $0.id == call.argument(1) }),
             isCancellable(booked)

@@ -50,7 +50,8 @@ extension CareHandler {
 
     /// POST /care/visits/{id}/start
     func callIn() async throws -> Response {
-        let (values, visit) = try await (FormValues(call), read("Encounter", call.resourceID(0)))
+        let values = try await FormValues(call)
+        let visit = try await read("Encounter", call.resourceID(0))
         guard !visit.isCopy, Self.waiting.contains(visit.reading.state ?? "") else {
             throw NodeError(.conflict, "this patient is no longer waiting", hint: "reload the page")
         }
@@ -104,7 +105,8 @@ extension CareHandler {
         var rows = [(rank: Int, sinceMs: Int64, cells: [Cell])]()
         for visit in visits {
             let isWaiting = Self.waiting.contains(visit.reading.state ?? "")
-            let (sinceMs, score) = (visit.startMs, try await triage(visit))
+            let sinceMs = visit.startMs
+            let score = try await triage(visit)
             let minutes = "\(max(0, Duration.milliseconds(nowMs - sinceMs).wholeMinutes)) min"
             var cells: [Cell] = [
                 .link(try await patientName(visit), visit.chartPath),

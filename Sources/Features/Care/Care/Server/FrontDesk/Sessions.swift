@@ -63,9 +63,8 @@ extension CareHandler {
         async throws -> [JSONObject]
     {
         let length = Duration.minutes(Int((values.number("hours")?.value ?? 0) * 60))
-        let (actor, days) = (
-            try await clinician(values), values.list("days") + ["\(first.date.weekday)"]
-        )
+        let actor = try await clinician(values)
+        let days = values.list("days") + ["\(first.date.weekday)"]
         let starts = (0..<7 * (values["weeks"].flatMap { Int($0) } ?? 1)).map {
             zone.adding(days: $0, to: first)
         }
@@ -97,7 +96,8 @@ extension CareHandler {
 
     /// POST /care/sessions/{id}
     func closeSession() async throws -> Response {
-        let (values, session) = try await (FormValues(call), read("Schedule", call.resourceID(0)))
+        let values = try await FormValues(call)
+        let session = try await read("Schedule", call.resourceID(0))
         try await save([session.changing(JSONObject(["active": false]))], values)
         return .saved(next: "/care/sessions")
     }

@@ -109,7 +109,8 @@ extension CareHandler {
     private func row(_ entry: MedicationEntry, _ patient: CareRecord, _ local: CareRecord?) throws
         -> Row
     {
-        let (id, reference) = (entry.stored.row.fhirID, entry.stored.row.reference)
+        let id = entry.stored.row.fhirID
+        let reference = entry.stored.row.reference
         let purpose = entry.json["reasonCode"]?.concept.map {
             localized("for \($0)", context: "indication")
         }

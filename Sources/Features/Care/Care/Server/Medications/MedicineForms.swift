@@ -152,7 +152,8 @@ extension Chart {
     }
 
     fileprivate func stop(_ values: FormValues) async throws -> [JSONObject] {
-        let (named, all) = (values.list("medicines"), try await stoppable())
+        let named = values.list("medicines")
+        let all = try await stoppable()
         let chosen = all.filter { named.contains($0.stored.row.reference) }
         guard chosen.count == named.count else { throw Self.notCurrent }
         // Such as a renewal that overlaps the prescription before it.

@@ -39,7 +39,8 @@ struct GrowthChart {
             row[1] == 0 ? log(ratio) / row[3] : (pow(ratio, row[1]) - 1) / (row[1] * row[3])
         guard abs(score) > 3 else { return score }
         let side: Double = score < 0 ? -1 : 1
-        let (second, third) = (Self.value(2 * side, row), Self.value(3 * side, row))
+        let second = Self.value(2 * side, row)
+        let third = Self.value(3 * side, row)
         return 3 * side + (value - third) / abs(third - second)
     }
 
@@ -63,7 +64,8 @@ struct GrowthChart {
             (score, rows.filter { $0[0] <= end + 0.1 }.map { (x: $0[0], y: Self.value(score, $0)) })
         }
         let all = curves.flatMap { $0.1.map(\.y) } + points.map(\.value)
-        let (low, high) = ((all.min() ?? 0).rounded(.down), (all.max() ?? 0).rounded(.up))
+        let low = (all.min() ?? 0).rounded(.down)
+        let high = (all.max() ?? 0).rounded(.up)
         func short(_ number: Double) -> String { "\((number * 10).rounded() / 10 + 0)" }
         html.element("div") { html in
             html.element("h3", title)
@@ -125,10 +127,9 @@ extension CareHandler {
             )
             .filter { $0.reading.mistake == nil }.compactMap { BodySize($0.json) }
         }
-        let (weights, heights, heads) = try await (
-            sizes(PatientBanner.weightCodes), sizes(BodySize.heightCodes),
-            sizes(["9843-4", "8287-5"])
-        )
+        let weights = try await sizes(PatientBanner.weightCodes)
+        let heights = try await sizes(BodySize.heightCodes)
+        let heads = try await sizes(["9843-4", "8287-5"])
         let indices = weights.compactMap { weight in
             heights.min { abs($0.atMs - weight.atMs) < abs($1.atMs - weight.atMs) }.flatMap {
                 weight.bodyMassIndex(height: $0, born: born.day)

@@ -36,7 +36,8 @@ extension CareHandler {
             }
         }
         return try await answer(form: form) { values in
-            var (wanted, done) = (values["with"] ?? "", values["without"] ?? "")
+            var wanted = values["with"] ?? ""
+            var done = values["without"] ?? ""
             if !wanted.contains("?") {
                 wanted = "Condition?_content=" + SearchLinks.encoded(wanted)
             }

@@ -57,7 +57,8 @@ struct VaccineCourse {
 
 /// The site's schedule is one PlanDefinition, with an action for each vaccine.
 extension CareHandler {
-    private static let (scheduleID, cvx) = ("vaccine-schedule", "http://hl7.org/fhir/sid/cvx")
+    private static let scheduleID = "vaccine-schedule"
+    private static let cvx = "http://hl7.org/fhir/sid/cvx"
 
     /// The text of each vaccine's course, by CVX code.
     private func vaccineSchedule() async throws -> [String: String] {
@@ -73,9 +74,8 @@ extension CareHandler {
     /// GET and POST /care/vaccine-schedule
     func vaccineSchedulePage() async throws -> Response {
         try requireNoQuery()
-        let (schedule, example) = (
-            try await vaccineSchedule(), "birth, 6 weeks, 9 months, until 5 years"
-        )
+        let schedule = try await vaccineSchedule()
+        let example = "birth, 6 weeks, 9 months, until 5 years"
         let fields = EntryForm.vaccines.map {
             Field("cvx\($0.value)", $0.label, initial: schedule[$0.value] ?? "")
         }
@@ -114,7 +114,8 @@ extension CareHandler {
         let schedule = try await vaccineSchedule()
         let given = try await search(
             "Immunization", [("patient", patient.id), ("status", "completed")])
-        var (rows, matched) = ([[Cell]](), Set<String>())
+        var rows = [[Cell]]()
+        var matched = Set<String>()
         for (code, name) in EntryForm.vaccines {
             guard let text = schedule[code] else { continue }
             guard let course = VaccineCourse(text) else {

@@ -155,7 +155,8 @@ extension EntryForm {
             ]
         },
         entries: { chart, values in
-            let (handler, now) = (chart.handler, chart.handler.now)
+            let handler = chart.handler
+            let now = chart.handler.now
             guard
                 let bed = try await handler.ward().beds.first(where: {
                     $0.location.id == values["bed"] && $0.stay == nil

@@ -23,7 +23,8 @@ private struct RoundLine {
 
     /// So many doses in so much time; `nil` unless the directions are coded.
     private var rate: (count: Int, ms: Int64)? {
-        let (rule, hours) = (step?["timing"]?["repeat"], ["h": 1.0, "d": 24, "wk": 168, "mo": 720])
+        let rule = step?["timing"]?["repeat"]
+        let hours = ["h": 1.0, "d": 24, "wk": 168, "mo": 720]
         guard let period = rule?["period"]?.double, (0.1...1_000).contains(period),
             let unit = hours[rule?["periodUnit"]?.string ?? ""]
         else { return nil }
@@ -156,7 +157,8 @@ extension Chart {
     fileprivate func administration(_ line: RoundLine, _ values: FormValues, at time: String?)
         async throws -> JSONObject
     {
-        let (order, isGiven) = (line.order, values["outcome"] == "given")
+        let order = line.order
+        let isGiven = values["outcome"] == "given"
         if isGiven {
             guard let dose = values["dose"] else {
                 throw FormError("dose", "Enter the dose that was given.")

@@ -46,7 +46,8 @@ extension CorrectionHandler {
             cancel: heading.path, introduction: introduction)
         return try await answer(form: form) { values in
             try corrector.requireNewest(values["version"].flatMap { UInt32($0) } ?? 0)
-            var (change, next) = (Corrector.Change.error, heading.path)
+            var change = Corrector.Change.error
+            var next = heading.path
             if correction == .amend {
                 let amended = try amendment.applying(values)
                 let warnings = try plausibility.warnings(
@@ -56,7 +57,8 @@ extension CorrectionHandler {
             }
             if correction == .move, let id = values["patient"] {
                 let patient = try await reader.read(type: "Patient", id: id).row
-                (change, next) = (.move(to: patient), RecordHeading.path(row, patient))
+                change = .move(to: patient)
+                next = RecordHeading.path(row, patient)
             }
             try await corrector.save(
                 change, reason: values["reason"] ?? "",

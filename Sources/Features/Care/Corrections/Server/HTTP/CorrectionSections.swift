@@ -33,7 +33,8 @@ extension CorrectionHandler {
             caller.roles.contains(where: Permissions.readers.contains),
             await node.access.correctionRequests.isReady()
         else { return nil }
-        let (reader, requests) = (try reader, node.access.correctionRequests)
+        let reader = try reader
+        let requests = node.access.correctionRequests
         let waiting = try await requests.waiting(for: reader)
         var items = waiting.prefix(Self.requestsAtHome).map { request, row in
             WorkItem(
@@ -81,7 +82,9 @@ extension CorrectionHandler {
     fileprivate func corrections(of stored: StoredVersion) async throws
         -> PageSection?
     {
-        let (reader, caller, row) = (try reader, try caller, stored.row)
+        let reader = try reader
+        let caller = try caller
+        let row = stored.row
         guard !Correction.all(for: row.type).isEmpty else { return nil }
         let provenances = row.version > 1 ? try await reader.corrections.provenances(of: [row]) : []
         let history = try provenances.reversed().compactMap(CorrectionNote.init)

@@ -7,7 +7,8 @@ extension CorrectionHandler {
 
     func correctionsPage() async throws -> Response {
         try requireNoQuery()
-        let (reader, caller) = (try reader, try caller)
+        let reader = try reader
+        let caller = try caller
         let waiting = try await waitingRequests(reader)
         let own = try await ownRequests(reader)
         var corrected: [WorkItem] = []

@@ -16,7 +16,8 @@ extension CorrectionHandler {
     /// GET and POST /corrections/{type}/{id}/request
     func requestCorrection() async throws -> Response {
         try requireNoQuery()
-        let (reader, caller) = (try reader, try caller)
+        let reader = try reader
+        let caller = try caller
         let stored = try await reader.read(type: call.argument(0), id: try call.resourceID(1))
         guard try await mayRequestCorrection(of: stored, caller) else {
             throw NodeError(
@@ -60,7 +61,8 @@ extension CorrectionHandler {
     /// GET and POST /corrections/requests/{id}
     func answerCorrection() async throws -> Response {
         try requireNoQuery()
-        let (reader, requests) = (try reader, node.access.correctionRequests)
+        let reader = try reader
+        let requests = node.access.correctionRequests
         let id = Identifier(hex: call.argument(0))
         guard
             let (request, row) = try await requests.waiting(for: reader, where: { $0.id == id })

@@ -65,7 +65,9 @@ private struct InboxFollower: Sendable {
 
     /// Tells until the client is gone, the time is over or the node stops.
     func run(_ writer: inout any ResponseBodyWriter) async throws {
-        var (place, ahead, seen) = (place, ahead, UInt64?.none)
+        var place = place
+        var ahead = ahead
+        var seen = UInt64?.none
         func id() -> String {
             (["\(place)"] + ahead.sorted().prefix(Self.aheadMax)).joined(separator: "_")
         }

@@ -150,7 +150,8 @@ struct InboxLine {
         _ notices: [Notice], _ sources: [any RecordNoticeSource],
         address: (String) throws -> String?
     ) rethrows -> [InboxLine] {
-        var (awaited, told) = ([InboxLine](), [InboxLine]())
+        var awaited = [InboxLine]()
+        var told = [InboxLine]()
         for notice in notices {
             var line = InboxLine(kind: notice.kind, lastMs: notice.atMs, about: notice.about)
             if let page = sources.compactMap({ $0.address(of: notice) }).first {

@@ -86,7 +86,8 @@ struct SubscriptionHandler: RouteHandler {
     }
 
     func events() async throws -> Response {
-        let (numbers, known) = (try eventNumbers(await input()), try named)
+        let numbers = try eventNumbers(await input())
+        let known = try named
         var events = [SubscriptionDocument.Event]()
         if known.options.search == nil {
             events = try node.subscriptions.events(of: known, numbers, for: reader)
@@ -135,8 +136,10 @@ struct SubscriptionHandler: RouteHandler {
 
     /// POST /fhir/Subscription: who asks is told, and nobody else.
     func subscribe() async throws -> Response {
-        let (asked, reader) = (try await posted(), try reader)
-        var (draft, options) = (asked.kept, asked.options)
+        let asked = try await posted()
+        let reader = try reader
+        var draft = asked.kept
+        var options = asked.options
         if options.search != nil, Permissions.readers.isDisjoint(with: try caller.roles) {
             throw NodeError(
                 .forbidden, "your roles do not allow searching records",
@@ -197,7 +200,8 @@ struct SubscriptionHandler: RouteHandler {
                 return number
             }
         }
-        let (first, last) = (numbers[0] ?? 0, numbers[1] ?? .max)
+        let first = numbers[0] ?? 0
+        let last = numbers[1] ?? .max
         guard first <= last else {
             throw NodeError(.badRequest, "eventsUntilNumber is before eventsSinceNumber")
         }

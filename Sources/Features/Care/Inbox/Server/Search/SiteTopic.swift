@@ -50,7 +50,8 @@ extension SubscriptionSearch {
                     ? "this topic takes no filter"
                     : "this topic can be filtered by " + allowed.joined(separator: ", "))
         }
-        (type, self.topic) = (named, topic)
+        type = named
+        self.topic = topic
     }
 
     private static func definition(of url: String, _ reader: RecordReader) async throws -> JSONView

@@ -19,7 +19,9 @@ extension SubscriptionSearch {
     ///
     /// - Parameter isGone: whether some terms together describe erased patients alone.
     func forgetting(_ isGone: ([Term]) throws -> Bool) throws -> SubscriptionSearch? {
-        var (parts, described, isChanged) = ([String](), [Term](), false)
+        var parts = [String]()
+        var described = [Term]()
+        var isChanged = false
         for (name, value) in try QueryString.pairs(query) {
             var kept = [String]()
             if name == "_filter" {

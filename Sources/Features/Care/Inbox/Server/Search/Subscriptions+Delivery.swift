@@ -24,7 +24,8 @@ extension Subscriptions {
     private func deliverNext(_ id: Identifier, _ entry: Entry, _ transport: NoticeTransport)
         async throws
     {
-        let (kept, options) = (entry.kept, entry.options)
+        let kept = entry.kept
+        let options = entry.options
         guard let reader = try listener(for: kept)?.sending(to: receiver(of: entry)) else {
             return try end(id)
         }
@@ -37,8 +38,10 @@ extension Subscriptions {
         // A retry repeats the request that was audited, without what has come since.
         let limit = entry.audited.max() ?? .max
         let waiting = kept.events.filter { $0.number > kept.confirmed && $0.number <= limit }
-        var (told, withheld) = ([SubscriptionDocument.Event](), Set<UInt64>())
-        var (last, bytes) = (kept.newest, 0)
+        var told = [SubscriptionDocument.Event]()
+        var withheld = Set<UInt64>()
+        var last = kept.newest
+        var bytes = 0
         for event in waiting.prefix(options.isPlain ? 1 : kept.togetherMax)
         where bytes < Self.bundleBytes {
             last = event.number

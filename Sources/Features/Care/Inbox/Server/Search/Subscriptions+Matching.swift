@@ -31,7 +31,8 @@ extension Subscriptions {
         _ id: Identifier, _ entry: Entry, _ search: SubscriptionSearch,
         _ writes: inout Writes
     ) async throws {
-        let (arrivals, newest) = (access.shares.arrivals.height, writes.outbox.height)
+        let arrivals = access.shares.arrivals.height
+        let newest = writes.outbox.height
         guard entry.revision != writes.revision || entry.arrivals != arrivals else { return }
         // During an outage copies are matched all the same, and wait at delivery.
         guard let reader = try listener(for: entry.kept)?.unattended.heard else {
@@ -57,7 +58,8 @@ extension Subscriptions {
         var mayMiss = try stride(from: 0, to: records.count, by: Self.candidatesMax).contains {
             try current.mayMiss([.record(anyOf: Array(records[$0...].prefix(Self.candidatesMax)))])
         }
-        var (progress, hasMore) = (entry.kept, false)
+        var progress = entry.kept
+        var hasMore = false
         if entry.arrivals != arrivals, access.shares.mayHaveCopies {
             let copies = try newCopies(current, &progress)
             found += copies
@@ -71,12 +73,15 @@ extension Subscriptions {
         let saves = mayMiss || !found.isEmpty || last >= entry.savedHeight + Self.savedBlocks
         try change(id, saves: saves) {
             if mayMiss { $0.options.omissions.insert(.chains) }
-            ($0.kept.height, $0.options.ahead) = (last, ahead)
+            $0.kept.height = last
+            $0.options.ahead = ahead
             $0.revision = isComplete ? writes.revision : nil
             $0.examined = isComplete ? writes.pendingIDs : $0.examined.union(pending.keys)
-            ($0.arrivals, $0.searchProblem) = (hasMore ? nil : arrivals, nil)
+            $0.arrivals = hasMore ? nil : arrivals
+            $0.searchProblem = nil
             if progress.seenMs > $0.kept.seenMs { $0.options.omissions.insert(.oldCopies) }
-            ($0.kept.copies, $0.kept.seenMs) = (progress.copies, progress.seenMs)
+            $0.kept.copies = progress.copies
+            $0.kept.seenMs = progress.seenMs
             for (row, subject) in matches {
                 let notice = Notice(
                     kind: .written, atMs: UInt64(clamping: row.lastUpdatedMs),
@@ -92,7 +97,8 @@ extension Subscriptions {
         _ pending: [UnverifiedTransaction], _ entry: Entry, adding records: inout [Identifier]
     ) throws -> [Digest: UInt64] {
         guard !pending.isEmpty else { return [:] }
-        var (ranks, all) = ([Digest: UInt64](), Set(records))
+        var ranks = [Digest: UInt64]()
+        var all = Set(records)
         for transaction in pending
         where all.count < Self.lookMax && !entry.examined.contains(transaction.id)
             && !entry.options.ahead.contains(transaction.id.shortID)
@@ -108,7 +114,8 @@ extension Subscriptions {
     private func written(after first: UInt64, upTo newest: UInt64) throws -> (
         records: [Identifier], last: UInt64
     ) {
-        var (records, last) = (Set<Identifier>(), first)
+        var records = Set<Identifier>()
+        var last = first
         while last < newest, last - first < Self.lookMax, records.count < Self.lookMax {
             last += 1
             for case .written(let record) in try access.happenings.at(last).map(\.what) {

@@ -51,7 +51,8 @@ final class Alarms: RecordNoticeSource {
     }
 
     func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
-        let (caller, limit) = (reader.request.caller, ResultNotices.noticesMax)
+        let caller = reader.request.caller
+        let limit = ResultNotices.noticesMax
         let own = try await vitals(for: reader, atMs: nowMs).prefix(limit).map {
             Notice(
                 kind: .criticalVitals, atMs: $0.dueMs(for: caller.person),
@@ -86,7 +87,8 @@ final class Alarms: RecordNoticeSource {
     private func pending() async throws -> [Alarm] {
         let turn = await turns.take(["search"])
         defer { turn.end() }
-        let (before, start) = (last.withLock { $0 }, ContinuousClock.now)
+        let before = last.withLock { $0 }
+        let start = ContinuousClock.now
         if start >= before.freshUntil {
             let alarms = try await search(beside: before.alarms).sorted { $0.sinceMs > $1.sinceMs }
             let excess = ContinuousClock.now - start - Self.quickSearch
@@ -129,7 +131,8 @@ final class Alarms: RecordNoticeSource {
         let paths = try access.escalationPaths(
             of: doctors.union([stored.sidecar.author, access.member])
         ).values
-        let (supervisors, step) = (paths.flatMap(\.supervisors), ResultNotices.escalationMs)
+        let supervisors = paths.flatMap(\.supervisors)
+        let step = ResultNotices.escalationMs
         var superiors = [Identifier: UInt64]()
         for head in paths.flatMap(\.heads) {
             superiors[head] = sinceMs + (supervisors.isEmpty ? step : 2 * step)

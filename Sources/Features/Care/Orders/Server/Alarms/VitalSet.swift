@@ -15,7 +15,8 @@ struct VitalSet: Sendable {
             points = Dictionary(
                 values.map { ($0.parameter, EarlyWarning.points($0, part.subject, catalogue)) },
                 uniquingKeysWith: max)
-            (isChild, isFlagged) = (EarlyWarning.isChild(part.subject), counts && part.isCritical)
+            isChild = EarlyWarning.isChild(part.subject)
+            isFlagged = counts && part.isCritical
         }
 
         var gravity: Int { isFlagged ? .max : points.values.max() ?? 0 }

@@ -20,7 +20,8 @@ struct ObservedValue {
                 !":-–+".contains(unit.first ?? " "),
                 unit.first != "/" || unit.dropFirst().first?.isNumber != true
             else { return nil }
-            (value, stated) = (read, [unit])
+            value = read
+            stated = [unit]
         }
         units = Analyte.folded(stated)
     }
@@ -47,10 +48,13 @@ extension Catalogue: ObservationInterpreter {
         var result = Interpretation()
         var own = flag(of: element, subject, &result)
         if let pressure = pressureFlag(of: element, subject), own == nil || pressure.isCritical {
-            (own, result.isFromCatalogue) = (Flag.gravest([own, pressure]), true)
+            own = Flag.gravest([own, pressure])
+            result.isFromCatalogue = true
         }
         let isImpossible = isImpossible(element, subject)
-        if isImpossible { (own, result.isFromCatalogue) = (Flag.gravest([own, .abnormal]), true) }
+        if isImpossible { 
+                          own = Flag.gravest([own, .abnormal])
+                          result.isFromCatalogue = true }
         let parts = element.items("component").map { assess($0, subject) }
         var flag = Flag.gravest([own] + parts.map(\.flag))
         let isPartial = parts.contains { $0.flag == nil } || element["valueQuantity"] != nil
@@ -58,7 +62,9 @@ extension Catalogue: ObservationInterpreter {
         result.components = parts.map(\.interpretation)
         if result.components.contains(where: \.isFromCatalogue) { result.isFromCatalogue = true }
         if flag == .normal, let extreme = extremeFlag(of: element, subject) {
-            (flag, result.level, result.word) = (extreme, .abnormal, "\(extreme.display) at times")
+            flag = extreme
+            result.level = .abnormal
+            result.word = "\(extreme.display) at times"
         } else if let flag {
             result.level = flag.isCritical ? .critical : flag == .normal ? .normal : .abnormal
             result.word = flag.display
@@ -136,7 +142,8 @@ extension Catalogue: ObservationInterpreter {
             if sent == nil, given == nil, let range = stated?.range(.reference, subject),
                 coded != nil || range.flag(observed.value) != .normal
             {
-                (flag, result.range) = (range.flag(observed.value), range.text)
+                flag = range.flag(observed.value)
+                result.range = range.text
                 result.isFromCatalogue = true
             }
             // A guessed test or unit may raise an alarm, but never reassure.
@@ -145,7 +152,8 @@ extension Catalogue: ObservationInterpreter {
                 && !observed.units.joined().contains(where: "/%".contains)
             let scale = stated ?? (observed.units.isEmpty || isRemark ? analyte.onlyScale : nil)
             if let critical = scale?.range(.critical, subject)?.criticalFlag(observed.value) {
-                (flag, result.isFromCatalogue) = (critical, true)
+                flag = critical
+                result.isFromCatalogue = true
             }
         }
         if let given { return Flag.gravest([given, flag]) }
@@ -165,7 +173,8 @@ private struct SentRange {
 
     /// `nil` unless it says what is normal or aimed at for this patient.
     init?(_ json: JSONView, _ subject: RangeSubject) {
-        let (low, high) = (json.quantity("low"), json.quantity("high"))
+        let low = json.quantity("low")
+        let high = json.quantity("high")
         guard SentRange.applies(json, to: subject),
             let text = ValueRange.text(low?.digits, high?.digits) ?? json["text"]?.filled
         else { return nil }
@@ -181,7 +190,8 @@ private struct SentRange {
             } else if ["-", "–"].contains(rest.first),
                 let (second, unit) = MeasuredValue.leading(String(rest.dropFirst()))
             {
-                (range, units) = (ValueRange(limit, second.bound), Analyte.folded([unit]))
+                range = ValueRange(limit, second.bound)
+                units = Analyte.folded([unit])
             }
         }
     }

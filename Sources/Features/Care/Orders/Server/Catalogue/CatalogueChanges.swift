@@ -9,7 +9,8 @@ struct CatalogueChanges {
 
     init(from old: Catalogue, to new: Catalogue) {
         for code in Set(old.definitions.keys).union(new.definitions.keys).sorted() {
-            let (before, after) = (old.definitions[code] ?? [:], new.definitions[code] ?? [:])
+            let before = old.definitions[code] ?? [:]
+            let after = new.definitions[code] ?? [:]
             let keys = Set(before.keys).union(after.keys).filter { before[$0] != after[$0] }
             guard !keys.isEmpty else { continue }
             let test = "[\(code)] \(after["name"] ?? before["name"] ?? "")"

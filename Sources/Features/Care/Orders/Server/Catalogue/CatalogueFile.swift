@@ -83,7 +83,8 @@ struct CatalogueFile {
     }
 
     private static func unquoted(_ text: String) -> String {
-        let (quotes, inner) = ("\"'“”‘’`", text.dropFirst().dropLast())
+        let quotes = "\"'“”‘’`"
+        let inner = text.dropFirst().dropLast()
         let isQuoted =
             text.count > 1 && (text.prefix(1) + text.suffix(1)).allSatisfy(quotes.contains)
         return isQuoted && !inner.contains(text.suffix(1)) ? inner.stripped : text
@@ -244,7 +245,8 @@ struct CatalogueFile {
 
     private func entry(_ section: Section, _ analytes: [String: Analyte]) throws -> CatalogueEntry?
     {
-        let (code, name) = (section.analyte.code, section.analyte.name)
+        let code = section.analyte.code
+        let name = section.analyte.name
         guard let department = section.department else {
             let stray = section.keys.intersection(["includes", "performers", "repeat days"])
             if let key = stray.min() { throw fault("\(name) has \(key), but no department") }

@@ -24,7 +24,8 @@ final class CatalogueStore: HealthSource, TermSource {
             guard version != state.version else { return state.catalogue }
             do { state = (version, try Self.read(path), false) } catch {
                 FailureLog.note("reading the test catalogue", error)
-                (state.version, state.isStale) = (version, true)
+                state.version = version
+                state.isStale = true
             }
             return state.catalogue
         }

@@ -14,14 +14,17 @@ package struct Plausibility {
 
     static let pressures = ["8480-6", "8462-4"]
     /// A child needs more than a month, and a fifth of its age, to gain half its weight.
-    private static let (weightRatioMax, growthDaysMin, adultDays) = (1.5, 30.0, 18 * 365.25)
+    private static let weightRatioMax = 1.5
+    private static let growthDaysMin = 30.0
+    private static let adultDays = 18 * 365.25
 
     package init(_ access: AccessControl, patient: JSONView?) {
         self.init(access.testCatalogue, patient: patient)
     }
 
     init(_ catalogue: Catalogue, patient: JSONView?) {
-        (self.catalogue, self.patient) = (catalogue, patient)
+        self.catalogue = catalogue
+        self.patient = patient
     }
 
     /// Says what is not checked of a LOINC code in a unit, for a field's hint.

@@ -30,7 +30,8 @@ extension OrderHandler {
         let sets = try await node.criticalResults.vitalSets(of: subject)
         var items = [WorkItem]()
         for (place, set) in sets.reversed().enumerated() where items.count < OrderHandler.linesMax {
-            let (score, isPending) = (try set.score(for: reader), !set.pending.isEmpty)
+            let score = try set.score(for: reader)
+            let isPending = !set.pending.isEmpty
             guard isPending || place == 0 && score != nil,
                 let part = try await readableParts(isPending ? [set.pending[0]] : set.records).first
             else { continue }
@@ -71,7 +72,8 @@ package struct TriageScore {
         guard let set = urgent ?? sets.last,
             try set.records.allSatisfy({ try reader.note(.opening, $0) })
         else { return nil }
-        (isUrgent, takenMs) = (urgent != nil, set.takenMs)
+        isUrgent = urgent != nil
+        takenMs = set.takenMs
         text = try (isUrgent ? "Urgent: " : "") + (set.score(for: reader) ?? "Measured, no score")
     }
 }

@@ -23,7 +23,8 @@ package struct BasketOrder {
     package init(_ values: FormValues, for patient: VersionRow, _ context: RouteContext)
         async throws
     {
-        let (handler, performers) = (try OrderHandler(context), try Performers(context.node.people))
+        let handler = try OrderHandler(context)
+        let performers = try Performers(context.node.people)
         choice = try handler.choice(values)
         let able = performers.of(
             choice.department, named: choice.performers, among: handler.members)
@@ -32,7 +33,8 @@ package struct BasketOrder {
             of: choice, values["performer"] ?? "\(obvious)", performers)
         repeats = try await RepeatCheck(choice.test, patient: patient.fhirID, handler.reader)
         self.values = FormValues(values.values.merging(["priority": ["routine"]]) { own, _ in own })
-        (self.handler, self.patient) = (handler, patient)
+        self.handler = handler
+        self.patient = patient
     }
 
     /// The test, as the catalogue names it.

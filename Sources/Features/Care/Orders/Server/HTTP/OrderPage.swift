@@ -18,9 +18,8 @@ extension OrderHandler {
         let awaited =
             order.isOpen && order.acknowledgements.isEmpty
             ? "No result yet, or none that is shared with you." : "No result is shared with you."
-        let (isPending, patient) = (
-            !result.unacknowledged.isEmpty, try await patient(order.patientID)
-        )
+        let isPending = !result.unacknowledged.isEmpty
+        let patient = try await patient(order.patientID)
         return await page(title: order.title) { html in
             heading(&html)
             offlineWarnings(result, &html)
@@ -135,7 +134,8 @@ extension OrderHandler {
         guard !order.acknowledgements.isEmpty else { return [] }
         let history = try await reader.history(
             type: "ServiceRequest", id: order.id, count: OrderHandler.versionsMax, before: nil)
-        var (all, known) = ([(name: String, atMs: Int64)](), Set<String>())
+        var all = [(name: String, atMs: Int64)]()
+        var known = Set<String>()
         for stored in history.versions.reversed().compactMap(\.stored) {
             let version = try Order(stored, catalogue)
             defer { known = version.acknowledged }

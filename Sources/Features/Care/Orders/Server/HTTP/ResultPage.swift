@@ -8,7 +8,8 @@ extension OrderHandler {
         let (set, others) = try await vitalSet(of: part)
         let values = try await reader.orders.values(part.valueIDs, of: part) + others
         let isAlarm = set?.pending.contains { $0.row.record == part.stored.row.record } == true
-        let (score, seen) = (try set?.score(for: reader), Self.seen([part] + others))
+        let score = try set?.score(for: reader)
+        let seen = Self.seen([part] + others)
         let entries = try await node.criticalResults.acknowledgements
             .all(withKey: "\(part.stored.row.record)").map(\.value)
         var all = [(name: String, atMs: Int64)]()
@@ -20,7 +21,8 @@ extension OrderHandler {
             isAlarm
             || order == nil && (part.isCritical || !entries.isEmpty)
                 && !entries.contains { $0.version == part.key }
-        let (isDoctor, label) = (caller.holds(.practitioner), catalogue.label)
+        let isDoctor = caller.holds(.practitioner)
+        let label = catalogue.label
         let source = [
             part.resource.clinicalDate.map { FHIRTime.words($0.text) },
             name(ofMember: part.stored.sidecar.origin?.custodian), Order.words(status: part.status),

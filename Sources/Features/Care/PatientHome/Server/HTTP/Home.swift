@@ -28,7 +28,9 @@ extension HomeHandler {
                 "No record is linked to your account yet. Ask the registration desk to link it.")
             return others + [{ $0.paragraph(words, style: "lead") }]
         }
-        var (alerts, items, menus) = ([String](), [WorkItem](), [PageSection]())
+        var alerts = [String]()
+        var items = [WorkItem]()
+        var menus = [PageSection]()
         // A part that fails must neither hide the others nor pass for nothing to do.
         func attempt(_ part: () async throws -> Void) async throws {
             do {
@@ -38,7 +40,8 @@ extension HomeHandler {
             }
         }
         try await attempt { alerts += try await PrescriptionsFeature.recalls(context) }
-        var (covered, normal) = (Set<Identifier>(), [WorkItem]())
+        var covered = Set<Identifier>()
+        var normal = [WorkItem]()
         for account in all {
             var name = account.isWard ? account.row.reference : nil
             try await attempt {

@@ -94,7 +94,8 @@ extension IdentityHandler {
         try parameters.requireOnly(["offset"])
         let offset = try number("offset", in: 0...Self.offsetMax) ?? 0
         let isComplete = await node.reviewQueue.refresh(waiting: Self.pageWait)
-        let (reader, end) = (try reader, offset + Self.pairsUsual)
+        let reader = try reader
+        let end = offset + Self.pairsUsual
         let pairs = try node.reviewQueue.pairs(for: reader, atMost: end + 1)
         let items = try await workItems(pairs.dropFirst(offset).prefix(Self.pairsUsual), reader)
         return await page(title: localized("Identity review")) { html in

@@ -95,7 +95,8 @@ extension IdentityHandler {
 
     /// A Patient that its member has not shared: an id and a source.
     private static func entry(_ holder: Whereabouts.Holder) -> Entry {
-        let (source, id) = ("urn:cairn:member:\(holder.patient.member)", "\(holder.patient.record)")
+        let source = "urn:cairn:member:\(holder.patient.member)"
+        let id = "\(holder.patient.record)"
         let tag = JSONObject.coding(
             "http://terminology.hl7.org/CodeSystem/v3-ObservationValue", "SUBSETTED")
         let patient = JSONObject([

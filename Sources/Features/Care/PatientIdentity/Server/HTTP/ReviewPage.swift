@@ -102,7 +102,8 @@ private struct ReviewPage {
                 values: ["action": action.rawValue, "next": isQueued ? "queue" : "pair"],
                 isPrimary: isPrimary)
         }
-        let (forward, backward) = ("\(one.id)/\(other.id)", "\(other.id)/\(one.id)")
+        let forward = "\(one.id)/\(other.id)"
+        let backward = "\(other.id)/\(one.id)"
         let mayMerge = areLocal && !one.patient.isReplaced && !other.patient.isReplaced
         let isLikely = isQueued && !comparison.mayBeTwins && comparison.grade != nil
         html.raw(#"<div class="buttons">"#)
@@ -130,7 +131,8 @@ extension IdentityHandler {
         let reader = try reader
         let one = try await reader.patients.show(patient: call.argument(0))
         let other = try await reader.patients.show(patient: call.argument(1))
-        let (first, second) = (one.patient.record, other.patient.record)
+        let first = one.patient.record
+        let second = other.patient.record
         guard first != second else { return Response.redirect("/identity/\(one.id)") }
         let around = try reader.access.links.neighbourhood(of: [first, second])
         let graph = around.graph
@@ -146,7 +148,8 @@ extension IdentityHandler {
         guard let action = values["action"].flatMap(LinkAction.init) else {
             throw NodeError(.badRequest, "action must be link, merge or unlink")
         }
-        let (id, other) = (call.argument(0), call.argument(1))
+        let id = call.argument(0)
+        let other = call.argument(1)
         try await LinkEditor(reader: try reader).perform(action, id, other)
         return Response.saved(
             next: values["next"] == "queue" ? "/identity" : "/identity/\(id)/\(other)")

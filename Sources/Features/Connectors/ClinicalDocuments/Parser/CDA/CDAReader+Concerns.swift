@@ -12,7 +12,8 @@ extension CDAReader {
         "255227004": "recurrence", "90734009": "active", "7087005": "active", suspected: "active",
         ruledOut: "inactive",
     ]) { first, _ in first }
-    private static let (suspected, ruledOut) = ("415684004", "410516002")
+    private static let suspected = "415684004"
+    private static let ruledOut = "410516002"
     /// Problem, disease and clinical finding: negated, they say that none is known.
     private static let anyProblem: Set<String> = ["55607006", "64572001", "404684003"]
     private static let problemList = "11450-4"
@@ -91,7 +92,8 @@ extension CDAReader {
 
     /// Senders also end an allergy when a reaction ends, so an active concern decides.
     private func allergyStatus(_ node: XMLTree, _ context: Context) -> String? {
-        let (end, concern) = (node.at("effectiveTime/high"), concernStatus(node, context))
+        let end = node.at("effectiveTime/high")
+        let concern = concernStatus(node, context)
         let isOver = end?.attribute("value") != nil || concern != nil && end?.nullFlavor == "UNK"
         return isOver && concern != "active" ? "resolved" : concern
     }
@@ -150,7 +152,8 @@ extension CDAReader {
         "no known medication allergies": "medication", "no known food allergies": "food",
         "no known environmental allergies": "environment",
     ]
-    private static let (anySubstance, anyDrug) = ("105590001", "410942007")
+    private static let anySubstance = "105590001"
+    private static let anyDrug = "410942007"
     private static let criticalities = [
         "CRITH": "high", "CRITL": "low", "CRITU": "unable-to-assess",
     ]

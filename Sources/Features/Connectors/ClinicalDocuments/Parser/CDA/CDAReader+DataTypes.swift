@@ -95,7 +95,8 @@ extension CDAReader {
             return nil
         }
         let clock = value.prefix { $0 != "+" && $0 != "-" }
-        let (digits, zone) = (clock.prefix { $0 != "." }, value.dropFirst(clock.count))
+        let digits = clock.prefix { $0 != "." }
+        let zone = value.dropFirst(clock.count)
         let fraction = clock.dropFirst(digits.count)
         let invalid = DocumentError("\(node.place) is not a time such as 202403011430+0100")
         guard digits.isDigits, [4, 6, 8, 10, 12, 14].contains(digits.count),

@@ -6,10 +6,8 @@ extension CDAReader {
     private static let equipmentSection = "46264-8"
     private static let udiRoot = "2.16.840.1.113883.3.3719"
     /// Starts of words in the name of a procedure.
-    private static let (insertions, removals) = (
-        ["implant", "insert", "placement", "replacement", "arthroplast"],
-        ["remov", "explant", "retriev"]
-    )
+    private static let insertions = ["implant", "insert", "placement", "replacement", "arthroplast"]
+    private static let removals = ["remov", "explant", "retriev"]
 
     /// Adds the products of a procedure or a supply. Returns whether there were any.
     func addDevices(of node: XMLTree, _ context: Context) -> Bool {
@@ -24,7 +22,8 @@ extension CDAReader {
         context.comments = []
         let count = document.resources.count
         let isDone = !node.isNegated && !["cancelled", "new"].contains(node.status)
-        let (site, since) = (concept(node["targetSiteCode"]), onset(node))
+        let site = concept(node["targetSiteCode"])
+        let since = onset(node)
         for role in roles {
             reporting(role, context) {
                 guard isDone else {
@@ -79,7 +78,8 @@ extension CDAReader {
     private func device(_ role: XMLTree, _ organizer: XMLTree?, status: String) throws -> JSONValue
     {
         let model = role.at("playingDevice/manufacturerModelName")?.words
-        let (type, udi) = (concept(role.at("playingDevice/code"), text: model), Self.udi(role))
+        let type = concept(role.at("playingDevice/code"), text: model)
+        let udi = Self.udi(role)
         guard type != nil || udi != nil else { throw DocumentError("it names no device") }
         let observations = organizer?.statements(in: "component").filter(\.isAsserted) ?? []
         // By the code of the NCI Thesaurus.

@@ -173,10 +173,13 @@ final class CDAReader {
         var inner = try contents(of: node, context)
         guard !inner.isEmpty else { throw DocumentError("it has no statements") }
         var context = context
-        (context.concern, context.comments) = (node.inherited, [])
-        let (comments, others) = (node.related(.comment), inner.filter { !$0.has(.comment) })
+        context.concern = node.inherited
+        context.comments = []
+        let comments = node.related(.comment)
+        let others = inner.filter { !$0.has(.comment) }
         if others.count == 1, others[0].name != "organizer", inner.count == comments.count + 1 {
-            (inner, context.comments) = (others, comments)
+            inner = others
+            context.comments = comments
         }
         for statement in inner { map(statement, context) }
     }

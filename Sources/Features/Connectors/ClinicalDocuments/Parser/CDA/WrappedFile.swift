@@ -31,10 +31,10 @@ package struct WrappedFile: Sendable {
         guard text.contains(where: { $0 > 0x20 }) else { return nil }
         let isType = type.wholeMatch(of: /[a-z]{1,20}\/[a-z0-9.+-]{1,100}/) != nil
         mediaType = isType ? String(type) : "application/octet-stream"
-        (title, id) = (parent?["code"]?.attribute("displayName"), parent?.attribute("ID"))
-        (compression, isBody) = (
-            node.attribute("compression")?.uppercased(), parent?.name == "nonXMLBody"
-        )
+        title = parent?["code"]?.attribute("displayName")
+        id = parent?.attribute("ID")
+        compression = node.attribute("compression")?.uppercased()
+        isBody = parent?.name == "nonXMLBody"
         // Some senders leave out the representation of a binary file.
         bytes =
             isBase64

@@ -66,7 +66,8 @@ struct IPSReader {
         if let modifier = composition.modifier {
             throw DocumentError("the Composition has \(modifier)", needsReview: true)
         }
-        (self.entries, index) = (entries, BundleIndex(entries))
+        self.entries = entries
+        index = BundleIndex(entries)
         guard let subject = composition["subject"]?["reference"]?.string,
             let found = index.resolve(subject, from: entries[0]),
             entries[found].resource.type == "Patient"

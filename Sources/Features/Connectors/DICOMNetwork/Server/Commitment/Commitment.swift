@@ -35,7 +35,8 @@ struct Commitment: Sendable {
         references = uids.map {
             TextDataSet([(.referencedClass, .ui, $0[0]), (.referencedInstance, .ui, $0[1])])
         }
-        (self.requester, context) = (requester, request.context)
+        self.requester = requester
+        context = request.context
     }
 
     /// The N-EVENT-REPORT, by what is stored now.
@@ -51,13 +52,15 @@ struct Commitment: Sendable {
             await reader.waitForStep(since: start)
             return failures
         }
-        var (committed, failed) = ([TextDataSet](), [TextDataSet]())
+        var committed = [TextDataSet]()
+        var failed = [TextDataSet]()
         for (var reference, failure) in zip(references, failures) {
             if let failure { reference.set(0x0008_1197, .us, "\(failure.rawValue)") }
             if failure == nil { committed.append(reference) } else { failed.append(reference) }
         }
         var result = TextDataSet([(Self.transactionTag, .ui, transaction)])
-        (result[items: .referencedInstances], result[items: 0x0008_1198]) = (committed, failed)
+        result[items: .referencedInstances] = committed
+        result[items: 0x0008_1198] = failed
         var message = Message(.eventReport, id: id, instance: Self.instance, on: context)
         message[.eventType] = failed.isEmpty ? 1 : 2
         return (message, result)

@@ -15,7 +15,8 @@ final class CommitmentReporter: Sendable {
     static let referencesMax = 200_000
 
     init(_ settings: DICOMSettings, _ node: CairnNode) {
-        (self.settings, self.node) = (settings, node)
+        self.settings = settings
+        self.node = node
         jobs = RetryQueue(
             "dicom-commitment", node.services, pauses: .seconds(1)...Duration.seconds(60))
     }

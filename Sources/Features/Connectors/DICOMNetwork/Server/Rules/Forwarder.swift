@@ -12,11 +12,14 @@ final class Forwarder: PeerRule {
     private let delivered = Mutex<[Identifier: Set<String>]>([:])
 
     init(_ link: PeerLink, _ rule: DICOMSettings.Forwarding, _ memory: InstanceMemory) {
-        (self.link, self.rule, self.memory) = (link, rule, memory)
+        self.link = link
+        self.rule = rule
+        self.memory = memory
     }
 
     func apply(to found: FoundRecord, since version: UInt32) async throws -> Bool {
-        let (reader, record) = (try link.reader(), found.row.record)
+        let reader = try link.reader()
+        let record = found.row.record
         let change = try await StudyChange(found, since: version, reader.records, rule: chooses)
         guard !change.isEmpty else { return true }
         guard try reader.mayRead(found) else { return false }

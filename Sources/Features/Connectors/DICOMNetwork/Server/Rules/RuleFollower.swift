@@ -34,9 +34,8 @@ final class RuleFollower: HealthSource, ReceiverSource {
     init(_ rule: any PeerRule) throws {
         let services = rule.link.node.services
         let digest = Digest.sha256(Array("\(rule.name) \(rule.link.title)".utf8))
-        (self.rule, key) = (
-            rule, try Identifier(field: digest.bytes.prefix(Identifier.size), of: "digest")
-        )
+        self.rule = rule
+        key = try Identifier(field: digest.bytes.prefix(Identifier.size), of: "digest")
         store = try FeatureStore(Self.declaration, in: services[FeatureStores.self])
         // Anybody can read the name, and callers are admitted by their AE titles.
         jobs = RetryQueue(
@@ -60,7 +59,8 @@ final class RuleFollower: HealthSource, ReceiverSource {
         guard await node.role?.waitUntilPrimary() ?? true else { return }
         var cursor = Cursor(height: 0)
         await jobs.retry(nil) { cursor = try storedCursor() }
-        var (saved, examined) = (cursor, Set<Digest>())
+        var saved = cursor
+        var examined = Set<Digest>()
         await jobs.run(startingWith: [nil] + cursor.owed.keys.map { $0 }) { record in
             if let record {
                 try await handle(record, &cursor)
@@ -76,7 +76,8 @@ final class RuleFollower: HealthSource, ReceiverSource {
     }
 
     private func storedCursor() throws -> Cursor {
-        let (tip, stored) = (node.engine.head.tip.height, try store.read(key))
+        let tip = node.engine.head.tip.height
+        let stored = try store.read(key)
         if let stored, stored.height <= tip { return stored }
         let cursor = Cursor(height: tip, owed: stored?.owed ?? [:])
         try store.write(cursor, as: key)

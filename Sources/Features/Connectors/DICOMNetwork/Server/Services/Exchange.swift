@@ -62,7 +62,8 @@ struct Exchange: Sendable {
         var refusal = error as? Refusal ?? Refusal(.unableToProcess, error.loggedReason)
         var logged = refusal.reason
         if let error = error as? DICOMError {
-            (refusal, logged) = (Refusal(.doesNotMatchClass, error.description), error.description)
+            refusal = Refusal(.doesNotMatchClass, error.description)
+            logged = error.description
         } else if let error = error as? NodeError {
             let status: Status =
                 switch error.code {
@@ -83,7 +84,8 @@ struct Exchange: Sendable {
     func audited<Value>(
         sendingTo title: String? = nil, _ body: (RecordReader) async throws -> Value
     ) async throws -> Value {
-        var (reader, start) = (try reader(), ContinuousClock.now)
+        var reader = try reader()
+        var start = ContinuousClock.now
         if request.kind != .store,
             let refusal = try reader.access.refusal(of: Receiver(.dicom, requester.title))
         {

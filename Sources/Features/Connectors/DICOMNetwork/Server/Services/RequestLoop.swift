@@ -15,7 +15,9 @@ struct RequestLoop {
     private static let owedMax = 8
 
     func run() async throws {
-        var (owed, sent, count) = ([Commitment](), Message?.none, 0)
+        var owed = [Commitment]()
+        var sent = Message?.none
+        var count = 0
         defer { owed.forEach(listener.commitments.add) }
         while true {
             if let next = owed.first, try await isDue(owed.count, isSent: sent != nil) {

@@ -40,7 +40,8 @@ extension Association {
     func file(of message: Message, _ node: CairnNode, _ memory: InstanceMemory) throws -> LargeFile
     {
         var buffer = InstanceBuffer(node)
-        let (context, uid) = (message.context, message.command[.affectedInstance] ?? "")
+        let context = message.context
+        let uid = message.command[.affectedInstance] ?? ""
         try buffer.append(
             DICOMWriter.header(sopClass: context.sopClass, instance: uid, context.syntax))
         try readDataSet(of: message) { piece in
@@ -91,9 +92,8 @@ extension Association {
         try memory.reserve(instance.workingBytes, for: self)
         let dataSet = try await instance.dataSet(in: context.syntax)
         try memory.reserve(dataSet.workingBytes, for: self)
-        var (store, isCancelled) = (
-            Message(.store, id: id, instance: instance.uid, on: context), false
-        )
+        var store = Message(.store, id: id, instance: instance.uid, on: context)
+        var isCancelled = false
         if let retrieval, retrieval.request.kind == .move {
             store.command.set(.originatorTitle, .ae, retrieval.title)
             store[.originatorID] = retrieval.request[.messageID]

@@ -81,7 +81,8 @@ actor Association {
             throw AssociationError("no peer may call from this address without TLS")
         }
         try check(cairn_association_receive(handle, socket))
-        let (calling, called) = (title(isCalling: true), title(isCalling: false))
+        let calling = title(isCalling: true)
+        let called = title(isCalling: false)
         guard let peer = settings.peer(calling, address, certificate) else {
             cairn_association_reject(handle, true)
             throw AssociationError(
@@ -191,7 +192,9 @@ actor Association {
     func send(_ message: Message, streaming dataSet: LargeFile) async throws {
         var message = message
         message.hasDataSet = true
-        let (id, command, size) = (message.context.id, message.bytes, dataSet.sizeBytes)
+        let id = message.context.id
+        let command = message.bytes
+        let size = dataSet.sizeBytes
         try check(cairn_association_write(handle, id, true, command, command.count, true))
         for start in stride(from: 0, to: size, by: Self.pieceBytes) {
             let end = min(start + Self.pieceBytes, size)
@@ -209,7 +212,8 @@ actor Association {
     func send(_ message: Message, _ dataSet: [UInt8]? = nil) throws {
         var message = message
         message.hasDataSet = dataSet != nil
-        let (id, command) = (message.context.id, message.bytes)
+        let id = message.context.id
+        let command = message.bytes
         try check(cairn_association_write(handle, id, true, command, command.count, true))
         guard let dataSet else { return }
         try check(cairn_association_write(handle, id, false, dataSet, dataSet.count, true))
@@ -229,7 +233,8 @@ actor Association {
     private func read(isCommand: Bool, _ take: (UnsafeBufferPointer<UInt8>) throws -> Void) throws
         -> PresentationContext?
     {
-        var (fragment, context) = (cairn_fragment(), PresentationContext?.none)
+        var fragment = cairn_fragment()
+        var context = PresentationContext?.none
         repeat {
             stream.allow(settings.idleTime)
             let result = cairn_association_read(handle, &fragment)

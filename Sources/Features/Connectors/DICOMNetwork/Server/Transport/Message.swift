@@ -42,7 +42,8 @@ struct Message: Sendable {
 
     /// With its group length. Commands are always in implicit little endian.
     var bytes: [UInt8] {
-        var (length, rest) = (TextDataSet(), command.encoded(.implicitLittleEndian))
+        var length = TextDataSet()
+        var rest = command.encoded(.implicitLittleEndian)
         length.set(0x0000_0000, .ul, "\(rest.count)")
         rest.insert(contentsOf: length.encoded(.implicitLittleEndian), at: 0)
         return rest
@@ -60,7 +61,8 @@ struct Message: Sendable {
             command.attributes[.affectedInstance] ?? command.attributes[.requestedInstance]
         response.command.attributes[.actionType] = command.attributes[.actionType]
         response[.commandField] = (self[.commandField] ?? 0) | Self.responseBit
-        (response[.respondedID], response[.status]) = (self[.messageID] ?? 0, status.rawValue)
+        response[.respondedID] = self[.messageID] ?? 0
+        response[.status] = status.rawValue
         if let comment {
             let plain = comment.utf8.filter { (0x20...0x7e).contains($0) && $0 != 0x5c }
             response.command.set(.errorComment, .lo, String(decoding: plain, as: UTF8.self))
@@ -75,7 +77,8 @@ extension Message {
         self.init(context: context)
         command.set(.affectedClass, .ui, context.sopClass)
         if let instance { command.set(.affectedInstance, .ui, instance) }
-        (self[.commandField], self[.messageID]) = (kind.rawValue, id & 0xffff)
+        self[.commandField] = kind.rawValue
+        self[.messageID] = id & 0xffff
         if kind != .eventReport { self[.priority] = 0 }
     }
 }
@@ -119,7 +122,9 @@ struct Refusal: LoggableError, CustomStringConvertible {
     let reason: String
     var description: String { reason }
 
-    init(_ status: Status, _ reason: String) { (self.status, self.reason) = (status, reason) }
+    init(_ status: Status, _ reason: String) { 
+                                               self.status = status
+                                               self.reason = reason }
 }
 
 extension DICOMTag {

@@ -100,7 +100,8 @@ final class SocketStream {
             tls.embeddedEventLoop.advanceTime(by: .hours(1))
         }
         if socket >= 0 { Glibc.close(socket) }
-        (tls, socket) = (nil, -1)
+        tls = nil
+        socket = -1
     }
 
     private func startTLS() throws {

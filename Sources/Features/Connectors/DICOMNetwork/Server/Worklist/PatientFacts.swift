@@ -25,7 +25,9 @@ struct PatientFacts {
     init(_ order: JSONView, _ found: FoundRecord, _ patient: FoundRecord, _ reader: RecordReader)
         throws
     {
-        (self.order, self.reader, sources) = (order, reader, [found, patient])
+        self.order = order
+        self.reader = reader
+        sources = [found, patient]
         classes = Set(found.data.sensitivity.codes)
         subjects = try reader.combined(patient.row.record).subjects
     }
@@ -208,7 +210,8 @@ struct PatientFacts {
 
     /// A long text continues in the next value, since its end may be what matters.
     private static func list(_ texts: [String]) -> TextDataSet.Attribute {
-        var (values, seen) = ([String](), Set<String>())
+        var values = [String]()
+        var seen = Set<String>()
         for text in texts where seen.insert(text).inserted {
             var rest = text.unicodeScalars[...]
             while !rest.isEmpty {

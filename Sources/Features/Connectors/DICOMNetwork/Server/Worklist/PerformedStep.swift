@@ -99,9 +99,11 @@ struct PerformedStep {
                 Scheduled(found: found, item: item, procedure: $0, step: $1)
             }
         }
-        var (steps, patients) = ([Scheduled](), Set<String>())
+        var steps = [Scheduled]()
+        var patients = Set<String>()
         for reference in references {
-            let (named, before) = (candidates(reference, among: open), steps.count)
+            let named = candidates(reference, among: open)
+            let before = steps.count
             guard isWhole || !named.isEmpty else {
                 throw Refusal(.resourceLimitation, "An order is unreadable; try again")
             }

@@ -37,14 +37,17 @@ struct WorklistItem {
             + ["station-ae", "step-id", "requested-procedure-id"].map {
                 json.codes("orderDetail", in: Self.detailPrefix + $0)
             }
-        let (count, start) = (max(details.map(\.count).max() ?? 0, 1), start(nowMs: nowMs))
-        let (accessions, studies) = (order.accessions, order.studyUIDs)
+        let count = max(details.map(\.count).max() ?? 0, 1)
+        let start = start(nowMs: nowMs)
+        let accessions = order.accessions
+        let studies = order.studyUIDs
         var ranks: [String?: Int] = [:]
         for id in details[3] where ranks[id] == nil { ranks[id] = ranks.count }
         return (0..<count).map { place in
             // Of a list with gaps, nobody knows which step a value belongs to.
             let own = details.map { $0.count == count ? $0[place] : nil }
-            var (procedure, step) = (procedure, TextDataSet())
+            var procedure = procedure
+            var step = TextDataSet()
             // There is a number for each step, for each requested procedure, or for all.
             func number(_ all: [String]) -> String {
                 if all.count == count { return all[place] }
@@ -117,7 +120,8 @@ struct WorklistItem {
     }
 
     private static func local(_ ms: Int64) -> String {
-        var (seconds, parts) = (time_t(ms / 1_000), tm())
+        var seconds = time_t(ms / 1_000)
+        var parts = tm()
         localtime_r(&seconds, &parts)
         let time = CivilDateTime(ms: ms + Int64(parts.tm_gmtoff) * 1_000)
         return "\(time.date)\(time.clock)".filter(\.isNumber)

@@ -28,16 +28,16 @@ struct WorklistQuery: Sendable {
         let all = try AttributeMatch.all(in: keys, joinsTimes: true).flatMap {
             $0.tag == .steps ? $0.inner : [$0]
         }
-        (ofItem, ofStep) = (
-            all.filter { Self.itemKeys.contains($0.tag) },
-            all.filter { Self.stepKeys.contains($0.tag) }
-        )
+        ofItem = all.filter { Self.itemKeys.contains($0.tag) }
+        ofStep = all.filter { Self.stepKeys.contains($0.tag) }
         let others = Set(all.map(\.tag)).subtracting(Self.itemKeys).subtracting(Self.stepKeys)
         if let tag = others.subtracting(Self.open).filter({ !$0.isPrivate }).min() {
             throw Refusal(
                 .unableToProcess, "The worklist cannot match on \(tag.text); leave it empty")
         }
-        (wanted, ignoresKeys, self.station) = (Set(keys.attributes.keys), !others.isEmpty, station)
+        wanted = Set(keys.attributes.keys)
+        ignoresKeys = !others.isEmpty
+        self.station = station
     }
 
     /// Only records that the reader may see are looked at, and those of a match are audited.
@@ -79,7 +79,8 @@ struct WorklistQuery: Sendable {
         for (tag, type, fallback) in [
             (DICOMTag.modality, ValueRepresentation.cs, "OT"), (.stationTitle, .ae, station),
         ] {
-            let (own, key) = (step.attributes[tag]?.values ?? [], ofStep.first { $0.tag == tag })
+            let own = step.attributes[tag]?.values ?? []
+            let key = ofStep.first { $0.tag == tag }
             let isOpen =
                 tag == .stationTitle
                 ? scheduled[.modality] != nil : scheduled[.stationTitle] == station

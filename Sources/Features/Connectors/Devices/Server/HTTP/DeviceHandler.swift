@@ -57,7 +57,8 @@ struct DeviceHandler: RouteHandler {
         guard let after = Int64(try parameters.value("after") ?? "0"), after >= 0 else {
             throw NodeError(.badRequest, "after must be the cursor of an earlier answer")
         }
-        let (id, reader) = (call.argument(0), try reader)
+        let id = call.argument(0)
+        let reader = try reader
         // A page that follows the chart leaves audit events only for what is new.
         if after == 0 { _ = try await node.devices.read(id, as: reader) }
         let found = try await node.devices.observations(
@@ -125,7 +126,8 @@ extension StoredVersion {
         get throws {
             func finite(_ value: Double?) -> Double? { value?.isFinite == true ? value : nil }
             let root = try parsed()
-            let (quantity, range) = (root.quantity("valueQuantity"), root["referenceRange"]?.first)
+            let quantity = root.quantity("valueQuantity")
+            let range = root["referenceRange"]?.first
             guard let name = root.codes("code", in: Series.nameSystem).first,
                 let value = finite(quantity?.value),
                 let time = root["effectiveDateTime"]?.string ?? root.period("effectivePeriod")?.end,

@@ -18,7 +18,8 @@ extension DevicesFeature: PageContributor {
             let handler = try DeviceHandler(RouteContext(handlers, call))
             return list(localized("Device alerts"), try await handler.alertItems())
         case .patient(let patient):
-            let (service, reader) = (handlers.node.devices, try handlers.reader(call))
+            let service = handlers.node.devices
+            let reader = try handlers.reader(call)
             let items = try await service.list(patient: patient.row.fhirID, as: reader).map {
                 let alerts = try service.openAlerts(of: $0.id, as: reader)
                 return WorkItem(
@@ -61,7 +62,8 @@ extension DeviceHandler {
     }
 
     func devicePage() async throws -> Response {
-        let (service, reader) = (node.devices, try reader)
+        let service = node.devices
+        let reader = try reader
         let device = try await service.read(call.argument(0), as: reader)
         let alerts = try await reader.opening(
             try service.openAlerts(of: device.id, as: reader), DeviceAlert.init)

@@ -38,14 +38,17 @@ struct MQTTSettings: Sendable {
             (1...65_535).contains(url.port ?? 1)
         else { throw invalid("url must be mqtts://HOST:PORT or mqtt://HOST:PORT") }
         let isPlain = url.scheme == "mqtt"
-        (self.isPlain, caFile) = (isPlain, root["ca_file"]?.string)
+        self.isPlain = isPlain
+        caFile = root["ca_file"]?.string
         guard !isPlain || ["localhost", "127.0.0.1", "::1"].contains(host) else {
             throw invalid("a broker that is not on loopback needs mqtts://")
         }
-        (self.host, port) = (host, url.port ?? (isPlain ? 1883 : 8883))
+        self.host = host
+        port = url.port ?? (isPlain ? 1883 : 8883)
         topic = root["topic"]?.string ?? "cairn/devices"
         clientID = root["client_id"]?.string ?? "cairn"
-        (user, password) = (root["username"]?.string, root["password"]?.string)
+        user = root["username"]?.string
+        password = root["password"]?.string
         guard !topic.isEmpty, !topic.contains(where: "+#".contains), !clientID.isEmpty else {
             throw invalid("topic and client_id must not be empty, and topic takes no wildcard")
         }

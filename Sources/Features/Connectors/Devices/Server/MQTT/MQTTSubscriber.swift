@@ -40,7 +40,8 @@ final class MQTTSubscriber: PrimaryWorker, HealthSource {
     ]
 
     init(_ settings: MQTTSettings?, _ service: DeviceService, _ services: FeatureServices) {
-        (self.settings, self.service) = (settings, service)
+        self.settings = settings
+        self.service = service
         retries = RetryQueue("mqtt", services, pauses: Self.pause...Duration.seconds(15))
     }
 

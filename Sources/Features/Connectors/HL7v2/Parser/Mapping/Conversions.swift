@@ -21,7 +21,8 @@ struct Conversions {
     func convert(_ values: [HL7Value], to type: TypeLayout, _ rule: MappingRule) throws(HL7Error)
         -> FHIRValue?
     {
-        let (value, second) = (values[0], values.count > 1 ? values[1] : .empty)
+        let value = values[0]
+        let second = values.count > 1 ? values[1] : .empty
         if rule.table == MappingTables.minutes { return minutes(value, second) }
         if rule.table != nil { return authority(values.map(\.first)).map(FHIRValue.string) }
         var text = value.first
@@ -95,7 +96,8 @@ struct Conversions {
 
     /// The original text, followed by the code's display unless it has that in it.
     private func text(of value: HL7Value) -> String {
-        let (original, display) = (value[9].text, value[value[2].text.isEmpty ? 5 : 2].text)
+        let original = value[9].text
+        let display = value[value[2].text.isEmpty ? 5 : 2].text
         guard !original.isEmpty, !display.isEmpty else { return original + display }
         let words = [original, display].map {
             Set($0.lowercased().split { !$0.isLetter && !$0.isNumber })
@@ -107,7 +109,8 @@ struct Conversions {
     func concept(_ value: HL7Value, system fallback: String = "") -> FHIRValue? {
         var codings = [FHIRValue]()
         for start in [1, 4] where !value[start].text.isEmpty {
-            let (code, named) = (Self.code(value[start].text), value[start + 2].text)
+            let code = Self.code(value[start].text)
+            let named = value[start + 2].text
             let name = named.isEmpty && start == 1 ? fallback : named
             if let local = tables.target("\(name):\(code)", in: "local") {
                 codings.insert(local.coding, at: 0)
@@ -142,7 +145,8 @@ struct Conversions {
     /// The URI of an HD: its name, its universal id, and the type of that.
     private func authority(_ parts: [String]) -> String? {
         let parts = parts + ["", ""]
-        let (name, id) = (parts[0], parts[1])
+        let name = parts[0]
+        let id = parts[1]
         if let known = tables.target(id, in: "authority") ?? tables.target(name, in: "authority") {
             return known.code
         }
@@ -210,9 +214,13 @@ struct Conversions {
         let comparator = ["<=", ">=", "<", ">"].first(where: text.hasPrefix)
         guard let number = Self.decimal(text.dropFirst(comparator?.count ?? 0)) else { return nil }
         let parts = Self.unitParts(unit)
-        var (code, name, system) = (parts[0], parts[1], system(parts[2]))
+        var code = parts[0]
+        var name = parts[1]
+        var system = system(parts[2])
         if let local = tables.target(code, in: "unit") {
-            (code, name, system) = (local.code, name.isEmpty ? code : name, local.system)
+            if name.isEmpty { name = code }
+            code = local.code
+            system = local.system
         }
         let isCoded = system != nil && !code.isEmpty
         var quantity = FHIRValue(texts: [
@@ -226,9 +234,11 @@ struct Conversions {
     /// The code, name and system of a unit. Many senders do not escape the carets of 10^9/L and
     /// kg/m^2.
     static func unitParts(_ unit: HL7Value) -> [String] {
-        var (parts, position) = ([unit[1].text], 2)
+        var parts = [unit[1].text]
+        var position = 2
         while parts.count <= 3, position <= 8 {
-            let (last, next) = (parts[parts.count - 1], unit[position].text)
+            let last = parts[parts.count - 1]
+            let next = unit[position].text
             let digits = next.utf8.prefix { (0x30...0x39).contains($0) }.count
             let isPower =
                 last.hasSuffix("10") && digits > 0
@@ -251,7 +261,8 @@ struct Conversions {
         } else if let dash = text.dropFirst().firstIndex(of: "-"), let low = bound(text[..<dash]),
             let high = bound(text[dash...].dropFirst())
         {
-            (range["low"], range["high"]) = (low, high)
+            range["low"] = low
+            range["high"] = high
         }
         return range
     }

@@ -26,7 +26,8 @@ extension Draft {
         // FHIR's ait-2, con-4 and con-5.
         let status = elements["clinicalStatus"]?.at("coding.code")?.text
         if elements["verificationStatus"]?.at("coding.code")?.text == "entered-in-error" {
-            (elements["clinicalStatus"], defaults["clinicalStatus"]) = (.null, nil)
+            elements["clinicalStatus"] = .null
+            defaults["clinicalStatus"] = nil
             if type == "Condition" { elements["abatementDateTime"] = .null }
         } else if type == "Condition", ["active", "recurrence", "relapse"].contains(status) {
             guard elements["abatementDateTime"]?.text == nil else {

@@ -67,7 +67,8 @@ package struct Draft: Sendable {
     package func statement(links: [FHIRValue.Link: String]) -> (
         elements: JSONValue, defaults: JSONValue
     ) {
-        let (stated, assumed) = (FHIRValue.object(keyedElements), FHIRValue.object(defaults))
+        let stated = FHIRValue.object(keyedElements)
+        let assumed = FHIRValue.object(defaults)
         return (
             stated.stated(links, nullDepth: 2) ?? [:], assumed.stated(links, nullDepth: 0) ?? [:]
         )

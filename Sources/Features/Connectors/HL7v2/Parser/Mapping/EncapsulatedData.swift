@@ -50,7 +50,8 @@ struct EncapsulatedData {
     static func decoded(_ pieces: [Self]) -> Data? {
         guard let encoding = pieces.first?.encoding else { return nil }
         guard encoding != "A" else { return Data(pieces[0].data.text.utf8) }
-        var (whole, run) = (Data(), [UInt8]())
+        var whole = Data()
+        var run = [UInt8]()
         for (index, piece) in pieces.enumerated() {
             run += piece.data.text.utf8.filter { $0 > 0x20 }
             // Some senders cut the encoded text, and others encode and pad each piece.

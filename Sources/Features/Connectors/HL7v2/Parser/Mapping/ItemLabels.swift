@@ -27,7 +27,8 @@ struct ItemLabels {
     /// The scope with only the ZCL of a table's record, whose labels then stand in MSH-8.
     func scope(of table: String, _ whole: MappingScope) -> MappingScope {
         guard !segments.isEmpty else { return whole }
-        var (scope, name) = (whole, Self.items[table] ?? "")
+        var scope = whole
+        var name = Self.items[table] ?? ""
         scope.segments["ZCL"] = nil
         let code = scope.segments[name]?.first?.fields.dropFirst(3).first ?? []
         guard let own = segments[[ArraySlice(name.utf8), code]],

@@ -47,7 +47,9 @@ package struct MappedMessage: Sendable {
         }
         try mapper.mapAll()
         restriction = mapper.restriction
-        (self.merged, drafts, warnings) = (merged, mapper.drafts, mapper.evaluator.warnings)
+        self.merged = merged
+        drafts = mapper.drafts
+        warnings = mapper.evaluator.warnings
     }
 
     /// The Patient of a message that cannot be mapped, if its one PID has an identifier.

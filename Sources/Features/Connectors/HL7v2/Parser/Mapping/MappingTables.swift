@@ -92,7 +92,8 @@ package struct MappingTables: Sendable {
     }
 
     private mutating func read(_ text: String, firstLine: Int) throws(HL7Error) {
-        var (section, replaced) = ("", Set<[String]>())
+        var section = ""
+        var replaced = Set<[String]>()
         let lines = text.drop { $0 == "\u{FEFF}" }
             .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         for (index, line) in lines.map(Self.trimmed).enumerated()

@@ -18,7 +18,8 @@ extension MessageMapper {
                 price["value"] = .literal("\(factors[0] * factors[1])")
             }
             if kind == "credit" || [count, price].contains(where: \.isNegative) {
-                (count, price) = (count.negative, price.negative)
+                count = count.negative
+                price = price.negative
                 // A reversal may differ from its charge only in the sign.
                 draft.key = draft.key.map { $0 + "/-" }
             }

@@ -78,7 +78,8 @@ extension MessageMapper {
             ["CA", "CR", "OC"].contains(common.code(1)) || common.code(5) == "CA"
         {
             // Other tests may share the order's number.
-            (order.mode, order.isNewOrder) = (.update(order: nil), true)
+            order.mode = .update(order: nil)
+            order.isNewOrder = true
             order.elements["status"] = .string("revoked")
             try add(order)
         }

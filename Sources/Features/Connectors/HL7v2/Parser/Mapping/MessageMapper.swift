@@ -18,7 +18,9 @@ struct MessageMapper {
     ]
 
     init(_ message: HL7Message, _ evaluator: RuleEvaluator) {
-        (self.message, self.evaluator, groups) = (message, evaluator, SegmentGroups(message))
+        self.message = message
+        self.evaluator = evaluator
+        groups = SegmentGroups(message)
         scope = MappingScope().with(
             groups.general.segments.filter { Self.resources[$0.name] == nil && $0.name != "NTE" })
         self.evaluator.labels = ItemLabels(message)
@@ -155,8 +157,10 @@ struct MessageMapper {
 
     /// Names the result that OBR-26 points to: the organism that susceptibilities are about.
     private mutating func derive(_ results: [Int], fromParentOf request: Segment, before end: Int) {
-        let (named, order) = (request[26], request[29][2].first)
-        let (start, suffix) = (order.isEmpty ? "" : order + "/", "/\(named.first)/\(named[2].text)")
+        let named = request[26]
+        let order = request[29][2].first
+        let start = order.isEmpty ? "" : order + "/"
+        let suffix = "/\(named.first)/\(named[2].text)"
         let fitting = drafts[..<end].indices.filter {
             guard let series = drafts[$0].reading?.series else { return false }
             return series.hasPrefix(start) && series.hasSuffix(suffix)

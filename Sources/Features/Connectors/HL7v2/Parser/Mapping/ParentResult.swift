@@ -8,7 +8,9 @@ package struct ParentKey: Hashable, Sendable {
     private static let system = "urn:cairn:hl7v2:parent"
 
     package init(order: String, code: String, subID: String) {
-        (self.order, self.code, self.subID) = (order, code, subID)
+        self.order = order
+        self.code = code
+        self.subID = subID
     }
 
     /// The one that an Observation has.

@@ -85,7 +85,8 @@ struct RuleEvaluator {
     ) throws(HL7Error) -> [String: FHIRValue] {
         var result = [String: FHIRValue]()
         // The types of a choice such as value[x] share a position.
-        var (chosen, decided) = ([Int: String](), Set<[String]>())
+        var chosen = [Int: String]()
+        var decided = Set<[String]>()
         for rule in rules {
             guard let source = rule.sources.first, holds(rule, scope, outer) else { continue }
             let found = values(source, scope, outer)

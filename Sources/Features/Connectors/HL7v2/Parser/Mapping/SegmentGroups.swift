@@ -35,11 +35,16 @@ struct SegmentGroups {
         let hasOrders = !["ADT", "DFT", "MDM", "SIU"].contains(message.type)
         // In OUL^R22 and OML^O33 a specimen stands before its orders.
         let isBySpecimen = names.first { ["SPM", "ORC", "OBR"].contains($0) } == "SPM"
-        var (group, isInOrder, followsObservation) = (SegmentGroup(), false, false)
-        var (specimens, seen) = ([Segment](), Set<String>())
+        var group = SegmentGroup()
+        var isInOrder = false
+        var followsObservation = false
+        var specimens = [Segment]()
+        var seen = Set<String>()
         func close() {
             if isInOrder { orders.append(group) } else { general.add(group) }
-            (group, isInOrder, seen) = (SegmentGroup(), false, [])
+            group = SegmentGroup()
+            isInOrder = false
+            seen = []
         }
         for segment in segments {
             let name = segment.name
@@ -51,7 +56,8 @@ struct SegmentGroups {
                     seen.contains(name) && !repeats || name == "ORC" && message.type != "OUL"
                 if !isInOrder || isNext {
                     close()
-                    (isInOrder, group.specimens) = (true, specimens)
+                    isInOrder = true
+                    group.specimens = specimens
                 }
                 seen.insert(name)
             }

@@ -67,9 +67,12 @@ package struct ReceivedAttribution: Sendable {
 
     package init?(_ message: HL7Message) {
         guard message.header[21][2].text == "CAIRN" else { return nil }
-        let (segments, sender) = (message.segments.filter { $0.name == "ZCS" }, message.sender)
+        let segments = message.segments.filter { $0.name == "ZCS" }
+        let sender = message.sender
         guard let own = segments.first(where: { $0[1].isEmpty }) else { return nil }
-        (writer, sent, recorded) = (own[3].text, own[4], own[5])
+        writer = own[3].text
+        sent = own[4]
+        recorded = own[5]
         for segment in segments {
             let item = [segment[1].text, segment[2].text]
             // Of two senders with the same item, the message's own counts.
@@ -100,7 +103,9 @@ package struct ReceivedAttribution: Sendable {
             var draft = draft
             if let key {
                 // Also an Observation that came without the OBR that it has now.
-                (draft.key, draft.parent, draft.reading) = (key, nil, nil)
+                draft.key = key
+                draft.parent = nil
+                draft.reading = nil
             } else if let report = draft.parent {
                 guard let old = drafts[report].key, let new = known[report] else { return draft }
                 return draft.rekeyed(from: old, to: new)

@@ -94,7 +94,8 @@ extension OutboundMessage {
     ) {
         let event = former != nil ? "A45" : visit["id"] == old["id"] ? "A50" : "A42"
         self.init(event: event, of: visit, tables)
-        let (now, number) = (fields(ofVisit: visit), fields(ofVisit: old)[19] ?? "")
+        let now = fields(ofVisit: visit)
+        let number = fields(ofVisit: old)[19] ?? ""
         guard former != nil || number != now[19] else { return nil }
         add("PID", demographics(patient))
         add("MRG", [1: joined(numbers(of: former ?? patient), "~"), 5: number])
@@ -105,7 +106,8 @@ extension OutboundMessage {
     package init?(visit: FHIRValue, was old: FHIRValue?, patient: FHIRValue, tables: MappingTables)
     {
         let writer = Self("", of: [], tables)
-        let (now, earlier) = (writer.fields(ofVisit: visit), old.map(writer.fields(ofVisit:)))
+        let now = writer.fields(ofVisit: visit)
+        let earlier = old.map(writer.fields(ofVisit:))
         let event: String
         switch (Stage(old), Stage(visit)) {
         case (.absent, .absent): return nil
@@ -232,9 +234,9 @@ extension OutboundMessage {
                 ])
         }
         let contacts = inUse("telecom").map { point in
-            let (value, system, use) = (
-                text(point["value"]), text(point["system"]), text(point["use"])
-            )
+            let value = text(point["value"])
+            let system = text(point["system"])
+            let use = text(point["use"])
             guard system != "email" else { return "^NET^Internet^" + value }
             return joined([
                 value, ["home": "PRN", "work": "WPN"][use] ?? "",

@@ -24,10 +24,9 @@ extension OutboundMessage {
         appointment: FHIRValue, _ event: String, _ patient: FHIRValue, _ tables: MappingTables
     ) {
         self.init("SIU^\(event)^SIU_S12", of: [appointment], tables)
-        let (start, end, minutes) = (
-            time(appointment["start"]), time(appointment["end"]),
-            text(appointment["minutesDuration"])
-        )
+        let start = time(appointment["start"])
+        let end = time(appointment["end"])
+        let minutes = text(appointment["minutesDuration"])
         let reasons = appointment.all("reasonCode")
         add(
             "SCH",

@@ -32,7 +32,8 @@ extension OutboundMessage {
         add("EVN", [1: event, 2: changed])
         add(patient, visit: document.all("context.encounter").first)
         if lines.last?.hasPrefix("PV1") != true { add("PV1", [1: "1", 2: "N"]) }
-        let (parent, stage) = (document.at("relatesTo.target"), text(document["docStatus"]))
+        let parent = document.at("relatesTo.target")
+        let stage = text(document["docStatus"])
         let numbers = [document, parent?["resource"]].map {
             $0.map { ownNumber(of: $0) ?? text($0["id"]) + "^CAIRN" }
         }
@@ -76,7 +77,8 @@ extension OutboundMessage {
         let type = (attachment["contentType"]?.text ?? "").prefix { $0 != ";" }
         let kind = (type.split(separator: "/").map { encoding.escaped(String($0)) } + ["", ""])
             .prefix(2)
-        let (url, name) = (text(attachment["url"]), title(attachment, code))
+        let url = text(attachment["url"])
+        let name = title(attachment, code)
         if let data = attachment["data"]?.text {
             // Its own code keeps a receiver from taking it for the next piece of the last one.
             let earlier = lines.count { $0.hasPrefix("OBX") && $0.prefix(16).contains("|ED|") }

@@ -26,9 +26,9 @@ extension OutboundMessage {
     }
 
     private mutating func addDose(_ dose: FHIRValue, action: String) {
-        let (given, amount, reason) = (
-            time(dose["occurrenceDateTime"]), dose["doseQuantity"], coded(dose["statusReason"])
-        )
+        let given = time(dose["occurrenceDateTime"])
+        let amount = dose["doseQuantity"]
+        let reason = coded(dose["statusReason"])
         let isGiven = dose["status"]?.text == "completed"
         let source = [
             "true": "00^New immunization record^NIP001", "false": "01^Historical^NIP001",

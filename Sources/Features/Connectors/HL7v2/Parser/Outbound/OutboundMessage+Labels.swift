@@ -10,7 +10,8 @@ extension OutboundMessage {
         _ resources: [FHIRValue], by stored: (FHIRValue) throws -> [String]
     ) rethrows {
         let written = Set(lines.map(Self.key))
-        var (items, unknown) = ([String: Set<String>](), Set<String>())
+        var items = [String: Set<String>]()
+        var unknown = Set<String>()
         /// Notes the items in a value, and returns the classes that it passes to its holder.
         func walk(_ value: FHIRValue, _ name: String) throws -> Set<String> {
             var found = Set(try stored(value))

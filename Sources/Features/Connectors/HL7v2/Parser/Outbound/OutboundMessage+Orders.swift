@@ -24,7 +24,8 @@ extension OutboundMessage {
     package init?(
         order: FHIRValue, was old: FHIRValue?, patient: FHIRValue, tables: MappingTables
     ) throws(HL7Error) {
-        let (before, status) = (Self.status(of: old), Self.status(of: order))
+        let before = Self.status(of: old)
+        let status = Self.status(of: order)
         let control: String
         switch (before, status) {
         case ("SC", "SC"), ("HD", "HD"): control = "XO"
@@ -66,7 +67,8 @@ extension OutboundMessage {
         add("PID", identity(of: patient))
         addVisit(of: order)
         for fields in allergies(of: patient) { add("AL1", fields) }
-        let (placer, filler) = (placerNumber(of: order), number("FILL", of: order) ?? "")
+        let placer = placerNumber(of: order)
+        let filler = number("FILL", of: order) ?? ""
         let urgency = order["priority"]?.text
         let priority =
             tables.source(of: urgency == "urgent" ? "asap" : urgency, in: "priority") ?? ""
@@ -207,7 +209,8 @@ extension OutboundMessage {
         _ order: FHIRValue, _ steps: [FHIRValue], priority: String, reasons: String
     ) {
         for (index, step) in steps.enumerated() {
-            let (dose, bounds) = (step.at("doseAndRate.doseQuantity"), step.at("timing.repeat"))
+            let dose = step.at("doseAndRate.doseQuantity")
+            let bounds = step.at("timing.repeat")
             let condition = step["asNeededCodeableConcept"]
             let isAsNeeded = condition != nil || step["asNeededBoolean"]?.text == "true"
             let texts = [text(step["text"]), text(step["patientInstruction"])]
@@ -227,7 +230,8 @@ extension OutboundMessage {
                 ])
         }
         let only = steps.count == 1 ? steps[0] : nil
-        let (dose, supply) = (only?.at("doseAndRate.doseQuantity"), order["dispenseRequest"])
+        let dose = only?.at("doseAndRate.doseQuantity")
+        let supply = order["dispenseRequest"]
         add(
             "RXO",
             [

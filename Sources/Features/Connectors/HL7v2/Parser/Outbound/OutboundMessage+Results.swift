@@ -10,7 +10,8 @@ extension OutboundMessage {
         let isWithdrawn = report["status"]?.text == "entered-in-error"
         if !isWithdrawn { try requireNone(in: report) }
         var request = fields(ofReport: report)
-        var (parents, specimens) = ([ParentKey?](), [FHIRValue]())
+        var parents = [ParentKey?]()
+        var specimens = [FHIRValue]()
         for key in observations.map(ParentKey.init(in:)) where !parents.contains(key) {
             parents.append(key)
         }
@@ -40,7 +41,8 @@ extension OutboundMessage {
 
     /// The fields of OBR.
     private func fields(ofReport report: FHIRValue) -> [Int: String] {
-        let (order, status) = (report.at("basedOn.resource"), report["status"]?.text ?? "")
+        let order = report.at("basedOn.resource")
+        let status = report["status"]?.text ?? ""
         // HL7 has one code for every change after the final report, and one for a withdrawal.
         let nearest = [
             "amended": "corrected", "appended": "corrected", "entered-in-error": "cancelled",
@@ -79,13 +81,14 @@ extension OutboundMessage {
 
     mutating func addSpecimens(_ specimens: [FHIRValue]) {
         for (index, specimen) in specimens.enumerated() {
-            let (placer, taken) = (number("PLAC", of: specimen), specimen["collection"])
+            let placer = number("PLAC", of: specimen)
+            let taken = specimen["collection"]
             let filler =
                 number("FILL", of: specimen) ?? specimen["accessionIdentifier"].map(entity)
                 ?? (placer == nil ? ownNumber(of: specimen) : nil)
-            let (status, notes, rejected) = (
-                specimen["status"]?.text, notes(of: specimen), "Specimen rejected: "
-            )
+            let status = specimen["status"]?.text
+            let notes = notes(of: specimen)
+            let rejected = "Specimen rejected: "
             add(
                 "SPM",
                 [
@@ -141,18 +144,17 @@ extension OutboundMessage {
             if status != "entered-in-error" {
                 try requireNone(of: ["valueSampledData", "component.valueSampledData"], in: result)
             }
-            var (own, components) = (value(result), result.all("component"))
+            var own = value(result)
+            var components = result.all("component")
             let repeats = components.filter { $0["code"] == result["code"] }.map(value)
             if own.type.isEmpty, repeats.count == components.count,
                 Set(repeats.map { $0.type + unit($0.quantity) }).count == 1
             {
-                (own, components) = (
-                    (repeats[0].type, joined(repeats.map(\.content), "~"), repeats[0].quantity), []
-                )
+                own = (repeats[0].type, joined(repeats.map(\.content), "~"), repeats[0].quantity)
+                components = []
             }
-            let (performers, subID) = (
-                result.all("performer"), Self.subID(of: result, among: results, tables)
-            )
+            let performers = result.all("performer")
+            let subID = Self.subID(of: result, among: results, tables)
             let laboratory = performers.first {
                 ($0["type"] ?? $0.at("resource.resourceType"))?.text == "Organization"
             }
@@ -182,7 +184,8 @@ extension OutboundMessage {
 
     /// What OBX has no field for.
     private func remarks(on result: FHIRValue, hasValue: Bool) -> [String] {
-        let (ranges, parts) = (result.all("referenceRange"), [result] + result.all("component"))
+        let ranges = result.all("referenceRange")
+        let parts = [result] + result.all("component")
         return parts.flatMap { $0.all("dataAbsentReason") }.map { "No value: " + words($0) }
             + (hasValue ? [] : result.all("interpretation")).map { "Interpretation: " + words($0) }
             + (ranges.count > 1 ? ranges : []).map {
@@ -205,10 +208,8 @@ extension OutboundMessage {
         for (name, first, separator, second) in pairs {
             guard let pair = part[name] else { continue }
             let numbers = [first, second].map { text(pair[$0]?["value"]) }
-            let (units, comparator) = (
-                [first, second].map { text(pair[$0]?["unit"] ?? pair[$0]?["code"]) },
-                text(pair[first]?["comparator"])
-            )
+            let units = [first, second].map { text(pair[$0]?["unit"] ?? pair[$0]?["code"]) }
+            let comparator = text(pair[first]?["comparator"])
             if name == "valueRange", numbers.contains("") {
                 return (
                     "SN", (numbers[0].isEmpty ? "<=^" : ">=^") + numbers.joined(),
@@ -241,7 +242,8 @@ extension OutboundMessage {
     }
 
     private func range(_ range: FHIRValue?) -> String {
-        let (low, high) = (text(range?.at("low.value")), text(range?.at("high.value")))
+        let low = text(range?.at("low.value"))
+        let high = text(range?.at("high.value"))
         if low.isEmpty, high.isEmpty { return text(range?["text"]) }
         return low.isEmpty ? "<=" + high : high.isEmpty ? ">=" + low : low + "-" + high
     }

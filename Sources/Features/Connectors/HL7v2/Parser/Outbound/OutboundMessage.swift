@@ -56,7 +56,8 @@ package struct OutboundMessage: Sendable {
     }
 
     init(_ structure: String, of resources: [FHIRValue], _ tables: MappingTables) {
-        (self.structure, self.tables) = (structure, tables)
+        self.structure = structure
+        self.tables = tables
         versions = resources.flatMap { ["id", "meta.versionId", "meta.lastUpdated"].map($0.at) }
             .map { $0?.text ?? "" }.joined(separator: " ")
         let times = resources.compactMap { $0.at("meta.lastUpdated")?.text.flatMap(Instant.parse) }
@@ -77,7 +78,8 @@ package struct OutboundMessage: Sendable {
         let end = bytes.first(where: HL7Message.isLineEnd) ?? 0x0D
         var lines = bytes.split(separator: end).map { $0.drop(while: HL7Message.isLineEnd) }.filter
         { !$0.isEmpty }
-        let (modes, suffix) = ([15, 16].map(header.code), part.map { "-\($0)" } ?? "")
+        let modes = [15, 16].map(header.code)
+        let suffix = part.map { "-\($0)" } ?? ""
         let fields = header.fields.enumerated().filter { $0.offset != 1 }.map { place, field in
             place == 10
                 ? field + suffix.utf8
@@ -128,7 +130,8 @@ package struct OutboundMessage: Sendable {
     ///   as `""`, which removes it there.
     mutating func add(_ name: String, _ fields: [Int: String], over earlier: [Int: String]? = nil) {
         let all = (1...(fields.keys.max() ?? 1)).map { place in
-            let (new, old) = (fields[place] ?? "", earlier?[place] ?? "")
+            let new = fields[place] ?? ""
+            let old = earlier?[place] ?? ""
             return new.isEmpty && !old.isEmpty ? "\"\"" : new
         }
         lines.append(joined([name] + all, "|"))

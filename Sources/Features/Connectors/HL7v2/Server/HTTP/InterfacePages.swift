@@ -31,7 +31,8 @@ extension HL7v2Feature: PageContributor {
 extension InterfaceHandler {
     func listPage() async throws -> Response {
         try requireNoQuery()
-        let (interfaces, caller) = (try list().interfaces, try caller)
+        let interfaces = try list().interfaces
+        let caller = try caller
         let troubled = interfaces.filter { $0.parkedCount > 0 || $0.failure != nil }.map(\.name)
         return await page(title: "Interfaces") { html in
             let lead =

@@ -56,21 +56,23 @@ struct InterfaceStatus: Codable {
     private static let parkedShownMax = 100
 
     init(_ interface: HL7Interface) throws {
-        let (settings, activity, resends) = (
-            interface.settings, interface.activity, interface.resends
-        )
+        let settings = interface.settings
+        let activity = interface.activity
+        let resends = interface.resends
         func text(_ address: MLLPSettings.Address) -> String {
             (address.host.contains(":") ? "[\(address.host)]" : address.host) + ":\(address.port)"
         }
-        (name, listen, sendTo) = (
-            settings.name, settings.listen.map(text), settings.receiver.map(text)
-        )
+        name = settings.name
+        listen = settings.listen.map(text)
+        sendTo = settings.receiver.map(text)
         send = settings.receiver == nil ? [] : settings.topics.map(\.rawValue).sorted()
         counts = activity.counts.merging(InterfaceEvent.Outcome.allCases.map { ($0.rawValue, 0) }) {
             $0 + $1
         }
-        (lastReceived, lastSent) = (activity.lastReceived, activity.lastSent)
-        (errors, failure) = (activity.errors, interface.failure)
+        lastReceived = activity.lastReceived
+        lastSent = activity.lastSent
+        errors = activity.errors
+        failure = interface.failure
         let all = try interface.allParked()
         parkedCount = all.count
         parked = all.prefix(Self.parkedShownMax).map {

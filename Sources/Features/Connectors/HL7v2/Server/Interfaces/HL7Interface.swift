@@ -31,7 +31,10 @@ struct HL7Interface: Sendable {
     ) throws {
         let hash = Digest.sha256(Array(settings.name.utf8)).bytes
         let key = try Identifier(field: hash.prefix(Identifier.size), of: "digest")
-        (self.settings, self.stores, self.logger, self.clock) = (settings, stores, logger, clock)
+        self.settings = settings
+        self.stores = stores
+        self.logger = logger
+        self.clock = clock
         self.key = key
         let saved = FailureLog.attempt("reading an interface's counts") {
             try stores.activity.read(key)
@@ -83,7 +86,9 @@ struct HL7Interface: Sendable {
 
     func setFailure(_ error: (any Error)?) {
         guard let error else {
-            return state.withLock { ($0.failure, $0.skipsFailure) = (nil, false) }
+            return state.withLock { 
+                                    $0.failure = nil
+                                    $0.skipsFailure = false }
         }
         let reason =
             error is NIOConnectionError ? "the receiver cannot be reached" : error.loggedReason
@@ -103,7 +108,8 @@ struct HL7Interface: Sendable {
 
     /// The stored cursor. For a new interface, stores one that points past all existing writes.
     func cursor(at node: CairnNode) throws -> InterfaceCursor {
-        let (pending, tip) = (try node.records.pendingShortIDs(), node.engine.head.tip.height)
+        let pending = try node.records.pendingShortIDs()
+        let tip = node.engine.head.tip.height
         let stored = settings.isImplicit ? try implicitCursor() : try stores.cursors.read(key)
         if let stored, stored.height <= tip { return stored }
         var cursor = InterfaceCursor(height: tip, ahead: stored?.ahead)

@@ -12,7 +12,8 @@ final class InterfaceRegistry: BackgroundWorker, BlockObserver, ClosableService,
 
     init(_ context: NodeContext) throws {
         log = try MessageLog(context)
-        (stores, clock) = (try InterfaceStores(context), context.clock)
+        stores = try InterfaceStores(context)
+        clock = context.clock
     }
 
     /// Sorted by name.

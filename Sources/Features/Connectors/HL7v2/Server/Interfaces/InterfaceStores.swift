@@ -78,7 +78,9 @@ struct ParkedMessage: Codable, Sendable {
     var event: InterfaceEvent?
 
     init(_ row: VersionRow, known: UInt32) {
-        (record, version, self.known) = (row.record, row.version, known)
+        record = row.record
+        version = row.version
+        self.known = known
     }
 
     /// None if the record was erased, or is hidden from the composer's reader.

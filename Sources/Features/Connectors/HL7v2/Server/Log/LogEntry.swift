@@ -42,7 +42,8 @@ struct LogEntry: Codable, Sendable {
 
     func ending(_ outcome: InterfaceEvent.Outcome, _ reason: String?) -> Self {
         var entry = self
-        (entry.outcome, entry.reason) = (outcome, reason)
+        entry.outcome = outcome
+        entry.reason = reason
         return entry
     }
 }
@@ -59,9 +60,11 @@ extension LogEntry {
         record = try id.flatMap { try records.index.current(type: $0, fhirID: $1) }?.record
         if result.queued != nil {
             // The queue's reason may quote the message.
-            (outcome, reason) = (.queued, "it waits in the intake queue")
+            outcome = .queued
+            reason = "it waits in the intake queue"
         } else if result.warnings.contains(where: { $0.hasPrefix(HL7Message.documentOnly) }) {
-            (outcome, reason) = (.documentOnly, "its content is not mapped to resources")
+            outcome = .documentOnly
+            reason = "its content is not mapped to resources"
         } else if result.warnings.contains(where: { $0.hasPrefix(HL7Message.unmappedSegments) }) {
             reason = "some segments are not mapped"
         } else if result.status == .duplicate {

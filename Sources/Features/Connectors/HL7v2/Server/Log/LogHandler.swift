@@ -32,15 +32,14 @@ struct LogHandler: RouteHandler {
             return value
         }
         try parameters.requireOnly(.init(LogRoutes.parameters.map(\.key)))
-        let (interface, type, id) = try (
-            asked("interface"), asked("type")?.uppercased(), asked("control_id")
-        )
+        let interface = try asked("interface")
+        let type = try asked("type")?.uppercased()
+        let id = try asked("control_id")
         let direction = try parsed("direction", LogEntry.Direction.init)
         let outcome = try parsed("outcome", InterfaceEvent.Outcome.init)
         let timesMs = try parsed("date", FHIRTime.range).map { $0.lowMs...$0.highMs }
-        let (end, about) = try (
-            parsed("before") { Int($0) } ?? .max, asked("number").map(records(numbered:))
-        )
+        let end = try parsed("before") { Int($0) } ?? .max
+        let about = try asked("number").map(records(numbered:))
         let found = try await BlockingPool.run { [log = node.hl7Log] in
             try log.search(before: end, atMost: Self.pageMax + 1) { entry in
                 guard [nil, entry.interface].contains(interface),
@@ -66,7 +65,8 @@ struct LogHandler: RouteHandler {
         guard isClinical else {
             throw NodeError(.forbidden, "searching by a number takes a clinical role")
         }
-        let (reader, index) = (try reader, records.index)
+        let reader = try reader
+        let index = records.index
         let clause = IndexClause.any([
             .token(parameter: "identifier", anyOf: [.anySystem(code: number)]),
             .fhirId(anyOf: [number]),
@@ -158,7 +158,8 @@ struct LogHandler: RouteHandler {
                 return try await composer.original(of: row)
             }
             var item = ParkedMessage(row, known: known)
-            (item.version, composer.asOfMs) = (version, entry.timeMs)
+            item.version = version
+            composer.asOfMs = entry.timeMs
             let all = try await item.messages(composer).filter {
                 [nil, $0.type].contains(entry.type)
             }.map(composer.bytes)
@@ -196,9 +197,9 @@ struct LogHandler: RouteHandler {
         }
         var next = try LogEntry(
             await store(bytes, again: row, interface.settings), over: interface, records)
-        (next.type, next.controlID, next.reason) = (
-            entry.type, entry.controlID, next.reason ?? "it was replayed"
-        )
+        next.type = entry.type
+        next.controlID = entry.controlID
+        next.reason = next.reason ?? "it was replayed"
         return ReplayOutcome(message: LoggedMessage(node.hl7Log.add(next), next))
     }
 

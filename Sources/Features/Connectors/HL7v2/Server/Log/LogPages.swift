@@ -61,7 +61,8 @@ extension LogHandler {
 
     func messagePage() async throws -> Response {
         try requireNoQuery()
-        let (message, mayReplay) = (try await read(), try caller.holds(.administrator))
+        let message = try await read()
+        let mayReplay = try caller.holds(.administrator)
         return await page(title: "\(message.type ?? "Message") \(message.route)") { html in
             html.facts([
                 ("Time (UTC)", message.when), ("Control id", message.controlID),

@@ -41,9 +41,15 @@ struct LoggedMessage: Codable {
     var notice: String?
 
     init(_ number: Int, _ entry: LogEntry) {
-        (id, time, interface) = (number, Instant.format(entry.timeMs), entry.interface)
-        (direction, outcome, reason) = (entry.direction, entry.outcome, entry.reason)
-        (type, controlID, answer) = (entry.type, entry.controlID, entry.answer)
+        id = number
+        time = Instant.format(entry.timeMs)
+        interface = entry.interface
+        direction = entry.direction
+        outcome = entry.outcome
+        reason = entry.reason
+        type = entry.type
+        controlID = entry.controlID
+        answer = entry.answer
     }
 }
 

@@ -13,8 +13,10 @@ final class MessageLog: Sendable {
     }
 
     static let declaration = StoreDeclaration("hl7v2-log", .local)
-    private static let (pageEntries, pagesMax) = (250, 400)
-    private static let (answersMax, answerCharactersMax) = (5_000, 2_000)
+    private static let pageEntries = 250
+    private static let pagesMax = 400
+    private static let answersMax = 5_000
+    private static let answerCharactersMax = 2_000
 
     private let store: FeatureStore<[LogEntry]>
     private let state: Mutex<State>
@@ -45,7 +47,8 @@ final class MessageLog: Sendable {
             state.open[state.next / Self.pageEntries, default: []].append(entry)
             state.answers[state.next] = text
             state.answers[state.next - Self.answersMax] = nil
-            (state.next, state.isSaved) = (state.next + 1, false)
+            state.next = state.next + 1
+            state.isSaved = false
             return state.next - 1
         }
     }

@@ -31,7 +31,9 @@ package final class MLLPListener: Service {
         node: CairnNode, logger: Logger
     ) async throws {
         let interfaces = try ([settings] + others).map { try node.hl7Interfaces.open($0, logger) }
-        (self.interfaces, self.node, self.logger) = (interfaces, node, logger)
+        self.interfaces = interfaces
+        self.node = node
+        self.logger = logger
         let clock = node.records.clock
         server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -108,7 +110,8 @@ package final class MLLPListener: Service {
         try await withGracefulShutdownHandler {
             try await connection.executeThenClose { inbound, outbound in
                 guard isAdmitted else { return }
-                var (framer, known) = (MLLPFramer(), MessageReceiver?.none)
+                var framer = MLLPFramer()
+                var known = MessageReceiver?.none
                 for try await buffer in inbound {
                     if known == nil { known = try await receiver(for: connection.channel) }
                     guard let receiver = known else { return }

@@ -157,7 +157,8 @@ package struct MLLPSettings: Sendable {
         var tls = TLSConfiguration.makeClientConfiguration()
         tls.minimumTLSVersion = .tlsv12
         tls.trustRoots = .certificates(authorities)
-        (tls.certificateChain, tls.privateKey) = (chain, key)
+        tls.certificateChain = chain
+        tls.privateKey = key
         return try NIOSSLContext(configuration: tls)
     }
 }

@@ -99,7 +99,8 @@ struct MessageReceiver: Sendable {
         }
         let input = ImportInput(
             bytes, source: user.workstation, options: interface.settings.options)
-        var (warnings, reasons) = ([String](), [String]())
+        var warnings = [String]()
+        var reasons = [String]()
         for part in HL7Importer.byPatient(message, input) ?? [input] {
             let outcome = try await node.services[IntakeService.self].take(
                 part, node.hl7Importer, as: try user.reader(at: node))

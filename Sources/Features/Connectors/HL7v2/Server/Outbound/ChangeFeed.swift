@@ -59,7 +59,8 @@ struct ChangeFeed {
             + ["Observation"]
             + (settings.topics.contains(.adt) ? MessageComposer.listTypes : [])
         let wanted = Self.types.map { watched.contains($0) ? $0 : nil }
-        var (changes, seen) = ([Change](), Set<Digest>())
+        var changes = [Change]()
+        var seen = Set<Digest>()
         for (number, transaction) in transactions.enumerated() {
             let writes = (try? RecordsCommand.writes(transaction.intent.command)) ?? []
             let rows = try zip(writes, transaction.attachment.writes).map {
@@ -111,7 +112,8 @@ struct ChangeFeed {
                 limit: Self.parentsMax)
             return try index.rows(query, in: .whole).filter { $0.data.share == nil }.map(\.row)
         }
-        var (results, added) = ([VersionRow](), [change.row])
+        var results = [VersionRow]()
+        var added = [change.row]
         while !added.isEmpty, results.count < Self.parentsMax {
             results += added
             added = try parents("Observation", "has-member", of: added).filter {
@@ -169,7 +171,8 @@ struct ChangeFeed {
         let new = try await plain.read(row.type, row.fhirID, "\(row.version)")
         if row.type == "Patient" { return (Self.id(new?.survivor), new) }
         let old = try await plain.read(row.type, row.fhirID, "\(row.version - 1)")
-        let (from, to) = (Self.id(old?.subject), Self.id(new?.subject))
+        let from = Self.id(old?.subject)
+        let to = Self.id(new?.subject)
         if let from, let to, from != to { return (to, try await plain.read("Patient", from)) }
         return row.type == "Encounter" && old?.numbers != new?.numbers ? (from, old) : nil
     }

@@ -19,7 +19,8 @@ struct InterfaceReceiver: ReceiverSource {
     /// Sends ADT^A29 for an erased Patient. No message deletes another record without repeating it.
     func tell(_ receiver: Receiver, ofErased rows: [VersionRow]) async throws -> Bool {
         guard receiver.kind == .hl7, receiver.name == settings.name else { return false }
-        var (header, isTold) = (settings.header, false)
+        var header = settings.header
+        var isTold = false
         header.sendingFacility = try access.state.member(access.member)?.description_p.name ?? ""
         for row in rows where row.type == "Patient" && !row.deleted {
             let opened = try await access.records.vault.open(row.locator)

@@ -41,7 +41,8 @@ package struct InterfaceSender: Service {
         to address: MLLPSettings.Address, _ settings: MLLPSettings, as person: Identifier,
         node: CairnNode, logger: Logger
     ) throws {
-        (self.address, self.node) = (address, node)
+        self.address = address
+        self.node = node
         interface = try node.hl7Interfaces.open(settings, logger)
         node.services.add(
             InterfaceReceiver(address: address, settings: settings, access: node.access),
@@ -71,8 +72,10 @@ package struct InterfaceSender: Service {
 
     private mutating func follow() async {
         guard await node.role?.waitUntilPrimary() ?? true else { return }
-        var (cursor, saved) = (InterfaceCursor(height: 0), UInt64(0))
-        let (interface, retries) = (interface, retries)
+        var cursor = InterfaceCursor(height: 0)
+        var saved = UInt64(0)
+        let interface = interface
+        let retries = retries
         await retries.retry("") { cursor = try interface.cursor(at: node) }
         repeat {
             await retries.retry("") {
@@ -116,7 +119,8 @@ package struct InterfaceSender: Service {
     private mutating func sendPending(_ outbox: OutboxSnapshot, _ cursor: inout InterfaceCursor)
         async throws
     {
-        let (transactions, pending) = (outbox.transactions, outbox.shortIDs)
+        let transactions = outbox.transactions
+        let pending = outbox.shortIDs
         var saved = cursor.ahead
         cursor.ahead = cursor.ahead?.filter { pending.contains($0.key) }
         if cursor.ahead?.isEmpty == true { cursor.ahead = nil }
@@ -159,7 +163,9 @@ package struct InterfaceSender: Service {
 
     private mutating func resend() async throws {
         while let id = interface.nextResend {
-            (lastDelivered, lastLists, lists) = (nil, [], (nil, ListSnapshot()))
+            lastDelivered = nil
+            lastLists = []
+            lists = (nil, ListSnapshot())
             if let item = try interface.parked(id) { _ = try await deliver(item) }
             interface.endResend(id)
         }
@@ -227,9 +233,10 @@ package struct InterfaceSender: Service {
         var entry = LogEntry(
             timeMs: Int64(clamping: node.records.clock()), interface: interface.settings.name,
             direction: .out, outcome: outcome)
-        (entry.record, entry.known, entry.version, entry.reason) = (
-            item.record, item.known, item.version, reason
-        )
+        entry.record = item.record
+        entry.known = item.known
+        entry.version = item.version
+        entry.reason = reason
         return entry
     }
 
@@ -249,8 +256,10 @@ package struct InterfaceSender: Service {
                 reason:
                     "on hold for a safety alert; resend it once a prescriber has overridden that")
         }
-        let (composer, settings) = (composer(reader), interface.settings)
-        var (open, sent) = ([OutboundMessage](), entry(item, .failed))
+        let composer = composer(reader)
+        let settings = interface.settings
+        var open = [OutboundMessage]()
+        var sent = entry(item, .failed)
         repeat {
             // Connected first, so that attempts during an outage leave no audit events.
             let answer: HL7Message? = try await MLLPClient.with(address, settings) { client in

@@ -34,7 +34,8 @@ extension MessageComposer {
         let versions = Array(try index.history(record: row.record).reversed())
         for (place, version) in versions.enumerated()
         where version.version <= row.version && !version.deleted {
-            var (times, next) = ([version.lastUpdatedMs], 0)
+            var times = [version.lastUpdatedMs]
+            var next = 0
             let endMs = versions.dropFirst(place + 1).first?.lastUpdatedMs ?? asOfMs ?? .max
             while next < times.count {
                 let (holds, targets) = try await Self(node: node, reader: nil, asOfMs: times[next])
@@ -58,9 +59,11 @@ extension MessageComposer {
         holds: Bool, targets: [VersionRow]
     ) {
         let resource = try await node.records.open(row).parsed()
-        var (known, targets) = ([String: JSONView?](), [VersionRow]())
+        var known = [String: JSONView?]()
+        var targets = [VersionRow]()
         for _ in 0..<Self.roundsMax {
-            var (options, asked) = (FHIRPathOptions(nowMs: asOfMs), Set<String>())
+            var options = FHIRPathOptions(nowMs: asOfMs)
+            var asked = Set<String>()
             options.usesLenientTypes = true
             options.resolve = { [known] reference in
                 if let target = known[reference] { return target }

@@ -28,9 +28,8 @@ extension MessageComposer {
         var owner = owner
         let labels = Set(try classes(in: owner))
         for type in types {
-            let (isWhole, key) = (
-                Self.patientLists.contains(type), "\(type) \(owner["id"]?.text ?? "")"
-            )
+            let isWhole = Self.patientLists.contains(type)
+            let key = "\(type) \(owner["id"]?.text ?? "")"
             let members = try snapshot.rows.withLock { $0[key] } ?? members(type, of: owner)
             snapshot.rows.withLock { $0[key] = members }
             var items = [FHIRValue]()
@@ -40,7 +39,8 @@ extension MessageComposer {
                 else { continue }
                 // Whoever follows admissions has no need of a sensitive diagnosis.
                 guard try isWhole || labels.isSuperset(of: classes(in: item)) else { continue }
-                (item["encounter"], item["basedOn"]) = (nil, nil)
+                item["encounter"] = nil
+                item["basedOn"] = nil
                 items.append(try await inlined(item))
             }
             if !isWhole || items.count == members.count { owner[type] = .list(items) }
@@ -70,9 +70,8 @@ extension MessageComposer {
             guard var item = try await read(row.type, row.fhirID, "\(version)"),
                 item.subject?["reference"]?.text?.hasPrefix("Patient/") == true
             else { continue }
-            let (patient, isOfVisit) = (
-                try await withLists(patient(of: item)), Self.visitLists.contains(row.type)
-            )
+            let patient = try await withLists(patient(of: item))
+            let isOfVisit = Self.visitLists.contains(row.type)
             guard
                 var owner = isOfVisit
                     ? try await follow(item["encounter"], to: "Encounter", in: item) : patient,

@@ -73,7 +73,8 @@ extension MessageComposer {
 
     /// ORU needs an OBR, so the Observation stands for its own report.
     private func report(of item: FHIRValue) async throws -> OutboundMessage {
-        let (item, patient) = try await (inlined(item), patient(of: item))
+        let patient = try await patient(of: item)
+        let item = try await inlined(item)
         let shared = ["code", "effectiveDateTime", "encounter", "id", "status"]
         let message = try OutboundMessage(
             report: .object(item.members.filter { shared.contains($0.key) }), patient: patient,
@@ -83,10 +84,8 @@ extension MessageComposer {
 
     /// The receiver's orders and doses that carry an Observation, and did not go out with it.
     private func owners(of item: FHIRValue, _ row: VersionRow) async throws -> [VersionRow] {
-        let (plain, wanted) = (
-            Self(node: node, reader: nil, settings: settings, asOfMs: asOfMs),
-            settings.topics.flatMap(\.types)
-        )
+        let plain = Self(node: node, reader: nil, settings: settings, asOfMs: asOfMs)
+        let wanted = settings.topics.flatMap(\.types)
         var candidates = [VersionRow]()
         for case .relative("Immunization", let id, _) in item.all("partOf.reference").map({
             ReferenceTarget($0.text ?? "")
@@ -126,13 +125,14 @@ extension MessageComposer {
             $0.at("meta.lastUpdated")?.text.flatMap(Instant.parse)
         }
         old["meta"]?["lastUpdated"] = times.max().map { .string(Instant.format($0)) }
-        var (new, item) = (old, item)
-        (item["encounter"], item["basedOn"]) = (nil, nil)
+        var new = old
+        var item = item
+        item["encounter"] = nil
+        item["basedOn"] = nil
         let patient = try await patient(of: old)
         guard row.type == "Immunization" else {
-            let (name, own) = (
-                Self.answers(in: row.type), "Observation/" + (item["id"]?.text ?? "")
-            )
+            let name = Self.answers(in: row.type)
+            let own = "Observation/" + (item["id"]?.text ?? "")
             new[name] = .list(
                 old.all(name).map {
                     $0["reference"]?.text == own ? .object(["resource": item]) : $0

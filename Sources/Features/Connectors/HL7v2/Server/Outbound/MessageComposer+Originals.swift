@@ -73,7 +73,8 @@ extension MessageComposer {
         let first = try await node.records.open(node.records.row(row, version: "1"))
         let sender = try ReconciledRecord(first).sender.flatMap { $0.isEmpty ? nil : $0 }
         let target = ReferenceMatch(type: row.type, id: row.fhirID)
-        var (all, original) = (messages, HL7Message?.none)
+        var all = messages
+        var original = HL7Message?.none
         for provenance in try rows("Provenance", .reference(parameter: "target", anyOf: [target]))
         where provenance.lastUpdatedMs == row.lastUpdatedMs && original == nil {
             original = try await parsedOriginal(of: provenance)
@@ -91,11 +92,11 @@ extension MessageComposer {
             let note = try await plain.read(provenance.type, provenance.fhirID),
             let patient = try await plain.survivor(note.all("target").first, in: note)
         else { return [] }
-        let (targets, before) = (
-            try targets(of: provenance),
-            Self(node: node, reader: nil, asOfMs: provenance.lastUpdatedMs - 1)
-        )
-        var (then, visit, differs) = (self, FHIRValue?.none, false)
+        let targets = try targets(of: provenance)
+        let before = Self(node: node, reader: nil, asOfMs: provenance.lastUpdatedMs - 1)
+        var then = self
+        var visit = FHIRValue?.none
+        var differs = false
         then.asOfMs = plain.asOfMs
         if let row = targets.first(where: { $0.type == "Encounter" }), types.contains("Condition") {
             visit = try await numbered(then.read(row.type, row.fhirID))

@@ -23,7 +23,8 @@ extension MessageComposer {
     func inlined(_ resource: FHIRValue, depth: Int = 0) async throws -> FHIRValue {
         guard depth < Self.depthMax else { return resource }
         func walk(_ value: FHIRValue, _ name: String) async throws -> FHIRValue {
-            var (value, items) = (value, [FHIRValue]())
+            var value = value
+            var items = [FHIRValue]()
             for item in value.items { items.append(try await walk(item, name)) }
             guard items.isEmpty else { return .list(items) }
             if let url = value["url"]?.text, value["data"] == nil, name != "extension" {

@@ -6,8 +6,10 @@ extension MessageComposer {
     private func results(of report: FHIRValue, _ patient: FHIRValue) async throws -> (
         all: [FHIRValue], isComplete: Bool
     ) {
-        var (observations, open) = ([FHIRValue](), report["result"]?.items ?? [])
-        var (seen, isComplete) = (Set<String?>(), true)
+        var observations = [FHIRValue]()
+        var open = report["result"]?.items ?? []
+        var seen = Set<String?>()
+        var isComplete = true
         while !open.isEmpty {
             let reference = open.removeFirst()
             guard seen.insert(reference["reference"]?.text).inserted else { continue }
@@ -26,11 +28,13 @@ extension MessageComposer {
     /// A DiagnosticReport with its results as they are now.
     func result(_ report: FHIRValue, _ patient: FHIRValue) async throws -> OutboundMessage {
         let (stored, isComplete) = try await results(of: report, patient)
-        var (report, observations) = (try await inlined(report), [FHIRValue]())
+        var report = try await inlined(report)
+        var observations = [FHIRValue]()
         for result in stored {
             var result = result
             result["contained"] = result["contained"] ?? report["contained"]
-            (result["basedOn"], result["encounter"]) = (nil, nil)
+            result["basedOn"] = nil
+            result["encounter"] = nil
             observations.append(try await tied(inlined(result), among: stored, patient))
         }
         let changes: Set<String?> = ["amended", "corrected", "entered-in-error"]
@@ -56,7 +60,8 @@ extension MessageComposer {
             }
             return all.first { $0.all("hasMember.reference").contains(where: names.contains) }
         }
-        var (result, panel) = (result, holder(of: result))
+        var result = result
+        var panel = holder(of: result)
         let source = try await follow(
             (result.all("derivedFrom") + (panel?.all("derivedFrom") ?? [])).first,
             to: "Observation", in: result)

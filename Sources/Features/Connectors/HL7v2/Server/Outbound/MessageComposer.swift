@@ -147,7 +147,9 @@ struct MessageComposer {
     {
         let type = new["resourceType"]?.text ?? ""
         guard type != "DiagnosticReport" else { return try await result(new, patient) }
-        var (new, old, patient) = (try await inlined(new), old, patient)
+        var new = try await inlined(new)
+        var old = old
+        var patient = patient
         if let known = old { old = try await inlined(known) }
         let message: OutboundMessage?
         switch type {
@@ -175,7 +177,8 @@ struct MessageComposer {
     private func visit(
         _ new: FHIRValue, was old: FHIRValue?, _ patient: FHIRValue, from former: FHIRValue?
     ) async throws -> [OutboundMessage] {
-        let (new, patient) = try await (withLists(inlined(new)), withLists(patient))
+        let new = try await withLists(inlined(new))
+        let patient = try await withLists(patient)
         var old = old
         if let known = old { old = try await inlined(known) }
         return try [
@@ -325,7 +328,8 @@ struct MessageComposer {
                 .row
         else { return order }
         let row = try node.records.row(newest, version: order.at("meta.versionId")?.text ?? "1")
-        let (listed, system) = (try ImagingOrder(await node.records.open(row)), "urn:dicom:uid")
+        let listed = try ImagingOrder(await node.records.open(row))
+        let system = "urn:dicom:uid"
         let kind = FHIRValue.object(["coding": .object(["code": .string("ACSN")])])
         var order = order
         order["identifier"] = .list(

@@ -12,7 +12,8 @@ extension FeedMessage {
     func register(_ finder: RecordFinder, _ context: ImportContext) async throws
         -> ReconciledRecord?
     {
-        let (step, (elements, defaults)) = (finder.step, patient.statement(links: [:]))
+        let step = finder.step
+        let (elements, defaults) = patient.statement(links: [:])
         let duplicate = try await duplicate(elements, step, survivor: context.patient)
         if let restriction {
             step.followUp(

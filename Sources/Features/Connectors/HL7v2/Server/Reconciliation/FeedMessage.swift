@@ -29,8 +29,11 @@ struct FeedMessage: Sendable {
         let mapped = try MappedMessage(message, tables: tables, zone: zone.offsetMinutes)
         changes = try MessageChanges(message, tables: tables)
         merged = mapped.merged.map { $0.withoutPlaceholders.compactMap { $0.stated() } }
-        (patient, warnings, self.zone) = (mapped.patient.withoutPlaceholders, mapped.warnings, zone)
-        (restriction, self.tables) = (mapped.restriction, tables)
+        patient = mapped.patient.withoutPlaceholders
+        warnings = mapped.warnings
+        self.zone = zone
+        restriction = mapped.restriction
+        self.tables = tables
         event = mapped.isRegistration ? message.event : nil
         attribution = ReceivedAttribution(message)
         let all = attribution?.rekeyed(mapped.drafts) ?? mapped.drafts

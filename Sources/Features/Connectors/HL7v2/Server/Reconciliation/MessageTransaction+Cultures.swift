@@ -9,7 +9,8 @@ extension MessageTransaction {
         let report: ReconciledRecord?
 
         init(_ record: ReconciledRecord, in report: ReconciledRecord? = nil) throws {
-            (self.record, self.report) = (record, report)
+            self.record = record
+            self.report = report
             value = FHIRValue(try JSONDocument(parsing: record.content.bytes).root)
         }
 
@@ -76,7 +77,8 @@ extension MessageTransaction {
                 $0.keys.contains(key) || known.contains($0.record.reference)
             }
         } else {
-            let (isolate, isTest) = (child.value.isolate, child.value.isSusceptibility)
+            let isolate = child.value.isolate
+            let isTest = child.value.isSusceptibility
             guard let report = child.report?.content, isTest || !isolate.isEmpty,
                 !child.value.isOrganism(message.tables)
             else { return nil }

@@ -18,11 +18,11 @@ extension MessageTransaction {
     /// by staff, and a filler restarts no order.
     func settleEndings(since before: [String: JSONValue]) {
         for record in records.values.joined() {
-            let (old, new) = (before[record.reference] ?? [:], record.content)
+            let old = before[record.reference] ?? [:]
+            let new = record.content
             guard old.isOver != new.isOver else { continue }
-            let (byStaff, isOrder) = (
-                record[latest: Self.ended] == nil, record.type.hasSuffix("Request")
-            )
+            let byStaff = record[latest: Self.ended] == nil
+            let isOrder = record.type.hasSuffix("Request")
             let isFiller = ![nil, "", message.source.sender].contains(record.sender)
             let isRestart = isOrder && new.status != "completed" && (byStaff || isFiller)
             // An allergy too many is the safer mistake.
@@ -44,7 +44,8 @@ extension MessageTransaction {
 
     /// The same where the repeat has overtaken the end of an order.
     func settleLateEnding(of order: ReconciledRecord, stated: JSONValue) {
-        let (time, isPlacer) = (message.source.time, order.sender == message.source.sender)
+        let time = message.source.time
+        let isPlacer = order.sender == message.source.sender
         guard stated.isOver else {
             if isPlacer, !stated.status.isEmpty { order[latest: Self.affirmed] = time }
             return

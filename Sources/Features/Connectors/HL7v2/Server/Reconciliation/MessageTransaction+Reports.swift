@@ -9,7 +9,8 @@ extension MessageTransaction {
 
     /// - Parameter fitting: the stored reports that a draft may be about, the best first.
     mutating func findResults(of index: Int, among fitting: [ReconciledRecord]) async throws {
-        let (report, places) = (fitting[0], places(under: index))
+        let report = fitting[0]
+        let places = places(under: index)
         let elements = drafts[index].statement(links: [:]).elements
         guard Set(fitting.map(\.content.specimenMs)).count == 1 else {
             throw Unmappable(
@@ -75,7 +76,8 @@ extension MessageTransaction {
 
     func write(report index: Int, to report: ReconciledRecord) async throws {
         var (elements, defaults) = drafts[index].statement(links: links)
-        let (source, places) = (message.source.issuing(elements), places(under: index))
+        let source = message.source.issuing(elements)
+        let places = places(under: index)
         let isWhole = message.isSnapshot && (!places.isEmpty || elements["presentedForm"] != nil)
         let isCancelled = elements.status == "cancelled"
         if let key = elements.sampleKey {
@@ -151,7 +153,8 @@ extension MessageTransaction {
         }
         // A change of status alone may have another OBX-1, and leaves the reading its keys.
         if draft.mode == .merge {
-            (defaults["identifier"], elements["identifier"]) = (elements["identifier"], nil)
+            defaults["identifier"] = elements["identifier"]
+            elements["identifier"] = nil
         }
         result.note(stage, at: source.time)
         result.state(elements, defaults, by: source, isWhole: draft.mode == .replace)

@@ -10,7 +10,8 @@ extension MessageTransaction {
     private static let counterStepMax = 10_000
 
     func reviewTies() async throws {
-        let (source, zone) = (message.source, message.zone)
+        let source = message.source
+        let zone = message.zone
         var doubtful: [String] = []
         for tie in step.ties(at: source.time) where !tie.isProgress {
             guard let row = tie.record.row else { continue }
@@ -48,7 +49,8 @@ extension MessageTransaction {
     }
 
     private func isDangerous(_ tie: Tie) -> Bool {
-        let (old, new) = (tie.old, tie.record.resource)
+        let old = tie.old
+        let new = tie.record.resource
         switch tie.record.type {
         case "AllergyIntolerance": return !old.isOver && new.isOver
         case "Condition", "Coverage": return false

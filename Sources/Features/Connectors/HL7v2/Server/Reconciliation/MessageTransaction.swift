@@ -159,7 +159,8 @@ struct MessageTransaction {
             step.warn("The order stays ended, since MSH-7 gives no later time")
         }
         if draft.isNewOrder, draft.mayCreate, record[latest: RecordFinder.placed] == nil {
-            (record.sender, record[latest: RecordFinder.placed]) = (source.sender, source.time)
+            record.sender = source.sender
+            record[latest: RecordFinder.placed] = source.time
         }
         record.state(elements, defaults, by: source, isWhole: draft.mode == .replace)
         if draft.type.hasSuffix("Request") { settleLateEnding(of: record, stated: elements) }

@@ -32,7 +32,8 @@ struct MovedCandidates {
     /// A record's content with the identifiers that it lost.
     func content(of record: ReconciledRecord) -> JSONValue {
         guard let former = former[record.reference] else { return record.content }
-        var (content, own) = (record.content, record.content.identifiers)
+        var content = record.content
+        var own = record.content.identifiers
         for identifier in former where !own.contains(identifier) { own.append(identifier) }
         content["identifier"] = .array(own)
         return content

@@ -17,7 +17,8 @@ extension RecordFinder {
         async throws
     {
         let own = Set(arrived.map(\.reference))
-        var (replaced, reports) = ([String: String](), [ReconciledRecord]())
+        var replaced = [String: String]()
+        var reports = [ReconciledRecord]()
         for record in arrived where Self.numberedTypes.contains(record.type) {
             guard record.listOwner?.hasPrefix("Patient/") != true else { continue }
             let wanted = Wanted(

@@ -5,7 +5,8 @@ import struct HL7v2Parser.Reading
 /// What follows for a report's results from all messages about it, whatever their order.
 extension RecordFinder {
     /// Events of a report: OBR-25 cancelled it, and a message gave all of its results.
-    static let (cancelled, whole) = ("cancelled", "whole")
+    static let cancelled = "cancelled"
+    static let whole = "whole"
     /// The event of a result that took the place of a reading with another key.
     static let guessed = "guessed"
     /// The same if that reading was preliminary, so that its final version may still come.

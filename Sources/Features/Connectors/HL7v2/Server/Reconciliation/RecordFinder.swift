@@ -92,7 +92,8 @@ struct RecordFinder {
 
     /// A report is one sender's, about one order, test and specimen time.
     private func reports(_ wanted: Wanted) async throws -> [ReconciledRecord] {
-        let (content, time) = (wanted.content, wanted.content.specimenMs)
+        let content = wanted.content
+        let time = wanted.content.specimenMs
         let first = try await samples(like: content)
         var all = first.filter { [nil, "", wanted.sender].contains($0.sender) }
         if first.count >= Self.samplesMax, let key = content.sampleKey,

@@ -34,7 +34,10 @@ struct ResultMatch {
                 let reading = Reading(
                     keys: keys, amends: amends || ResultStage(content) == .amended)
             else { return nil }
-            (self.content, key, self.reading, self.time) = (content, keys[0], reading, time)
+            self.content = content
+            key = keys[0]
+            self.reading = reading
+            self.time = time
         }
     }
 
@@ -48,7 +51,8 @@ struct ResultMatch {
             }
             return Dictionary(grouping: placed, by: \.result.reading.series)
         }
-        let (sent, known) = (series(new), series(stored))
+        let sent = series(new)
+        let known = series(stored)
         let isPanel = Set(sent.keys).union(known.keys).count > 1
         for (name, results) in sent {
             var free = known[name] ?? []

@@ -24,9 +24,10 @@ struct VisitMove {
         guard let row = try reader.records.index.current(type: "Patient", fhirID: id) else {
             return nil
         }
-        (self.message, patient, self.reader, done) = (
-            message, row, reader, "moved." + key.prefix(8)
-        )
+        self.message = message
+        patient = row
+        self.reader = reader
+        done = "moved." + key.prefix(8)
     }
 
     /// The visits to move, for the message's Provenance. The message names two patients, and so is
@@ -133,7 +134,8 @@ struct VisitMove {
         where !row.deleted && RecordMoves.isMovable(row.type) && row.reference != visit.reference {
             rest.append(try ReconciledRecord(try await records.open(row)))
         }
-        var (moving, added) = ([ReconciledRecord](), [visit])
+        var moving = [ReconciledRecord]()
+        var added = [visit]
         while !added.isEmpty {
             moving += added
             let owners = Set(added.map(\.reference))
@@ -153,7 +155,8 @@ struct VisitMove {
                             accessions.contains($0["value"]?.string ?? "")
                         }
             }
-            (added, rest) = (Array(rest[split...]), Array(rest[..<split]))
+            added = Array(rest[split...])
+            rest = Array(rest[..<split])
         }
         let refusal = Unmappable(
             "The sender may not move all records of this visit. A clinician can replay it.")

@@ -37,8 +37,10 @@ extension DICOMFile {
     package var frameRanges: [[Range<Int>]]? {
         guard let pixels, (try? checkPixels()) != nil else { return nil }
         if let fragments = pixels.fragments { return frames(among: fragments) }
-        let (bits, count) = (frameBits, frameCount)
-        let (start, size) = (pixels.range.lowerBound, (bits + 7) / 8)
+        let bits = frameBits
+        let count = frameCount
+        let start = pixels.range.lowerBound
+        let size = (bits + 7) / 8
         guard bits > 0, bits % 8 == 0 || count == 1, size * count <= pixels.range.count else {
             return nil
         }
@@ -68,7 +70,8 @@ extension DICOMFile {
     }
 
     private func frames(among items: [Range<Int>]) -> [[Range<Int>]]? {
-        let (fragments, count) = (Array(items.dropFirst()), frameCount)
+        let fragments = Array(items.dropFirst())
+        let count = frameCount
         guard let table = items.first, let first = fragments.first else { return nil }
         if count == 1 { return [fragments] }
         if count == fragments.count { return fragments.map { [$0] } }

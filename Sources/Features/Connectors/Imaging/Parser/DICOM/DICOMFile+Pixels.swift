@@ -46,11 +46,11 @@ extension DICOMFile {
     /// (PS3.3 C.7.6.3.1.2 and C.7.6.3.1.3); `nil` if there is no such layout.
     package func arranged(_ frame: [UInt8], as original: DICOMFile) -> [UInt8]? {
         guard integer(.samplesPerPixel) == 3 else { return frame }
-        let (own, stated) = (
-            text(.photometricInterpretation), original.text(.photometricInterpretation)
-        )
+        let own = text(.photometricInterpretation)
+        let stated = original.text(.photometricInterpretation)
         let size = min(max((integer(.bitsAllocated) ?? 8) / 8, 1), 8)
-        let (count, isPlanar) = (frame.count / size / 3, integer(.planarConfiguration) == 1)
+        let count = frame.count / size / 3
+        let isPlanar = integer(.planarConfiguration) == 1
         func start(_ pixel: Int, _ sample: Int, _ isPlanar: Bool) -> Int {
             size * (isPlanar ? sample * count + pixel : 3 * pixel + sample)
         }

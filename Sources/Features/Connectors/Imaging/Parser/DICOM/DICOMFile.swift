@@ -34,7 +34,8 @@ package struct DICOMFile: Sendable {
         if syntax == .deflated {
             guard let inflated = environment.inflate(file[reader.position...], limitBytes: limit)
             else { throw DICOMError("the deflated data is invalid or exceeds \(limit >> 20) MiB") }
-            (bytes, reader) = (inflated, DataSetReader(inflated, from: 0, environment))
+            bytes = inflated
+            reader = DataSetReader(inflated, from: 0, environment)
         } else {
             bytes = file
         }
@@ -96,7 +97,8 @@ package struct DICOMFile: Sendable {
     }
 
     func littleEndian(_ element: DICOMElement) -> [UInt8] {
-        var (value, size) = (Array(bytes[element.range]), element.type.wordBytes)
+        var value = Array(bytes[element.range])
+        var size = element.type.wordBytes
         guard element.isBigEndian, size > 1 else { return value }
         for word in 0..<value.count / size { value[word * size..<(word + 1) * size].reverse() }
         return value

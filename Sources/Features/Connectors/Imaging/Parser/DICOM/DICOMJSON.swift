@@ -16,7 +16,8 @@ package struct DICOMJSON: Sendable {
         var writer = AttributeWriter(file: file, hasBulkData: tags == nil, base64: base64)
         let elements = file.dataSet.elements.filter { tags?.contains($0.tag) ?? true }
         try writer.write(elements, file.characterSet(of: file.dataSet) ?? .ascii, path: "")
-        (bytes, links) = (writer.json.bytes, writer.links)
+        bytes = writer.json.bytes
+        links = writer.links
     }
 }
 
@@ -49,7 +50,8 @@ private struct AttributeWriter {
     private mutating func value(
         _ element: DICOMElement, _ characters: SpecificCharacterSet, path: String
     ) throws {
-        let (type, size) = (element.type, element.range.count)
+        let type = element.type
+        let size = element.range.count
         let inlineMax =
             type.isBinary ? DICOMLimits.inlineBinaryBytesMax : DICOMLimits.inlineValueBytesMax
         if type == .sq {

@@ -35,7 +35,8 @@ package struct DICOMOutline: Sendable {
         guard var bulk = elements.first(where: { $0.range == reader.bulk?.range }),
             bulk.type.isBinary
         else { throw unfit }
-        var (end, excerpts) = (bulk.range.upperBound, [Int: [UInt8]]())
+        var end = bulk.range.upperBound
+        var excerpts = [Int: [UInt8]]()
         if bulk.fragments != nil {
             bulk.fragments = try await Self.fragments(at: &end, of: sizeBytes, &excerpts, read)
         }
@@ -46,7 +47,10 @@ package struct DICOMOutline: Sendable {
         bytes += DICOMWriter(syntax: syntax, isExplicit: true).word(Self.placeholderBytes, 4)
         bytes += repeatElement(0, count: Self.placeholderBytes)
         file = try DICOMFile(bytes + (try await read(end..<sizeBytes)), environment)
-        (file.omitted, file.excerpts, self.bulk, self.read) = (bulk, excerpts, bulk, read)
+        file.omitted = bulk
+        file.excerpts = excerpts
+        self.bulk = bulk
+        self.read = read
         try file.checkPixels()
     }
 
@@ -56,7 +60,8 @@ package struct DICOMOutline: Sendable {
             return (changed.count, { Array(changed[$0]) })
         }
         let middle = gap.lowerBound..<gap.lowerBound + bulk.extent.count
-        let (shift, growth) = (bulk.extent.lowerBound - gap.lowerBound, middle.count - gap.count)
+        let shift = bulk.extent.lowerBound - gap.lowerBound
+        let growth = middle.count - gap.count
         let spliced: Read = { [read] range in
             let inner = (range.lowerBound + shift..<range.upperBound + shift).clamped(
                 to: bulk.extent)
@@ -73,18 +78,20 @@ package struct DICOMOutline: Sendable {
     private static func fragments(
         at position: inout Int, of sizeBytes: Int, _ excerpts: inout [Int: [UInt8]], _ read: Read
     ) async throws -> [Range<Int>] {
-        var (all, window, start) = ([Range<Int>](), [UInt8](), 0)
+        var all = [Range<Int>]()
+        var window = [UInt8]()
+        var start = 0
         while all.count < DICOMLimits.elementsMax, position + 8 <= sizeBytes {
             if position + 12 > start + window.count {
-                (start, window) = (
-                    position, try await read(position..<min(position + windowBytes, sizeBytes))
-                )
+                start = position
+                window = try await read(position..<min(position + windowBytes, sizeBytes))
             }
             let item = Array(window[(position - start)...].prefix(11))
             let length = Int(item.word(at: 4, size: 4, isBigEndian: false))
             position += 8
             if item.starts(with: [0xfe, 0xff, 0xdd, 0xe0]) { return all }
-            let (range, isTable) = (position..<position + length, all.isEmpty)
+            let range = position..<position + length
+            let isTable = all.isEmpty
             guard item.starts(with: [0xfe, 0xff, 0x00, 0xe0]), range.upperBound <= sizeBytes,
                 !isTable || length <= 4 * DICOMLimits.framesMax
             else { break }

@@ -9,7 +9,8 @@ package struct DICOMWriter: Sendable {
     package init() {}
 
     init(syntax: TransferSyntax, isExplicit: Bool) {
-        (self.syntax, self.isExplicit) = (syntax, isExplicit)
+        self.syntax = syntax
+        self.isExplicit = isExplicit
     }
 
     /// Takes a whole element that is encoded in this writer's syntax.
@@ -46,7 +47,8 @@ package struct DICOMWriter: Sendable {
     package static func header(sopClass: String, instance: String, _ syntax: TransferSyntax)
         -> [UInt8]
     {
-        var (length, meta) = (DICOMWriter(), DICOMWriter())
+        var length = DICOMWriter()
+        var meta = DICOMWriter()
         meta.set(0x0002_0001, .ob, bytes: [0, 1])
         meta.set(0x0002_0002, .ui, sopClass)
         meta.set(0x0002_0003, .ui, instance)

@@ -48,7 +48,9 @@ struct DataSetReader {
     private static let undefinedLength = 0xffff_ffff
 
     init(_ bytes: [UInt8], from position: Int, _ environment: any DICOMEnvironment) {
-        (self.bytes, self.position, self.environment) = (bytes, position, environment)
+        self.bytes = bytes
+        self.position = position
+        self.environment = environment
     }
 
     /// The file meta information: group 2, always in explicit little endian.
@@ -121,7 +123,8 @@ struct DataSetReader {
             }
             bulk = element
         } else if isDelimited, tag == .pixelData {
-            (element.type, element.fragments) = (.ob, try fragments(encoding, end: end))
+            element.type = .ob
+            element.fragments = try fragments(encoding, end: end)
         } else if isDelimited {
             guard type == .sq || type == .un else {
                 throw problem("element \(tag.text) has an undefined length but is no sequence")
@@ -180,7 +183,8 @@ struct DataSetReader {
 
     /// `nil` at the end of the sequence.
     private mutating func itemLength(_ encoding: Encoding, end: Int) throws -> Int? {
-        let (tag, length) = (try tag(encoding, end: end), try number(4, encoding, end: end))
+        let tag = try tag(encoding, end: end)
+        let length = try number(4, encoding, end: end)
         guard tag == .item || tag == .sequenceEnd else {
             throw problem("expected an item, but found \(tag.text)")
         }

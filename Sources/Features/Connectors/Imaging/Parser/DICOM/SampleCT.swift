@@ -9,11 +9,14 @@ package struct SampleCT: Sendable {
 
     private static let sopClass = "1.2.840.10008.5.1.4.1.1.2"
     /// The field of view and the length of the scan, in millimetres.
-    private static let (field, length) = (360.0, 240.0)
+    private static let field = 360.0
+    private static let length = 240.0
 
     /// - Parameter size: rows and columns.
     package init(study: String, slices: Int, size: Int) {
-        (self.study, self.slices, self.size) = (study, slices, size)
+        self.study = study
+        self.slices = slices
+        self.size = size
         func short(_ number: Double) -> String { String("\(number)".prefix(8)) }
         let spacing = short(Self.field / Double(size))
         let all: [(DICOMTag, ValueRepresentation, String)] = [
@@ -84,7 +87,8 @@ package struct SampleCT: Sendable {
             let distance = (depth - middle) / reach
             return max(1 - distance * distance, 1e-9).squareRoot()
         }
-        let (lung, heart) = (extent(around: 0.6, 0.62), extent(around: 0.72, 0.32))
+        let lung = extent(around: 0.6, 0.62)
+        let heart = extent(around: 0.72, 0.32)
         var shapes: [Shape] = [(0, 0, 0.92, 0.66, -100), (0, 0, 0.86, 0.6, 45)]
         for side in [-1.0, 1] {
             shapes.append((side * 0.39, 0, 0.33 * lung, 0.47 * lung, -840))

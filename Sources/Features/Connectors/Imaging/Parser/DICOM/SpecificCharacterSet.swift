@@ -47,17 +47,21 @@ struct SpecificCharacterSet {
         guard upper != nil || term.isEmpty || [6, 87, 159].contains(number) else {
             throw DICOMError("SpecificCharacterSet \(DICOMTag.characterSet.text) is unknown")
         }
-        var (text, lower, rest) = ("", LowerSet.ascii, bytes)
+        var text = ""
+        var lower = LowerSet.ascii
+        var rest = bytes
         while let first = rest.first {
             if first == Self.escape {
                 rest = rest.dropFirst()
                 if let set = LowerSet.allCases.first(where: { rest.starts(with: $0.rawValue.utf8) })
                 {
-                    (lower, rest) = (set, rest.dropFirst(set.rawValue.count))
+                    lower = set
+                    rest = rest.dropFirst(set.rawValue.count)
                 } else if let set = Self.upperSets.values.first(where: {
                     rest.starts(with: $0.escape.utf8)
                 }) {
-                    (upper, rest) = (set.encoding, rest.dropFirst(set.escape.count))
+                    upper = set.encoding
+                    rest = rest.dropFirst(set.escape.count)
                 }
                 continue
             }
@@ -82,7 +86,8 @@ struct SpecificCharacterSet {
     /// EUC-JP has the codes of JIS X 0208 with the high bit set, and those of JIS X 0212 after
     /// 0x8F.
     private static func eucJP(_ run: [UInt8], _ set: LowerSet) -> [UInt8] {
-        var (bytes, isFirst) = ([UInt8](), true)
+        var bytes = [UInt8]()
+        var isFirst = true
         for byte in run {
             if byte > 0x20, isFirst, set == .supplementaryKanji { bytes.append(0x8f) }
             bytes.append(byte > 0x20 ? byte | 0x80 : byte)

@@ -12,7 +12,9 @@ package struct TextDataSet: Sendable {
         package init(
             _ type: ValueRepresentation, _ values: [String] = [], items: [TextDataSet] = []
         ) {
-            (self.type, self.values, self.items) = (type, values, items)
+            self.type = type
+            self.values = values
+            self.items = items
         }
 
         /// The values as DICOM writes them.
@@ -97,7 +99,8 @@ package struct TextDataSet: Sendable {
 
     /// In Latin-1, which older scanners read, unless it needs UTF-8 or states that character set.
     package func encoded(_ syntax: TransferSyntax) -> [UInt8] {
-        var (whole, highest) = (self, highestScalar)
+        var whole = self
+        var highest = highestScalar
         if self[.characterSet] == "ISO_IR 192" { highest = .max }
         if highest > 0x7f || attributes[.characterSet] != nil {
             whole.set(.characterSet, .cs, highest > 0xff ? "ISO_IR 192" : "ISO_IR 100")
@@ -115,7 +118,8 @@ package struct TextDataSet: Sendable {
     private func encoded(_ syntax: TransferSyntax, isUTF8: Bool) -> [UInt8] {
         var writer = DICOMWriter(syntax: syntax, isExplicit: syntax != .implicitLittleEndian)
         for (tag, attribute) in attributes {
-            var (type, bytes) = (attribute.type, [UInt8]())
+            var type = attribute.type
+            var bytes = [UInt8]()
             for var item in attribute.items {
                 item.attributes[.characterSet] = nil
                 var framed = DICOMWriter(syntax: syntax, isExplicit: false)

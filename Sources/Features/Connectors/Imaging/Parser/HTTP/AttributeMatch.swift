@@ -30,7 +30,9 @@ package struct AttributeMatch: Sendable {
     package init(_ tag: DICOMTag, _ type: ValueRepresentation, _ value: String, isFuzzy: Bool)
         throws
     {
-        (self.tag, self.type, self.isFuzzy) = (tag, type, isFuzzy && type == .pn)
+        self.tag = tag
+        self.type = type
+        self.isFuzzy = isFuzzy && type == .pn
         let isList = type == .ui || type == .cs
         matchesEmpty = value == #""""#
         alternatives =
@@ -86,7 +88,8 @@ package struct AttributeMatch: Sendable {
                 always || key.ranges[0].isReversed,
                 let period = TimeRange(days: days.ranges[0], times: key.ranges[0])
             {
-                (key.date, key.ranges) = (days.tag, [period])
+                key.date = days.tag
+                key.ranges = [period]
             }
             guard key.ranges.contains(where: \.isReversed) else { return key }
             throw DICOMError("the range for \(key.tag.text) ends before it begins")
@@ -131,7 +134,8 @@ package struct AttributeMatch: Sendable {
                 words.contains { Self.glob(Array($0), Array(sought + "*")) }
             }
         case .pn:
-            let (groups, sought) = (Self.groups(value), Self.groups(pattern))
+            let groups = Self.groups(value)
+            let sought = Self.groups(pattern)
             guard sought.count > 1 else {
                 return groups.contains { Self.name($0, fits: sought[0]) }
             }
@@ -165,15 +169,20 @@ package struct AttributeMatch: Sendable {
     package static func glob(
         _ text: [Character], _ pattern: [Character], any: Character = "*", one: Character = "?"
     ) -> Bool {
-        var (at, next) = (0, 0)
+        var at = 0
+        var next = 0
         var star: (pattern: Int, text: Int)?
         while at < text.count {
             if next < pattern.count, pattern[next] == any {
-                (star, next) = ((next, at), next + 1)
+                star = (next, at)
+                next = next + 1
             } else if next < pattern.count, pattern[next] == one || pattern[next] == text[at] {
-                (at, next) = (at + 1, next + 1)
+                at = at + 1
+                next = next + 1
             } else if let last = star {
-                (star, at, next) = ((last.pattern, last.text + 1), last.text + 1, last.pattern + 1)
+                star = (last.pattern, last.text + 1)
+                at = last.text + 1
+                next = last.pattern + 1
             } else {
                 return false
             }

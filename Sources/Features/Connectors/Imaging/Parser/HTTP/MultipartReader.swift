@@ -40,14 +40,16 @@ package struct MultipartReader: Sendable {
     package mutating func read(_ piece: [UInt8]) throws -> [Part] {
         guard place != .epilogue else { return [] }
         buffer += piece
-        var (parts, start) = ([Part](), 0)
+        var parts = [Part]()
+        var start = 0
         while place != .epilogue, let found = nextDelimiter() {
             if place == .parts {
                 let (headers, content) = try Self.part(buffer[start..<found])
                 parts.append(Part(headers: headers, bytes: Array(content)))
             }
             start = found + delimiter.count
-            (place, searched) = (buffer[start] == UInt8(ascii: "-") ? .epilogue : .parts, start)
+            place = buffer[start] == UInt8(ascii: "-") ? .epilogue : .parts
+            searched = start
         }
         buffer.removeFirst(start)
         searched -= start
@@ -94,7 +96,9 @@ package struct MultipartReader: Sendable {
     private static func part(_ bytes: ArraySlice<UInt8>) throws -> (
         headers: [String: String], content: ArraySlice<UInt8>
     ) {
-        var (start, name, headers) = (bytes.startIndex, "", [String: String]())
+        var start = bytes.startIndex
+        var name = ""
+        var headers = [String: String]()
         let head = bytes.prefix(DICOMLimits.partHeaderBytesMax)
         while let end = head[start...].firstIndex(of: 0x0a) {
             let hasCR = end > start && bytes[end - 1] == 0x0d

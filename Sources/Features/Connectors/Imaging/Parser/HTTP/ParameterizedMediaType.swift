@@ -58,7 +58,8 @@ package struct ParameterizedMediaType: Sendable {
     private static func entries(_ field: String) -> [Self] {
         var entries: [Self?] = []
         var segments: [[UInt8]] = [[]]
-        var (isQuoted, isEscaped) = (false, false)
+        var isQuoted = false
+        var isEscaped = false
         for byte in field.utf8 where entries.count < DICOMLimits.mediaRangesMax {
             switch byte {
             case _ where isEscaped:

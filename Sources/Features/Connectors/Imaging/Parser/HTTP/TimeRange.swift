@@ -52,7 +52,9 @@ struct TimeRange: Sendable {
             + text.indices.filter { text[$0] == "-" }.map { (text[..<$0], text[$0...].dropFirst()) }
         for (from, to) in readings {
             guard let low = Moment(from, type), let high = Moment(to, type) else { continue }
-            (self.type, self.low, self.high) = (type, low, high)
+            self.type = type
+            self.low = low
+            self.high = high
             return
         }
         return nil
@@ -64,10 +66,13 @@ struct TimeRange: Sendable {
         guard ends.allSatisfy({ $0.isEmpty == $1.isEmpty }), ends[0].0 != ends[1].0 else {
             return nil
         }
-        var (low, high) = (days.low, days.high)
+        var low = days.low
+        var high = days.high
         low.digits += times.low.digits
         high.digits += times.high.digits
-        (type, self.low, self.high) = (.dt, low, high)
+        type = .dt
+        self.low = low
+        self.high = high
     }
 
     var isReversed: Bool { low.digits(like: high, type) > high.digits }

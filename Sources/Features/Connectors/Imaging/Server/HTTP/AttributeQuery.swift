@@ -82,7 +82,8 @@ struct AttributeQuery {
             throw DICOMError("a query may have at most \(Self.keysMax) keys")
         }
         try self.init([], level: level, within: [])
-        (matches, included) = (keys, tags)
+        matches = keys
+        included = tags
     }
 
     /// Whether attributes match all keys of one level.

@@ -27,7 +27,8 @@ extension DICOMwebExchange {
 
     /// The instances of a study or a series, or one.
     func retrieve() async throws -> Response {
-        let (type, accepted) = (InstanceFile.mediaType, accepted)
+        let type = InstanceFile.mediaType
+        let accepted = accepted
         var parts: [(choice: Choice, stored: StoredFile)] = []
         let (study, instances) = try await instances()
         let survivor = try await MergedPatients(reader: reader).survivor(of: study)
@@ -65,7 +66,8 @@ extension DICOMwebExchange {
             LargeFile($0.stored, reader.records).workingBytes
         }
         try await call.accessContext.lease?.reserve(2 * (sizes.max() ?? 0))
-        let (type, first) = (InstanceFile.mediaType, parts[0].choice)
+        let type = InstanceFile.mediaType
+        let first = parts[0].choice
         let multipart = first.isMultipart ? Self.multipart() : nil
         let body = ResponseBody { writer in
             func write(_ bytes: [UInt8]?) async throws {
@@ -124,7 +126,8 @@ extension DICOMwebExchange {
     }
 
     func bulkData() async throws -> Response {
-        let (instance, path) = (try await instances().instances[0], call.argument(3))
+        let instance = try await instances().instances[0]
+        let path = call.argument(3)
         let isPixelData = path.uppercased() == DICOMTag.pixelData.hex
         if isPixelData, !instance.file.syntax.isNative, !instance.file.syntax.isVideo {
             return try await respond(frames: nil, of: instance)
@@ -236,7 +239,8 @@ extension DICOMwebExchange {
 
     /// How to send frames: as they are stored, or uncompressed.
     private func chooseFrames(_ file: InstanceFile, count: Int?) throws -> (Choice, type: String) {
-        let (stored, plain) = (file.syntax, TransferSyntax.explicitLittleEndian)
+        let stored = file.syntax
+        let plain = TransferSyntax.explicitLittleEndian
         for range in accepted {
             let asked = range.parameters["transfer-syntax"]
             for isMultipart in count == 1 ? [true, false] : [true] {
@@ -272,7 +276,8 @@ extension DICOMwebExchange {
                 hint: "retrieve the whole video from the instance's /bulk/7FE00010")
         }
         let (choice, type) = try chooseFrames(instance.file, count: numbers?.count)
-        let (stored, syntax) = (try await reader.studies.stored(choice.file), choice.file.syntax)
+        let stored = try await reader.studies.stored(choice.file)
+        let syntax = choice.file.syntax
         let isDecoded = choice.isConverted && (!syntax.isNative || syntax == .explicitBigEndian)
         let ranges = try await MetadataFile(choice.file.metadata, reader)
             .frames(of: choice.file, sizeBytes: stored.sizeBytes)
@@ -316,9 +321,8 @@ extension DICOMwebExchange {
     }
 
     private func respond(_ parts: [[UInt8]], _ type: String, _ choice: Choice) -> Response {
-        let (partType, multipart) = (
-            "\(type); transfer-syntax=\(choice.syntax.uid)", Self.multipart()
-        )
+        let partType = "\(type); transfer-syntax=\(choice.syntax.uid)"
+        let multipart = Self.multipart()
         let body = choice.isMultipart ? multipart.body(parts, contentType: partType) : parts[0]
         return Response.file(
             mediaType: choice.isMultipart ? multipart.contentType(parts: type) : partType,

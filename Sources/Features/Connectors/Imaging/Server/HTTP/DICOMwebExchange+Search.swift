@@ -6,7 +6,8 @@ extension DICOMwebExchange {
         let type = try jsonType()
         try reader.requireScope(.search, "ImagingStudy")
         let query = try AttributeQuery(try call.parameters(), level: level, within: call.arguments)
-        var (json, isEmpty) = (JSONWriter(), true)
+        var json = JSONWriter()
+        var isEmpty = true
         json.beginArray()
         let ending = try await studies.run(query, level) { row, _, _ in
             row.write(to: &json)

@@ -14,12 +14,15 @@ extension DICOMwebExchange {
             importer: services[DICOMImporter.self], intake: services[IntakeService.self],
             reader: reader)
         var report = StoreReport(exchange: self)
-        var (pending, pendingBytes, count) = ([IncomingInstance](), 0, 0)
+        var pending = [IncomingInstance]()
+        var pendingBytes = 0
+        var count = 0
         func flush() async throws {
             for (instance, outcome) in zip(pending, try await store.store(pending)) {
                 report.add(outcome, instance)
             }
-            (pending, pendingBytes) = ([], 0)
+            pending = []
+            pendingBytes = 0
         }
         try await forEachPart(held: { pendingBytes }) { file in
             count += 1

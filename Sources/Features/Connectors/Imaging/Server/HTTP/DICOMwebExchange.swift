@@ -13,7 +13,8 @@ struct DICOMwebExchange: RouteHandler {
 
     init(context: RouteContext) throws {
         let call = context.call
-        (self.context, reader) = (context, try context.reader)
+        self.context = context
+        reader = try context.reader
         let root =
             call.address.said
             ?? ServiceRoot.url(
@@ -53,7 +54,8 @@ struct DICOMwebExchange: RouteHandler {
 
     /// The study in the path, and those of its instances that the path names; at least one.
     func instances() async throws -> (study: Study, instances: [Study.Instance]) {
-        let (study, uids) = (try await reader.studies.study(uid: call.argument(0)), call.arguments)
+        let study = try await reader.studies.study(uid: call.argument(0))
+        let uids = call.arguments
         let instances = study.series.filter { uids.count < 2 || $0.uid == uids[1] }
             .flatMap(\.instances).filter { uids.count < 3 || $0.uid == uids[2] }
         guard !instances.isEmpty else {

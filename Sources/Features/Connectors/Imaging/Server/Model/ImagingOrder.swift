@@ -13,7 +13,9 @@ package struct ImagingOrder: Sendable {
     /// The length of the type `SH`.
     fileprivate static let accessionLengthMax = 16
 
-    package init(_ stored: StoredVersion) throws { (json, row) = (try stored.parsed(), stored.row) }
+    package init(_ stored: StoredVersion) throws { 
+                                                   json = try stored.parsed()
+                                                   row = stored.row }
 
     /// The StudyInstanceUID of each requested procedure; at least one.
     package var studyUIDs: [String] {
@@ -117,7 +119,8 @@ package struct ImagingOrderMatcher: Sendable {
 
     /// `nil` if the patient is hidden. A caller that shows them MUST `note` the read.
     package func patient(of order: ImagingOrder) async throws -> OrderedPatient? {
-        var (next, numbers) = (order.json.reference("subject"), Set<String>())
+        var next = order.json.reference("subject")
+        var numbers = Set<String>()
         for _ in 0..<Self.mergesMax {
             guard let id = next?.id(ofType: "Patient"),
                 let found = try reader.referenced(type: "Patient", id: id)

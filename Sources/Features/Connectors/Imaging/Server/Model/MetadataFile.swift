@@ -67,7 +67,8 @@ struct MetadataFile: Sendable {
         for offset in entry.items("links").compactMap(\.integer) where offset >= done {
             output += rest.prefix(offset - done)
             output += bulkURL.utf8
-            (rest, done) = (rest.dropFirst(offset - done), offset)
+            rest = rest.dropFirst(offset - done)
+            done = offset
         }
         output += rest
     }

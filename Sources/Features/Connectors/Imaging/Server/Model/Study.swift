@@ -42,7 +42,8 @@ struct Study: Sendable {
                 .sorted { $0.number < $1.number }
                 .compactMap { one in one.json["uid"]?.string.map { ($0, one.json) } }
         }
-        (self.row, self.json) = (row, json)
+        self.row = row
+        self.json = json
         attributes = Attributes(keptIn: json)
         series = ordered(json.items("series")).compactMap { series in
             let instances = ordered(series.json.items("instance")).compactMap { uid, json in

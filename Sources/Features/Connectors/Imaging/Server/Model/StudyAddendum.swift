@@ -99,12 +99,14 @@ extension [StudyAddendum] {
     func merged(into json: JSONView, _ study: FoundRecord, _ records: Records) throws -> JSONObject?
     {
         guard !isEmpty else { return nil }
-        let (old, rejected) = (json.items("series"), RejectedInstances(json))
+        let old = json.items("series")
+        let rejected = RejectedInstances(json)
         var known = Set(old.flatMap { $0.items("instance") }.map { $0["uid"]?.string })
         let new = try filter { try !$0.isOvertaken(study, records) }.flatMap(\.instances)
             .filter { known.insert($0.uid).inserted && !rejected.contains(uid: $0.uid) }
         guard !new.isEmpty else { return nil }
-        var (bySeries, count) = (Dictionary(grouping: new, by: \.series), 0)
+        var bySeries = Dictionary(grouping: new, by: \.series)
+        var count = 0
         let series = old.map { series -> JSONValue in
             guard let added = bySeries.removeValue(forKey: series["uid"]?.string ?? "") else {
                 count += series["numberOfInstances"]?.integer ?? 0

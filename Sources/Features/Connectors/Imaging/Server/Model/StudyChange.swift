@@ -31,9 +31,11 @@ package struct StudyChange: Sendable {
             let study = try Study(await records.open(row))
             return study.isServed ? study : nil
         }
-        (self.found, study) = (found, try Study(await records.open(found.row)))
+        self.found = found
+        study = try Study(await records.open(found.row))
         let base = try await earlier(version)
-        let (had, gone) = (Set(base?.instances.map(\.file.digest) ?? []), study.rejected)
+        let had = Set(base?.instances.map(\.file.digest) ?? [])
+        let gone = study.rejected
         let isGrowing = try gone.digests.isEmpty && !records.moves.wasMoved(found)
         let sources = try await Self.sources(
             of: found.row, sinceMs: isGrowing ? base?.row.lastUpdatedMs : nil, records)
@@ -94,13 +96,15 @@ package struct StudyChange: Sendable {
         let rows = try records.index.rows(
             IndexQuery(type: "Provenance", clauses: [target], limit: .max), in: .whole
         ).map(\.row)
-        var (byFile, first) = ([String: String](), String?.none)
+        var byFile = [String: String]()
+        var first = String?.none
         for row in rows where first == nil || row.lastUpdatedMs >= sinceMs ?? .min {
             for entity in try await records.open(row).parsed().items("entity") {
                 guard let what = entity.reference("what"), let file = what.literal,
                     let source = what.display
                 else { continue }
-                (byFile[file], first) = (source, first ?? source)
+                byFile[file] = source
+                first = first ?? source
             }
         }
         return (byFile, first)

@@ -57,7 +57,9 @@ struct StudySearch {
         var index = IndexQuery(
             type: Study.type, clauses: clauses, sort: .lastUpdatedDescending, limit: Self.pageRows)
         var page = Page(skipping: query.offset, room: query.limit)
-        var (seen, opened, scope) = (Set<String>(), 0, reader.scope)
+        var seen = Set<String>()
+        var opened = 0
+        var scope = reader.scope
         repeat {
             let rows = try reader.records.index.page([index], in: scope)
             for found in rows.found where !page.hasMore {
@@ -73,7 +75,8 @@ struct StudySearch {
                 else { continue }
                 try await add(study, found, attributes, query, level, to: &page, take)
             }
-            (index.cursor, opened) = (rows.nextCursor, opened + rows.found.count)
+            index.cursor = rows.nextCursor
+            opened = opened + rows.found.count
         } while index.cursor != nil && !page.hasMore && opened < Self.candidatesMax
         if page.room == query.limit { reader.noteAbsence() }
         return page.hasMore ? .more : index.cursor == nil ? .complete : .cutOff

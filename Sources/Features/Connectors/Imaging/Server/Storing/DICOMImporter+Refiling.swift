@@ -38,7 +38,8 @@ extension DICOMImporter: Refiler {
         let metadata = RandomUUID.urn()
         var parts: [(old: JSONView, new: JSONObject)] = []
         var added: [(instance: IncomingInstance, url: String)] = []
-        var (dropped, sizeBytes) = (Set<String>(), 0)
+        var dropped = Set<String>()
+        var sizeBytes = 0
         for (json, old) in pending.prefix(MetadataFile.instancesMax)
         where sizeBytes < InstanceStore.batchBytesMax {
             dropped.formUnion(

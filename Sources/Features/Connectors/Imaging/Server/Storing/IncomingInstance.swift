@@ -68,11 +68,13 @@ struct IncomingInstance: Sendable {
             attributes = Attributes(
                 json: try DICOMJSON(file, only: summary, base64: Base64.encode).bytes)
         } catch let error as DICOMError { throw NodeError(malformed: error) }
-        (syntax, number) = (file.syntax, file.integer(.instanceNumber))
+        syntax = file.syntax
+        number = file.integer(.instanceNumber)
         digest = String("\(hash)".prefix(32))
         frames = syntax == .deflated ? [] : file.frameRanges ?? []
         issuer = Self.issuer(file)
-        (rejection, revision) = (RejectionNote(file), file.revision)
+        rejection = RejectionNote(file)
+        revision = file.revision
         // HL7 table 0177, from which a worklist takes the code.
         let named = ["ETH": "sud", "HIV": "hiv", "AID": "hiv", "PSY": "psy"]
         classes = Set(file.restrictions.flatMap { ["r", named[$0] ?? "r"] })

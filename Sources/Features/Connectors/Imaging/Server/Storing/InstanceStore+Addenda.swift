@@ -11,7 +11,8 @@ extension InstanceStore {
     /// - Returns: `false` if they change more than its list of instances, or if it was moved or
     ///   deleted meanwhile. They are then still to be stored.
     func append(_ batch: [IncomingInstance]) async throws -> Bool {
-        let (records, merger) = (reader.records, reader.access.services[StudyMerger.self])
+        let records = reader.records
+        let merger = reader.access.services[StudyMerger.self]
         guard let first = batch.first,
             let found = try records.studies.find(uid: first.study, in: reader.scope).first,
             try takesAddenda(found)
@@ -22,8 +23,10 @@ extension InstanceStore {
         defer { turns.forEach { $0.end() } }
         guard let now = try records.index.found(record: found.row.record), !now.row.deleted
         else { return false }
-        let (growing, uids) = (try await merger.growing(now.row), batch.map(\.uid))
-        let (study, rejected) = (growing.study, growing.study.rejected)
+        let growing = try await merger.growing(now.row)
+        let uids = batch.map(\.uid)
+        let study = growing.study
+        let rejected = growing.study.rejected
         func isPlain(_ instance: IncomingInstance) -> Bool {
             !growing.uids.contains(instance.uid) && !rejected.contains(uid: instance.uid)
                 && study.series.contains { $0.uid == instance.series }

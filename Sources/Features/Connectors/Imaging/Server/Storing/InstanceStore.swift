@@ -56,9 +56,8 @@ struct InstanceStore: Sendable {
     /// Stores those before the next rejection note or streamed file if their study is filed with a
     /// patient, and otherwise the first.
     private func storeSome(_ instances: [IncomingInstance]) async throws -> [Outcome] {
-        let (first, batch) = (
-            instances[0], Array(instances.prefix { $0.rejection == nil && $0.large == nil })
-        )
+        let first = instances[0]
+        let batch = Array(instances.prefix { $0.rejection == nil && $0.large == nil })
         if try await append(batch) { return batch.map { _ in .stored } }
         var rejected = RejectedInstances(nil)
         let turn = await importer.turns.take(DICOMImporter.locks(study: first.study))

@@ -35,7 +35,8 @@ final class StudyMerger: PrimaryWorker, AddendumMerger {
     private var records: Records { access.records }
 
     init(_ context: NodeContext) {
-        (access, jobs) = (context.access, RetryQueue("imaging", context.services))
+        access = context.access
+        jobs = RetryQueue("imaging", context.services)
     }
 
     /// A study in this version. It stays in memory until its next merge.

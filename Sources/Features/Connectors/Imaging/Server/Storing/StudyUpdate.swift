@@ -28,7 +28,8 @@ struct StudyUpdate {
     ///
     /// - Parameter instances: of one study, each with the reference to its Binary.
     init?(_ study: Study?, adding instances: [(IncomingInstance, content: String)]) {
-        (self.study, uid) = (study, instances.first?.0.study ?? "")
+        self.study = study
+        uid = instances.first?.0.study ?? ""
         rejected = RejectedInstances(study?.json)
         var known = study?.digests ?? []
         for (instance, content) in instances where known.insert(instance.digest).inserted {
@@ -49,7 +50,9 @@ struct StudyUpdate {
     init(_ study: Study?, uid: String, applying instance: IncomingInstance, _ reader: RecordReader)
         async throws
     {
-        (self.study, self.uid, classes) = (study, uid, instance.classes)
+        self.study = study
+        self.uid = uid
+        classes = instance.classes
         note = instance.rejection.map { "Instances were rejected \($0.reason), and are not shown." }
         // Release 0.5.0 stored a note as an instance of its study.
         let uids = (instance.rejection?.instances[uid] ?? []).union([instance.uid])
@@ -62,7 +65,8 @@ struct StudyUpdate {
         let staying = all.filter { !uids.contains($0.uid) }.flatMap(\.files)
         for (old, files) in Dictionary(grouping: staying, by: \.metadata)
         where withheld.contains(old) {
-            let (file, new) = (try await MetadataFile(old, reader), RandomUUID.urn())
+            let file = try await MetadataFile(old, reader)
+            let new = RandomUUID.urn()
             copies.append((old, new, file.entry(keeping: files, fullURL: new)))
         }
     }
@@ -101,7 +105,8 @@ struct StudyUpdate {
     }
 
     private func members(patient: String) throws -> JSONObject {
-        let (old, first) = (study?.json, added.first?.instance)
+        let old = study?.json
+        let first = added.first?.instance
         let files = Dictionary(
             study?.instances.map { ($0.uid, $0.files) } ?? [], uniquingKeysWith: +)
         let placed = placed(among: files)
@@ -152,9 +157,8 @@ struct StudyUpdate {
 
     /// The accession number among them follows the attribute.
     private func identifiers(_ attributes: Attributes) -> [JSONValue] {
-        let (former, number) = (
-            study?.attributes.line(.accessionNumber), attributes.line(.accessionNumber)
-        )
+        let former = study?.attributes.line(.accessionNumber)
+        let number = attributes.line(.accessionNumber)
         let kept = study?.json.items("identifier").filter {
             former == nil || former == number || $0["value"]?.string != former
                 || $0["system"] != nil
@@ -208,7 +212,9 @@ struct StudyUpdate {
                 one.files.firstIndex { $0.revision ?? "" > own }
             }
             one.files.insert(file, at: later ?? one.files.count)
-            if later == nil { (one.instance, one.series) = (instance, instance.series) }
+            if later == nil { 
+                              one.instance = instance
+                              one.series = instance.series }
             all.append(one)
         }
         return all
@@ -218,7 +224,8 @@ struct StudyUpdate {
     private func remaining(_ placed: [Placed]) throws -> [JSONView] {
         let homes = Dictionary(placed.map { ($0.instance.uid, $0.series) }) { $1 }
         return try (study?.json.items("series") ?? []).compactMap { series in
-            let (all, own) = (series.items("instance"), series["uid"]?.string)
+            let all = series.items("instance")
+            let own = series["uid"]?.string
             let kept = all.filter {
                 let uid = $0["uid"]?.string ?? ""
                 return homes[uid] ?? own == own && !(note != nil && rejected.contains(uid: uid))

@@ -19,7 +19,8 @@ extension IntakeHandler {
         var input = ImportInput(
             [], source: Self.plain(source ?? "") ?? "upload", patient: parameters.value("patient"),
             options: try Self.options(in: parameters))
-        let (named, reader) = (parameters.value("format"), try reader)
+        let named = parameters.value("format")
+        let reader = try reader
         func take(_ importer: any Importer) async throws -> Response {
             let (file, notes) =
                 try await (importer as? any PreparingImporter)?.prepare(input, isDryRun: isDryRun)

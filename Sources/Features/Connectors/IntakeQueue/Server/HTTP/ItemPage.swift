@@ -4,7 +4,8 @@ import PatientIdentity
 /// `/intake/{id}`: why an import waits, and the form to correct and replay it.
 extension IntakeHandler {
     /// Values of the choice of patient. No FHIR id has an asterisk.
-    private static let (matchAgain, registerNew) = ("*match", "*new")
+    private static let matchAgain = "*match"
+    private static let registerNew = "*new"
 
     func itemPage() async throws -> Response {
         let reader = try reader.forQueue

@@ -125,11 +125,13 @@ extension EDFChannel {
 extension Trace {
     fileprivate var facts: ChannelFacts {
         var facts = channel.facts
-        (facts.bucket, facts.time) = (bucketSeconds, filled(times.map(\.toMicrosecond)))
+        facts.bucket = bucketSeconds
+        facts.time = filled(times.map(\.toMicrosecond))
         if bucketSeconds == nil {
             facts.value = filled(minima)
         } else {
-            (facts.min, facts.max) = (filled(minima), filled(maxima))
+            facts.min = filled(minima)
+            facts.max = filled(maxima)
         }
         return facts
     }

@@ -35,7 +35,8 @@ struct SignalQuery {
         guard let withAnnotations = Bool(parameters.value("annotations") ?? "false") else {
             throw NodeError(.badRequest, "annotations must be true or false")
         }
-        (self.points, self.withAnnotations) = (points, withAnnotations)
+        self.points = points
+        self.withAnnotations = withAnnotations
         names = parameters.rest.filter { $0.name == "channel" }.map(\.value)
     }
 

@@ -25,13 +25,15 @@ struct ExportHandler: RouteHandler {
     }
 
     func cancelExport() async throws -> Response {
-        let (job, exports) = (try exportJob(), node.exports)
+        let job = try exportJob()
+        let exports = node.exports
         await exports.offThread { exports.remove(job) }
         return Response.empty(.accepted)
     }
 
     func exportFile() async throws -> Response {
-        let (job, exports) = (try exportJob(), node.exports)
+        let job = try exportJob()
+        let exports = node.exports
         let reader = try exportReader(job)
         let status = job.status
         if case .failed(let error) = status { throw error }
@@ -133,7 +135,8 @@ extension ExportHandler {
         reader.trail.add(AccessNote(.listing, of: nil, nil))
         try await call.accessContext.settle()
         let url = call.origin + call.path + (call.query.map { "?" + $0 } ?? "")
-        let (exports, base) = (node.exports, call.fhirBase)
+        let exports = node.exports
+        let base = call.fhirBase
         let job = try await exports.offThread { [request] in
             try exports.start(request, by: reader.request, url: url, base: base)
         }

@@ -131,7 +131,8 @@ extension OperationHandler {
     private static func dispenses(
         of person: CombinedPatient, _ reader: RecordReader, only: ((FoundRecord) throws -> Bool)?
     ) async throws -> (all: [String?: [Dispense]], shown: [VersionRow]) {
-        let (type, index) = ("MedicationDispense", reader.records.index)
+        let type = "MedicationDispense"
+        let index = reader.records.index
         var all = [StoredVersion]()
         try await reader.scan(reader.list(type, of: person).filter { try only?($0) != false }) {
             all.append($0)

@@ -66,7 +66,8 @@ struct SummaryDocument {
             notes: missing + (isLimited ? [Self.withheld] : []))
         var reason: JSONObject?
         if listed.isEmpty, isLimited {
-            (text, hasEmptySections) = (SummaryNarrative.paragraph(Self.withheld), true)
+            text = SummaryNarrative.paragraph(Self.withheld)
+            hasEmptySections = true
             reason = Self.concept(Self.emptyReasons, "withheld", "Information Withheld")
         } else if listed.isEmpty {
             guard let absence = section.absence else { return }

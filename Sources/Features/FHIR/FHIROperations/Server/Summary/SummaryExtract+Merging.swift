@@ -31,7 +31,8 @@ extension SummaryExtract {
         of parts: [(source: String, extract: SummaryExtract)], gaps: [String]
     ) throws -> [UInt8] {
         var (head, subject): (JSONView?, String?)
-        var (merged, entries) = ([String: MergedSection](), [JSONView]())
+        var merged = [String: MergedSection]()
+        var entries = [JSONView]()
         let urls = Dictionary(try parts.flatMap { try $0.extract.urls() }) { first, _ in first }
         for (source, extract) in parts {
             let bundle = try extract.bundle(about: subject, urls)
@@ -40,7 +41,8 @@ extension SummaryExtract {
             // The Composition and the Patient come first.
             entries += all.dropFirst(head == nil ? 1 : 2)
             if head == nil {
-                (head, subject) = (bundle, composition?.reference("subject")?.literal)
+                head = bundle
+                subject = composition?.reference("subject")?.literal
             }
             for (section, table) in zip(composition?.items("section") ?? [], try extract.tables()) {
                 var sum = merged[table.title] ?? MergedSection(first: section)

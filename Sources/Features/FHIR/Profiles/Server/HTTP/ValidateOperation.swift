@@ -34,7 +34,8 @@ struct ValidateOperation: RouteHandler {
         validator.definitions = try await definitions(for: resource)
         validator.demanded = try input.texts("profile").map { [try library.profile(named: $0)] }
         if mode == "create" || mode == "update" {
-            (validator.isForWrite, validator.allowsUnknownExtensions) = (true, true)
+            validator.isForWrite = true
+            validator.allowsUnknownExtensions = true
             validator.demanded.append(try node.profiles.settings().profiles(for: type, in: library))
         }
         var issues = try await BlockingPool.run { [validator] in
@@ -49,7 +50,9 @@ struct ValidateOperation: RouteHandler {
 
     /// The definitions that a resource or its parts name, if the caller may read them.
     private func definitions(for resource: JSONView) async throws -> [String: JSONView] {
-        var (pending, asked, found) = ([resource], Set<String>(), [String: JSONView]())
+        var pending = [resource]
+        var asked = Set<String>()
+        var found = [String: JSONView]()
         while let next = pending.popLast() {
             pending += ["contained", "entry", "parameter", "part", "resource"].flatMap(next.items)
             guard let (member, type) = ProfileValidator.definitionLinks[next.resourceType ?? ""]

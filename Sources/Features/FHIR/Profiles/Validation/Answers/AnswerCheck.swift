@@ -10,7 +10,9 @@ final class AnswerCheck {
         let outer: Level?
 
         init(_ holder: FHIRPathNode, _ definition: JSONView, in outer: Level?) {
-            (self.holder, self.definition, self.outer) = (holder, definition, outer)
+            self.holder = holder
+            self.definition = definition
+            self.outer = outer
         }
 
         /// For each question below, the values of its answers; `nil` within what repeats.
@@ -50,7 +52,9 @@ final class AnswerCheck {
         _ pass: ProfilePass, _ response: FHIRPathNode, _ questionnaire: JSONView,
         container: JSONView?
     ) {
-        (self.pass, self.response, self.questionnaire) = (pass, response, questionnaire)
+        self.pass = pass
+        self.response = response
+        self.questionnaire = questionnaire
         self.container = questionnaire["contained"] == nil ? container : questionnaire
         isFinished = ["completed", "amended"].contains(response["status"])
     }
@@ -63,7 +67,8 @@ final class AnswerCheck {
     private func checkItems(in level: Level) {
         let definitions = level.definition.items("item")
         let places = Dictionary(zip(definitions.map(\.linkID), 0...)) { first, _ in first }
-        var (given, latest) = (definitions.map { _ in [FHIRPathNode]() }, 0)
+        var given = definitions.map { _ in [FHIRPathNode]() }
+        var latest = 0
         for item in level.holder.children("item") {
             guard let place = places[item["linkId"] ?? ""] else {
                 pass.fail(
@@ -85,7 +90,8 @@ final class AnswerCheck {
     }
 
     private func check(_ items: [FHIRPathNode], _ rules: QuestionRules, in level: Level) {
-        let (definition, place) = (rules.item, items.first ?? level.holder)
+        let definition = rules.item
+        let place = items.first ?? level.holder
         func fail(_ text: String, _ code: Issue.Code = .invalid, isError: Bool = true) {
             pass.fail(place, "\(text) [item \(definition.linkID)]", code, isError: isError)
         }
@@ -93,7 +99,8 @@ final class AnswerCheck {
         if let formula = definition.values(of: QuestionRules.sdc + "enableWhenExpression").first {
             isEnabled = holds(formula, in: Level(place, definition, in: level))
         }
-        let (answers, isGroup) = (items.flatMap { $0.children("answer") }, rules.type == "group")
+        let answers = items.flatMap { $0.children("answer") }
+        let isGroup = rules.type == "group"
         let count = isGroup ? items.count { $0.json?.hasAnswer == true } : answers.count
         guard isEnabled != false else {
             if count > 0 {

@@ -62,9 +62,9 @@ extension ProfilePass {
     }
 
     func check(codeSystem node: FHIRPathNode) {
-        let (concepts, properties, content) = (
-            node.nested("concept"), node.children("property"), node["content"]
-        )
+        let concepts = node.nested("concept")
+        let properties = node.children("property")
+        let content = node["content"]
         if (content == "supplement") != (node["supplements"] != nil) {
             fail(node, "The element supplements and the content supplement require each other")
         }

@@ -111,7 +111,8 @@ extension ProfilePass {
             func codes(_ json: JSONView?) -> [JSONView] {
                 json?.items("code").flatMap { $0.items("coding") + $0.items("text") } ?? []
             }
-            let (defined, own) = (parent.items(part.name), codes(part.json))
+            let defined = parent.items(part.name)
+            let own = codes(part.json)
             let found =
                 defined.first { one in
                     codes(one).contains { code in own.contains(where: code.isSame) }

@@ -93,7 +93,8 @@ extension ProfilePass {
         where focus["reference"] != nil && evaluator.target(of: focus) == nil {
             fail(focus, "The focus of a message must be one of its entries", .notFound)
         }
-        var (pending, reached) = (resources.prefix(1).map(\.offset), Set<Int?>())
+        var pending = resources.prefix(1).map(\.offset)
+        var reached = Set<Int?>()
         while let next = pending.popLast() {
             if reached.insert(next).inserted { pending += neighbours[next] ?? [] }
         }

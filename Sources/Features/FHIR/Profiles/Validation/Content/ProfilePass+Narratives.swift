@@ -17,7 +17,8 @@ extension ProfilePass {
 
     func check(narrative node: FHIRPathNode) {
         guard let division = division(of: node) else { return }
-        var (faults, images) = (Set<String>(), Set<String>())
+        var faults = Set<String>()
+        var images = Set<String>()
         func visit(_ element: XMLTree, isInParagraph: Bool) {
             if element.namespace != "http://www.w3.org/1999/xhtml" {
                 faults.insert("The narrative must be in the XHTML namespace")

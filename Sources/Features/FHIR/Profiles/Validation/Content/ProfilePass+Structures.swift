@@ -6,9 +6,8 @@ extension ProfilePass {
 
     func check(structure node: FHIRPathNode) {
         guard let type = node["type"], let url = node["baseDefinition"] else { return }
-        let (base, isProfile) = (
-            library.profile(Profile.Link(canonical: url)), node["derivation"] == "constraint"
-        )
+        let base = library.profile(Profile.Link(canonical: url))
+        let isProfile = node["derivation"] == "constraint"
         if url == node["url"] { return fail(node, "A definition cannot be its own base") }
         if !FHIRPathNode.isType(type), !type.contains(":"),
             node["url"]?.hasPrefix(ProfileLibrary.corePrefix) != true
@@ -71,7 +70,8 @@ extension ProfilePass {
     private func check(definition node: FHIRPathNode, of type: String) {
         let path = (node["path"] ?? type).split(separator: ".", omittingEmptySubsequences: false)
         guard path[0] == type else { return fail(node, "The path must start with \(type)") }
-        var (types, found) = ([type], [BaseElement]())
+        var types = [type]
+        var found = [BaseElement]()
         for name in path.dropFirst().map({ String($0.prefix { $0 != "[" }) }) {
             found = types.compactMap { BaseElement(name, of: $0) }
             guard !found.isEmpty else {

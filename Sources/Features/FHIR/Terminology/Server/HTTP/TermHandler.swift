@@ -33,7 +33,9 @@ struct TermHandler: RouteHandler {
     ]
 
     private func search(_ request: TermSearch) async throws -> TermSuggestions {
-        let (store, kind, isList) = (node.terms, request.kind, request.list == true)
+        let store = node.terms
+        let kind = request.kind
+        let isList = request.list == true
         return try await BlockingPool.run {
             let found = try store.search(request.text, kind, codedOnly: isList)
             return TermSuggestions(

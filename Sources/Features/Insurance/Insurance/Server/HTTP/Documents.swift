@@ -47,14 +47,24 @@ extension ClaimDocument {
     /// As a list has it.
     init(_ view: ClaimView) {
         let result = view.adjudication
-        (id, status, provider, insurer) = (view.id, view.status, view.provider, view.insurer)
-        (patient, policy, plan) = (view.patientName.nonEmpty, view.policy, view.planName)
+        id = view.id
+        status = view.status
+        provider = view.provider
+        insurer = view.insurer
+        patient = view.patientName.nonEmpty
+        policy = view.policy
+        plan = view.planName
         submitted = Instant.format(Int64(clamping: view.submittedMs))
-        (use, currency, summary) = (result?.use.rawValue, result?.currency, result?.summary)
-        (billed, benefit) = (view.decimal(result?.billed), view.decimal(result?.benefit))
-        (patientShare, paid) = (view.decimal(result?.patientShare), view.decimal(view.paid))
+        use = result?.use.rawValue
+        currency = result?.currency
+        summary = result?.summary
+        billed = view.decimal(result?.billed)
+        benefit = view.decimal(result?.benefit)
+        patientShare = view.decimal(result?.patientShare)
+        paid = view.decimal(view.paid)
         due = result?.use == .claim ? view.decimal(view.due) : nil
-        (reasons, officer) = (result?.reasons.nonEmpty, view.officer)
+        reasons = result?.reasons.nonEmpty
+        officer = view.officer
         automatic = result == nil ? nil : view.isAutomatic
         actions = ClaimAction.allCases.filter(view.actions.contains).nonEmpty
     }
@@ -99,11 +109,20 @@ struct PolicyDocument: Codable, Sendable {
     let actions: [PolicyView.Action]?
 
     init(_ view: PolicyView) {
-        (id, status, member, insurer) = (view.id, view.status, view.member, view.insurer)
-        (signedByInsurer, signedByPatient) = (view.isSignedByInsurer, view.isSignedByPatient)
-        (patient, reference) = (view.patientName.nonEmpty, view.patient.map { "Patient/" + $0 })
-        (plan, planName, terms) = (view.plan.id, view.plan.name, view.plan.terms)
-        (start, end, signCommand) = (view.start, view.end?.nonEmpty, view.signCommand)
+        id = view.id
+        status = view.status
+        member = view.member
+        insurer = view.insurer
+        signedByInsurer = view.isSignedByInsurer
+        signedByPatient = view.isSignedByPatient
+        patient = view.patientName.nonEmpty
+        reference = view.patient.map { "Patient/" + $0 }
+        plan = view.plan.id
+        planName = view.plan.name
+        terms = view.plan.terms
+        start = view.start
+        end = view.end?.nonEmpty
+        signCommand = view.signCommand
         actions = PolicyView.Action.allCases.filter(view.actions.contains).nonEmpty
     }
 }
@@ -111,10 +130,10 @@ struct PolicyDocument: Codable, Sendable {
 extension InsurancePlan {
     /// Of a plan's file: docs/reference/insurance-plans.md.
     static var schema: JSONSchema {
-        let (value, codes) = (APISchema.of(Lenient.self), APISchema.of(LenientList.self))
-        let (count, coverage) = (
-            APISchema.count, APISchema.words(Coverage.allCases.map(\.rawValue))
-        )
+        let value = APISchema.of(Lenient.self)
+        let codes = APISchema.of(LenientList.self)
+        let count = APISchema.count
+        let coverage = APISchema.words(Coverage.allCases.map(\.rawValue))
         let copayment = APISchema.object([("amount?", value), ("percent?", value)])
         let service = APISchema.object([
             ("name?", value), ("code?", codes), ("category?", codes), ("coverage?", coverage),

@@ -7,7 +7,9 @@ struct InsuranceHandler: RouteHandler {
     let reader: RecordReader
 
     init(context: RouteContext) throws {
-        (self.context, caller, reader) = (context, try context.caller, try context.reader)
+        self.context = context
+        caller = try context.caller
+        reader = try context.reader
     }
 
     var service: InsuranceService { node.insurance }

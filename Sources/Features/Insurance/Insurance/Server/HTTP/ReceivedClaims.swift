@@ -28,12 +28,16 @@ private struct ReceivedClaims {
         _ context: RouteContext, _ service: InsuranceService,
         for interaction: TokenScope.Interactions
     ) throws {
-        let (type, reader) = (context.call.argument(0), try context.reader)
+        let type = context.call.argument(0)
+        let reader = try context.reader
         guard ["Claim", "ClaimResponse", "ExplanationOfBenefit"].contains(type),
             service.isOfficer(reader), reader.request.purpose == .hpaymt,
             try reader.request.caller.scope?.allows(type, interaction, isPatients: false) ?? true
         else { return nil }
-        (call, self.service, self.reader, self.type) = (context.call, service, reader, type)
+        call = context.call
+        self.service = service
+        self.reader = reader
+        self.type = type
     }
 
     func read() async throws -> Response? {
@@ -61,7 +65,8 @@ private struct ReceivedClaims {
             query.isCountOnly
             ? (Int.max, Int.max) : (rest.startIndex + InsuranceService.listMax, query.count)
         let subset = ResourceSubset(summary: query.summary, elements: query.elements, mode: .match)
-        var (entries, total) = ([BundleWriter.Entry](), 0)
+        var entries = [BundleWriter.Entry]()
+        var total = 0
         while !rest.isEmpty, rest.startIndex < end, total < count {
             let cases = Array(rest.prefix(Self.casesAtOnce))
             let bills = try await service.withheldBills(

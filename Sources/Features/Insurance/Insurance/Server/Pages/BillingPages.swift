@@ -43,7 +43,8 @@ extension InsuranceHandler {
     }
 
     func billingPage() async throws -> Response {
-        let (patient, path) = (try await read("Patient", id), "/billing/\(id)")
+        let patient = try await read("Patient", id)
+        let path = "/billing/\(id)"
         let visits = try await recent("Encounter", [("patient", id), ("_sort", "-date")])
             .map { billable($0, at: "/bill-visit", when: $0["period"]?["start"]) }
         let sections: [PageSection?] = [
@@ -85,7 +86,8 @@ extension InsuranceHandler {
     }
 
     func eligibilityForm() async throws -> Response {
-        let (patient, path) = (try await read("Patient", id), "/billing/\(id)")
+        let patient = try await read("Patient", id)
+        let path = "/billing/\(id)"
         let fields = [
             try insurerField(try await service.policies(reader, patient: id)),
             Field("day", "Day of the service", .date, isRequired: true, initial: today),

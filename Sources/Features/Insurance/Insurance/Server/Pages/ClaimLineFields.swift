@@ -15,7 +15,9 @@ struct ClaimLineFields {
 
     init(_ draft: JSONView, today: String) {
         isClaim = draft["use"]?.isString("claim") == true
-        (items, content, self.today) = (draft.items("item"), try? ClaimContent(draft), today)
+        items = draft.items("item")
+        content = try? ClaimContent(draft)
+        self.today = today
     }
 
     private var rows: Range<Int> { 0..<items.count + Self.spareRows }
@@ -52,7 +54,8 @@ struct ClaimLineFields {
         guard let currency = values["currency"].flatMap(Money.code) else {
             throw FormError("currency", "Enter three letters, such as USD.")
         }
-        var (lines, total) = ([JSONObject](), Int64(0))
+        var lines = [JSONObject]()
+        var total = Int64(0)
         for row in rows {
             let number = row + 1
             let isNamed = values["service-\(number)"] ?? values["code-\(number)"] != nil
@@ -91,7 +94,8 @@ struct ClaimLineFields {
         var item =
             old.map { JSONObject(copying: $0) }
             ?? JSONObject(["encounter": items.first?["encounter"]])
-        (item["sequence"], item["net"]) = (number.jsonValue, net?.jsonValue)
+        item["sequence"] = number.jsonValue
+        item["net"] = net?.jsonValue
         if isEdited("code") || isEdited("service") {
             let system = isEdited("code") ? nil : old?.codings("productOrService").first?.system
             let coding = values["code-\(number)"].map {
@@ -101,7 +105,8 @@ struct ClaimLineFields {
                 JSONObject(["coding": coding, "text": values["service-\(number)"]]))
         }
         if isEdited("day"), let day = values["day-\(number)"] {
-            (item["servicedDate"], item["servicedPeriod"]) = (.string(day), nil)
+            item["servicedDate"] = .string(day)
+            item["servicedPeriod"] = nil
         }
         if isEdited("mark") {
             item["modifier"] = Self.marks.first { $0.value == values["mark-\(number)"] }.map {

@@ -68,7 +68,8 @@ extension ClaimView {
         func amount(_ minor: Int64) -> String {
             minor > 0 ? Local.number(money(minor)) : localized("nothing", context: "amount to pay")
         }
-        let (billed, share) = (Local.number(money(result.billed)), amount(result.patientShare))
+        let billed = Local.number(money(result.billed))
+        let share = amount(result.patientShare)
         return localized("\(provider) billed \(billed). \(insurer) pays \(amount(result.benefit)).")
             + " " + (isForPatient ? localized("You pay \(share).") : "The patient pays \(share).")
             + refund

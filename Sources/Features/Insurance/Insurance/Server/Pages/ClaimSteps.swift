@@ -55,15 +55,15 @@ extension InsuranceHandler {
     {
         var review = OfficerReview(
             isDenial: values["decision"] == "deny", note: values["note"] ?? "")
-        var (isCut, isRaised) = (review.isDenial, false)
+        var isCut = review.isDenial
+        var isRaised = false
         for line in lines where !review.isDenial {
             let name = "line-\(line.sequence)"
             if line.billed > 0 {
                 let amount = try values.amount(name, atMost: claim.money(line.billed))
                 review.amounts[line.sequence] = amount
-                (isCut, isRaised) = (
-                    isCut || amount < line.allowed, isRaised || amount > line.allowed
-                )
+                isCut = isCut || amount < line.allowed
+                isRaised = isRaised || amount > line.allowed
             } else if values[name] == "no" {
                 review.amounts[line.sequence] = 0
                 isCut = isCut || line.isAccepted

@@ -31,11 +31,9 @@ extension Invitations {
             let recipient, let address = recipient.email.flatMap({ MailAddress($0) })
         else { return }
         do {
-            let (member, language) = (
-                try access.state.member(access.member)?.description_p.name ?? "",
-                try await language(of: recipient, account)
+            let member = try access.state.member(access.member)?.description_p.name ?? ""
+            let language = try await language(of: recipient, account)
                     ?? Language.current.base
-            )
             let (subject, lines) = Language.$current.withValue(language) {
                 let advice = localized("If you did not expect this, tell the privacy officer.")
                 return (localized("Online access at \(member)"), [change.sentence, advice])

@@ -54,7 +54,8 @@ struct AccountHandler: RouteHandler {
 
     /// `nil` unless the caller reads its chart or, for staff, is an administrator or a cosigner.
     func account(_ id: Identifier) async throws -> Account? {
-        let (invitation, person) = (try await store.get("\(id)")?.value, try node.people.person(id))
+        let invitation = try await store.get("\(id)")?.value
+        let person = try node.people.person(id)
         if let person, person.member != node.identity.member { return nil }
         if let person, !StaffSignatures.arePatientRoles(person.roles) {
             guard holds([.administrator]) || invitation?.purpose == .restoration else { return nil }

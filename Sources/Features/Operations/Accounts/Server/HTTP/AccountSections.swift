@@ -88,7 +88,8 @@ extension AccountHandler {
 
     /// It follows from the ledger, so staff cannot suppress it by replacing the invitation.
     fileprivate func restoredNotice() async throws -> PageSection? {
-        let (person, nowMs) = (try handlers.ledgerPerson(call), clock())
+        let person = try handlers.ledgerPerson(call)
+        let nowMs = clock()
         let given = person.keys.filter { $0.fromMs > 0 && $0.fromMs <= nowMs }
         guard let key = given.max(by: { $0.fromMs < $1.fromMs }),
             key.fromMs + Self.restoredNoticeMs > nowMs

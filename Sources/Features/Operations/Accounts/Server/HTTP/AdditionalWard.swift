@@ -39,7 +39,8 @@ extension AccountHandler {
     func firstSigned(_ draft: Invitation) throws -> Invitation {
         guard draft.usesAccount else { return draft }
         var invitation = draft
-        (invitation.progress, invitation.signers) = (.answered, [try caller.person])
+        invitation.progress = .answered
+        invitation.signers = [try caller.person]
         invitation.isByClinician = holds([.practitioner, .nurse])
         return invitation
     }

@@ -60,14 +60,17 @@ extension AccountHandler {
     /// POST /patients/{id}/accounts
     func endAccess() async throws -> Response {
         try requireNoQuery()
-        let (chart, values) = (try await chart(call.argument(0)), try await FormValues(call))
+        let chart = try await chart(call.argument(0))
+        let values = try await FormValues(call)
         let person = values["person"].flatMap { Identifier(hex: $0) }
         var entries = try accounts(in: chart.json).filter { $0.id == person }.prefix(1)
             .map { chart.unlinking($0.id) }
-        var (name, recipient) = (chart.title, chart.json)
+        var name = chart.title
+        var recipient = chart.json
         for (guardian, stored) in try await guardians(of: chart) where guardian == person {
             let json = try stored.parsed()
-            (name, recipient) = (json["name"]?.humanName ?? localized("Guardian"), json)
+            name = json["name"]?.humanName ?? localized("Guardian")
+            recipient = json
             entries.append(
                 .updating(
                     stored.row.reference, with: json.setting(["active": false]),

@@ -78,7 +78,8 @@ extension AccountHandler {
                 if let page = await confirmation(of: [warning], form, values) { return page }
             }
             var invitation = try await make(values)
-            (invitation.patient, invitation.birthDate) = (chart?.row.record, chart?.birthDate)
+            invitation.patient = chart?.row.record
+            invitation.birthDate = chart?.birthDate
             invitation.email = address?.description
             let link = try await issue(&invitation)
             if invitation.usesAccount { return .saved(next: invitation.path) }

@@ -79,9 +79,8 @@ struct InviteeHandler: RouteHandler {
         }
         let offered =
             values["key"] == nil ? nil : try PeopleHandler(context: context).keyRequest(values).0
-        let (digest, date) = (
-            Digest.sha256(Array((values["invitation"] ?? "").utf8)), values["birth-date"]
-        )
+        let digest = Digest.sha256(Array((values["invitation"] ?? "").utf8))
+        let date = values["birth-date"]
         if let person = Identifier(hex: call.argument(0)),
             try PeopleHandler(context: context)
                 .answerInvitation(of: person, secret: digest, with: offered)
@@ -104,7 +103,8 @@ struct InviteeHandler: RouteHandler {
                 return invitation
             }
             guard let offered else { return nil }
-            (invitation.request, invitation.progress) = (offered, .answered)
+            invitation.request = offered
+            invitation.progress = .answered
             invitation.language = Language.current.base.rawValue
             invitation.code = "\(Int.random(in: 100_000...999_999))"
             return invitation

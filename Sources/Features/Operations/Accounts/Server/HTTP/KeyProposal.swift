@@ -17,7 +17,8 @@ extension AccountHandler {
     func proposal(for invitation: Invitation) throws -> KeyProposal? {
         guard invitation.purpose != .staff, let key = invitation.request?.key else { return nil }
         let command = change(invitation, key).bytes
-        let (state, nowMs) = (node.engine.state, clock())
+        let state = node.engine.state
+        let nowMs = clock()
         for (id, proposal) in try state.proposals() where proposal.standing == .pending {
             let intent = try Intent(bytes: [UInt8](proposal.intent))
             guard intent.contract == Contracts.Name.people.rawValue, intent.command == command,
@@ -50,7 +51,8 @@ extension AccountHandler {
         let intent = try people.intent(
             change(invitation, key), least: change(invitation, key).version,
             lasting: .milliseconds(invitation.untilMs - min(clock(), invitation.untilMs)))
-        let (proposal, isLost) = (try proposal(for: invitation), invitation.purpose == .restoration)
+        let proposal = try proposal(for: invitation)
+        let isLost = invitation.purpose == .restoration
         let atMs = proposal?.sinceMs ?? intent.notBeforeMs
         if isLost, try !isSenior(caller.person, for: invitation.person, atMs: atMs) {
             throw NodeError(

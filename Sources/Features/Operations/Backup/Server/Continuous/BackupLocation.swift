@@ -28,7 +28,8 @@ package struct BackupLocation: Sendable {
             backend = { [name] in DirectoryProvider(name: "backup", path: "\(name)/\($0)") }
         }
         target = text.contains("://") ? text : URL(filePath: name).path
-        (log, blobs) = (try backend("continuous/log"), try backend("continuous/blobs"))
+        log = try backend("continuous/log")
+        blobs = try backend("continuous/blobs")
     }
 
     private static func bucket(_ text: String, folder: String) throws -> S3Provider {
@@ -76,7 +77,8 @@ package struct BackupLocation: Sendable {
 extension StorageBackend {
     func allNames() async throws -> [String] {
         if isNear, FileSystem.isAbsent(place) { return [] }
-        var (names, cursor) = ([String](), String?.none)
+        var names = [String]()
+        var cursor = String?.none
         repeat {
             let page = try await list(after: cursor)
             names += page.names

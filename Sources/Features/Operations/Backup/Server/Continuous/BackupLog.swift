@@ -18,7 +18,10 @@ struct BackupLog {
     private var vault: Vault { node.records.committer.vault }
 
     init(_ node: CairnNode, _ plan: BackupPlan, _ key: OfflinePublicKey, _ writer: EntryWriter) {
-        (self.node, self.plan, self.key, self.writer) = (node, plan, key, writer)
+        self.node = node
+        self.plan = plan
+        self.key = key
+        self.writer = writer
         files = FileFollower(node.configuration.directory)
         vault.catalogue.changes.restart()
         vault.keystore.store.changes.restart()
@@ -35,7 +38,8 @@ struct BackupLog {
 
     /// The chain, then packs, then keys: each was durable before what names it.
     mutating func round() async throws {
-        let (timeMs, height) = (node.records.clock(), node.engine.heads.height)
+        let timeMs = node.records.clock()
+        let height = node.engine.heads.height
         let items = try items()
         try await files.addChanges(of: items, to: &writer)
         // A pack that is gone was merged into one that must be in the same commit.
@@ -74,7 +78,9 @@ struct BackupLog {
     /// Returns whether every new pack could be read.
     private mutating func addPacks() async throws -> Bool {
         guard let rows = vault.catalogue.changes.take() else { throw Self.overflow }
-        var (hasAll, seen, vault) = (true, Set<[UInt8]>(), vault)
+        var hasAll = true
+        var seen = Set<[UInt8]>()
+        var vault = vault
         for row in rows.reversed() where seen.insert(row.key).inserted {
             if let record = row.value {
                 if try await !writer.add(pack: record, of: vault) { hasAll = false }

@@ -112,7 +112,8 @@ struct BackupEntry {
     }
 
     static func all(in bytes: [UInt8]) throws -> [BackupEntry] {
-        var (rest, entries) = (bytes[...], [BackupEntry]())
+        var rest = bytes[...]
+        var entries = [BackupEntry]()
         func pop(_ count: UInt64) throws -> ArraySlice<UInt8> {
             guard count <= rest.count else { throw MalformedBytes("backup entry", .badField) }
             defer { rest = rest.dropFirst(Int(count)) }

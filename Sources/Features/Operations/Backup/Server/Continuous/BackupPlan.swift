@@ -13,7 +13,8 @@ package struct BackupPlan: Sendable {
 
     /// - Parameter keyFile: the public offline key; without it the node's own is used, or made.
     package init(target: String, keyFile: String?, waits: Bool) throws {
-        (location, self.waits) = (try BackupLocation(target), waits)
+        location = try BackupLocation(target)
+        self.waits = waits
         key = try keyFile.map(Self.readKey)
     }
 

@@ -10,7 +10,8 @@ final class BackupUploader: Sendable {
     private let blobs: Mutex<(stored: Set<String>, used: Set<String>)>
 
     init(_ location: BackupLocation, _ identity: NodeIdentity) async throws {
-        (self.location, seal) = (location, AccessSeal(identity))
+        self.location = location
+        seal = AccessSeal(identity)
         blobs = Mutex((Set(try await location.blobs.allNames()), []))
     }
 
@@ -83,7 +84,8 @@ struct EntryWriter {
     private var bytes: [UInt8] = []
 
     init(_ uploader: BackupUploader, first: BackupObject) {
-        (self.uploader, next) = (uploader, first)
+        self.uploader = uploader
+        next = first
     }
 
     /// Whether entries were added since `take`.

@@ -6,9 +6,11 @@ package import CairnKit
 package final class ContinuousBackup: BackgroundWorker {
     private struct State {
         /// Requests for a round, and how many of them a finished one has covered.
-        var (wanted, shipped) = (0, 0)
+        var wanted = 0
+        var shipped = 0
         /// The same for snapshots, which count once all that they replace is deleted.
-        var (snapshotsWanted, snapshotsDone) = (1, 0)
+        var snapshotsWanted = 1
+        var snapshotsDone = 0
         /// The number of the log's next object.
         var position: UInt64 = 0
         var snapshot: (job: BackupSnapshot, ticket: Int)?
@@ -41,7 +43,9 @@ package final class ContinuousBackup: BackgroundWorker {
     private let state = Watched(State())
 
     private init(_ node: CairnNode, _ plan: BackupPlan) throws {
-        (self.node, self.plan, startHeight) = (node, plan, node.engine.heads.height)
+        self.node = node
+        self.plan = plan
+        startHeight = node.engine.heads.height
         key = try plan.publicKey(in: node.configuration.directory)
         retries = RetryQueue("backup", node.services)
     }
@@ -106,7 +110,9 @@ package final class ContinuousBackup: BackgroundWorker {
                     })
             } catch {
                 state.change { state in
-                    (state.problem, state.base, state.snapshot) = (error.loggedReason, nil, nil)
+                    state.problem = error.loggedReason
+                    state.base = nil
+                    state.snapshot = nil
                     state.snapshotsWanted += 1
                 }
                 throw error
@@ -118,10 +124,8 @@ package final class ContinuousBackup: BackgroundWorker {
     private func firstObject(after own: UInt64?) async throws -> BackupObject {
         try node.configuration.directory.requireGenesis()
         let listing = try await plan.location.listing()
-        let (id, newest) = (
-            Array(node.identity.node.bytes.prefix(BackupObject.nodeBytes)),
-            listing.all.last?.series ?? 0
-        )
+        let id = Array(node.identity.node.bytes.prefix(BackupObject.nodeBytes))
+        let newest = listing.all.last?.series ?? 0
         guard listing.all.allSatisfy({ $0.node == id }) else {
             throw NodeError(.conflict, "the target holds the backup of another node")
         }
@@ -141,9 +145,11 @@ package final class ContinuousBackup: BackgroundWorker {
 
     private func shipLog(_ writer: EntryWriter) async throws {
         var log = BackupLog(node, plan, key, writer)
-        var (begun, checked) = ((at: ContinuousClock.now, weight: 0), ContinuousClock.now)
+        var begun = (at: ContinuousClock.now, weight: 0)
+        var checked = ContinuousClock.now
         while true {
-            let (now, seen) = (ContinuousClock.now, state.withLock { $0 })
+            let now = ContinuousClock.now
+            let seen = state.withLock { $0 }
             let isLong =
                 log.writer.weight - begun.weight
                 > max(Self.logWeightMin, 2 * (seen.base?.weight ?? 0))
@@ -164,7 +170,8 @@ package final class ContinuousBackup: BackgroundWorker {
             }
             try await log.round()
             state.change { [position = log.writer.next.number] state in
-                (state.shipped, state.position) = (seen.wanted, position)
+                state.shipped = seen.wanted
+                state.position = position
                 if state.base != nil { state.currentAt = now }
             }
             if seen.isStopping, seen.base != nil { return }
@@ -197,11 +204,14 @@ package final class ContinuousBackup: BackgroundWorker {
 
     private func complete(_ snapshot: BackupSnapshot) async throws {
         let (end, weight) = try await snapshot.write()
-        let (now, ticket) = (ContinuousClock.now, requestRound())
+        let now = ContinuousClock.now
+        let ticket = requestRound()
         try await state.until { $0.shipped >= ticket }
         try await snapshot.uploader.put(state.withLock { $0.position }.networkOrder, as: end)
         state.change {
-            ($0.base, $0.problem, $0.currentAt) = ((end, weight), nil, max(now, $0.currentAt))
+            $0.base = (end, weight)
+            $0.problem = nil
+            $0.currentAt = max(now, $0.currentAt)
         }
         retries.clear("log")
         let directory = node.configuration.directory

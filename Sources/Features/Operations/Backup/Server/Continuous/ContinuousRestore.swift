@@ -129,7 +129,8 @@ private struct BackupReplay {
     private(set) var sizes: [String: UInt64] = [:]
 
     init(_ source: BackupSource, into directory: DataDirectory) throws {
-        (self.source, self.directory) = (source, directory)
+        self.source = source
+        self.directory = directory
         try FileSystem.makeDirectory(directory.keyrings, mode: 0o700)
         keys = try KeyValueStore.open(path: directory.keyrings)
         packs = try KeyValueStore.open(path: directory.path + "/packs")
@@ -138,7 +139,8 @@ private struct BackupReplay {
     func close() { for store in [keys, packs] { store.close() } }
 
     mutating func apply(_ entries: [BackupEntry]) async throws {
-        var (keyRows, packRows) = ([KeyValueRow](), [KeyValueRow]())
+        var keyRows = [KeyValueRow]()
+        var packRows = [KeyValueRow]()
         for entry in entries {
             switch entry.kind {
             case .write: try write(entry.value, entry)
@@ -166,7 +168,8 @@ private struct BackupReplay {
     }
 
     private mutating func write(_ bytes: [UInt8], _ entry: BackupEntry) throws {
-        let (path, offset) = (try path(entry), off_t(clamping: entry.offset))
+        let path = try path(entry)
+        let offset = off_t(clamping: entry.offset)
         if sizes[path] == nil { try FileSystem.writePrivate([], to: path) }
         let file = open(path, O_WRONLY | O_CLOEXEC)
         defer { Glibc.close(file) }

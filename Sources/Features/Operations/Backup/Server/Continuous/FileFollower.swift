@@ -22,7 +22,9 @@ struct FileFollower: Sendable {
                     Int(truncatingIfNeeded: status.st_ino), status.st_size, time.tv_sec,
                     time.tv_nsec,
                 ] : nil
-            if found != stamp { (stamp, unsettledSince) = (found, .now) }
+            if found != stamp { 
+                                stamp = found
+                                unsettledSince = .now }
             guard let since = unsettledSince else { return false }
             if since + Self.tick < .now { unsettledSince = nil }
             return true
@@ -85,7 +87,8 @@ struct FileFollower: Sendable {
             let found =
                 try known.watch.stamp == nil
                 ? [] : FileSystem.names(in: place(folder.path)).filter(folder.includes)
-            (names, known.names) = (Set(known.names + found).sorted(), found)
+            names = Set(known.names + found).sorted()
+            known.names = found
             folders[key] = known
         }
         for name in names {
@@ -109,7 +112,8 @@ struct FileFollower: Sendable {
 
     private func copy(_ path: String, _ file: inout File, _ writer: inout EntryWriter) async throws
     {
-        let (key, before) = (Array(path.utf8), file.copied.take())
+        let key = Array(path.utf8)
+        let before = file.copied.take()
         if let store = file.store,
             let name = Identifier(hex: String(path.suffix(2 * Identifier.size)))
         {
@@ -130,9 +134,8 @@ struct FileFollower: Sendable {
         func tail(_ end: UInt64) throws -> [UInt8] {
             try read(end - min(end, Self.tailBytes)..<end)
         }
-        let (size, isLog) = (
-            try input.size, path.hasSuffix(".chain") || path.hasSuffix("peer/signatures")
-        )
+        let size = try input.size
+        let isLog = path.hasSuffix(".chain") || path.hasSuffix("peer/signatures")
         file.copied = (size, try tail(size))
         var start: UInt64 = 0
         if isLog, let before, try tail(before.size) == before.tail {

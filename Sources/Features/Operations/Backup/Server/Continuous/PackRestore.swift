@@ -23,7 +23,9 @@ struct PackRestore {
                     try await backend.put(name, fragment)
                 }
                 placed += 1
-            } catch { (backends[place.provider], failure) = (nil, "\(error)") }
+            } catch { 
+                      backends[place.provider] = nil
+                      failure = "\(error)" }
         }
         guard placed < record.code.dataShards else { return }
         throw NodeError(

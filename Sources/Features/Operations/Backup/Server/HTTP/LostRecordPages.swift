@@ -18,7 +18,9 @@ struct LostRecordPages: RouteHandler {
 
     func list() async throws -> Response {
         try requireNoQuery()
-        let (site, subjects, roles) = (try lost.siteLoss, try lost.subjects(), try caller.roles)
+        let site = try lost.siteLoss
+        let subjects = try lost.subjects()
+        let roles = try caller.roles
         var items: [WorkItem] = []
         for subject in roles.contains(where: Self.reviewers.contains) ? subjects : []
         where items.count < Self.listedMax {

@@ -48,7 +48,8 @@ struct HeldVersions: MemberCallHandler {
         }
         if call.name == Self.drop { return try await drop(call.question(), of: call.member) }
         guard call.name == Self.fetch else { return nil }
-        let (item, vault) = (try call.question(as: Item.self), records.vault)
+        let item = try call.question(as: Item.self)
+        let vault = records.vault
         guard let row = try copy(item, of: call.member)?.row,
             let slot = try vault.keystore.slot(row.locator),
             case let size = try vault.contentSize(row.locator), (0...size).contains(item.offset)

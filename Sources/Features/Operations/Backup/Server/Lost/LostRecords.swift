@@ -49,7 +49,9 @@ package final class LostRecords: RecordLossSource, HealthSource {
     private let restore: (name: Identifier, period: Period)?
 
     init(_ context: NodeContext) throws {
-        (records, main, site) = (context.records, context.ledgers.main, context.identity.node)
+        records = context.records
+        main = context.ledgers.main
+        site = context.identity.node
         services = context.services
         periods = try FeatureStore(Period.declaration, context)
         reviews = try FeatureStore(Review.declaration, context)
@@ -63,9 +65,8 @@ package final class LostRecords: RecordLossSource, HealthSource {
         }
         if let point {
             let isAlone = try main.peers.members().count { $0.until == nil } == 1
-            let (name, period) = (
-                Identifier.random(),
-                Period(
+            let name = Identifier.random()
+            let period = Period(
                     number: all.count, sinceMs: point.timeMs, untilMs: context.clock(),
                     lostBefore: records.index.lost.records(from: 0).count,
                     hasAllAcknowledged: point.hasAllAcknowledged,
@@ -73,10 +74,10 @@ package final class LostRecords: RecordLossSource, HealthSource {
                         && (main.isLeader || isAlone
                             || FileSystem.exists(context.configuration.directory.outbox))
                 )
-            )
             try periods.write(period, as: name)
             try FileSystem.remove(path)
-            (all[name], restore) = (period, (name, period))
+            all[name] = period
+            restore = (name, period)
         } else {
             restore = nil
         }

@@ -22,9 +22,11 @@ struct ReturnedVersion {
         isNamed: Bool, _ records: Records
     ) throws {
         let content = [UInt8](piece.content)
-        (self.locator, self.content, secret, commitment, patient) = (
-            locator, content, piece.secret, write.commitment, piece.patient
-        )
+        self.locator = locator
+        self.content = content
+        secret = piece.secret
+        commitment = write.commitment
+        patient = piece.patient
         copy = try Sidecar(bytes: [UInt8](piece.sidecar))
         resource = copy.form == .fhirJSON ? try JSONDocument(parsing: content).root : nil
         let known = try records.index.current(record: write.record)
@@ -58,14 +60,14 @@ struct ReturnedVersion {
         var sidecar = Sidecar(
             record: copy.record, version: copy.version, type: copy.type, fhirID: fhirID,
             lastUpdatedMs: copy.lastUpdatedMs, form: copy.form, author: copy.author)
-        (sidecar.mediaType, sidecar.contentBytes, sidecar.sensitivity) = (
-            copy.mediaType, copy.contentBytes, copy.sensitivity
-        )
+        sidecar.mediaType = copy.mediaType
+        sidecar.contentBytes = copy.contentBytes
+        sidecar.sensitivity = copy.sensitivity
         if let current {
             let before = try Sidecar(bytes: await records.vault.openSidecar(current.locator))
-            (sidecar.patient, sidecar.claims, sidecar.judgedIn) = (
-                before.patient, before.claims, before.judgedIn
-            )
+            sidecar.patient = before.patient
+            sidecar.claims = before.claims
+            sidecar.judgedIn = before.judgedIn
             sidecar.earlierAuthors = Set(before.earlierAuthors + [before.author]).sorted()
             sidecar.sensitivity.bits |= before.sensitivity.bits
         }

@@ -16,7 +16,8 @@ final class VersionRecovery: PrimaryWorker, ErasureParticipant {
     private let stranded = Mutex<[Identifier: (items: [HeldVersions.Item], wasInReview: Bool)]>([:])
 
     init(_ context: NodeContext) {
-        (access, retries) = (context.access, RetryQueue("recover-versions", context.services))
+        access = context.access
+        retries = RetryQueue("recover-versions", context.services)
     }
 
     /// A version is put together in memory.
@@ -62,7 +63,8 @@ final class VersionRecovery: PrimaryWorker, ErasureParticipant {
                 groups.append((id, height, items))
             }
         }
-        let (before, wasInReview) = (records.index.lost.recoveredCount, isInReview)
+        let before = records.index.lost.recoveredCount
+        let wasInReview = isInReview
         var failure: (any Error)?
         for group in groups.sorted(by: {
             ($0.height, $0.items[0].version) < ($1.height, $1.items[0].version)
@@ -124,9 +126,11 @@ final class VersionRecovery: PrimaryWorker, ErasureParticipant {
         async throws -> [ReturnedVersion]
     {
         guard let transaction = try records.reader.written(id) else { return [] }
-        let (attachment, wanted) = (transaction.attachment, Set(items.map(\.record)))
+        let attachment = transaction.attachment
+        let wanted = Set(items.map(\.record))
         guard try !wasRepeated(transaction) else { return [] }
-        var (versions, isWhole) = ([ReturnedVersion](), true)
+        var versions = [ReturnedVersion]()
+        var isWhole = true
         for (position, (write, place)) in zip(
             try RecordsCommand.writes(transaction.intent.command), attachment.writes
         ).enumerated()
@@ -168,9 +172,8 @@ final class VersionRecovery: PrimaryWorker, ErasureParticipant {
     {
         let turn = await records.turns.take(versions.map { "\($0.copy.type)/\($0.fhirID)" })
         defer { turn.end() }
-        let (vault, names) = (
-            records.vault, Dictionary(versions.map { ($0.copy.record, $0.fhirID) }) { $1 }
-        )
+        let vault = records.vault
+        let names = Dictionary(versions.map { ($0.copy.record, $0.fhirID) }) { $1 }
         for version in versions.sorted(by: {
             $0.copy.type == "Patient" && $1.copy.type != "Patient"
         }) {

@@ -85,9 +85,14 @@ struct BridgeSummary: Codable, APIDescribed {
     let problem: String?
 
     init(_ bridge: WireBridgeState, _ problem: String?) {
-        (name, network, urls, members) = (bridge.name, bridge.id, bridge.urls, bridge.remote.names)
+        name = bridge.name
+        network = bridge.id
+        urls = bridge.urls
+        members = bridge.remote.names
         fingerprint = bridge.remote.validators.fingerprint
-        (height, pending) = (bridge.height, bridge.pending.count)
-        (status, self.problem) = (Status(bridge), problem)
+        height = bridge.height
+        pending = bridge.pending.count
+        status = Status(bridge)
+        self.problem = problem
     }
 }

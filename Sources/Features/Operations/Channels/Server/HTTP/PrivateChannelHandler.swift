@@ -19,7 +19,8 @@ struct PrivateChannelHandler: RouteHandler {
 
     /// GET /ledgers
     func listPage() async throws -> Response {
-        let (list, decides) = try (list(), caller.holds(.administrator))
+        let list = try list()
+        let decides = try caller.holds(.administrator)
         return await page(title: "Private channels") { html in
             html.paragraph(
                 list.channels.isEmpty
@@ -75,7 +76,8 @@ struct PrivateChannelHandler: RouteHandler {
 
     /// POST /ledgers/{id}
     func agree() async throws -> Response {
-        let (list, values) = try await (list(), FormValues(call))
+        let list = try await list()
+        let values = try await FormValues(call)
         let name = call.argument(0)
         let action = values["change"].flatMap(PrivateChannel.Action.init(rawValue:))
         switch (list[name], action, values["member"].flatMap(Identifier.init(hex:))) {

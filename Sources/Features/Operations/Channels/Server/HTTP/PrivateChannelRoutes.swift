@@ -82,10 +82,13 @@ struct PrivateChannel: Codable, APIDescribed {
 
     init(_ entry: WireChannelState, _ state: StateOverlay, nowMs: UInt64) throws {
         let members = try state.members(of: entry)
-        (name, self.members, challengeMs) = (entry.name, members, entry.challengeMs)
+        name = entry.name
+        self.members = members
+        challengeMs = entry.challengeMs
         status = entry.isClosed ? .closed : entry.isFounded ? .open : .proposed
         let anchor = try state.lastAnchor(of: entry.name)
-        (anchoredHeight, anchoredMs) = (anchor?.height, anchor?.timeMs)
+        anchoredHeight = anchor?.height
+        anchoredMs = anchor?.timeMs
         let groups = Dictionary(grouping: entry.agreements(atMs: nowMs)) { Hex.encode($0.adds) }
         pending = groups.sorted { $0.key < $1.key }.map { added, agreements in
             let member = Identifier(hex: added)

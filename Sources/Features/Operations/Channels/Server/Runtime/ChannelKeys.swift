@@ -18,7 +18,8 @@ struct ChannelKeys: Sendable {
 
     init(_ context: NodeContext) throws {
         store = try FeatureStore(bytes: Self.declaration, context)
-        (main, network) = (context.ledgers.main.engine.state, context.ledgers.main.consortium.peers)
+        main = context.ledgers.main.engine.state
+        network = context.ledgers.main.consortium.peers
     }
 
     /// Makes a key durable, unless an earlier attempt did, and gives its digest.

@@ -20,7 +20,8 @@ final class ChannelRunner: BlockObserver, BackgroundWorker, ClosableService {
 
     /// Opens the channels, so that they can be read from the first request on.
     init(_ context: NodeContext) async throws {
-        (self.context, ledgers) = (context, context.ledgers)
+        self.context = context
+        ledgers = context.ledgers
         keys = try ChannelKeys(context)
         retries = RetryQueue("channels", context.services)
         isRestored = FileSystem.exists(context.configuration.directory.restored)

@@ -8,7 +8,8 @@ extension PeopleHandler {
 
     /// Registers a passkey if that wallet is the caller's only key and has just opened the session.
     func registerFirstPasskey(_ key: PublicKey) async throws -> Bool {
-        let (caller, path) = (try caller, node.configuration.directory.administratorWallet)
+        let caller = try caller
+        let path = node.configuration.directory.administratorWallet
         guard key.scheme == .webauthn, caller.holds(.administrator), let session = call.session,
             clock() < session.beganMs + Self.firstPasskeyMs, let opener = session.key,
             try node.people.person(caller.person)?.keys.map(\.id) == [opener],

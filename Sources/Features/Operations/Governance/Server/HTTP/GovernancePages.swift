@@ -18,7 +18,8 @@ extension GovernanceFeature: PageContributor {
             caller.member == handlers.node.identity.member
         else { return nil }
         let context = RouteContext(handlers, call)
-        let (people, votes) = (try PeopleHandler(context), try VoteHandler(context))
+        let people = try PeopleHandler(context)
+        let votes = try VoteHandler(context)
         let sections = try await [
             people.introduction(of: caller), votes.awaitedVotes(of: caller),
             people.awaitedKeys(caller), votes.ledgerSummary(caller),

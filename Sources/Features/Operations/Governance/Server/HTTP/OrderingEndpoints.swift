@@ -43,7 +43,8 @@ private struct OrderingHandler: RouteHandler {
     func ordering() throws -> OrderingRules {
         let ledger = try ledger
         let state = ledger.engine.state.overlay
-        let (etcd, quorum) = (try Consensus.etcd(state), try Consensus.quorum(state))
+        let etcd = try Consensus.etcd(state)
+        let quorum = try Consensus.quorum(state)
         let members = try ledger.peers.members().count { $0.until == nil }
         return OrderingRules(
             ordering: etcd == nil ? "local" : "etcd", quorum: quorum.name, since: etcd?.since ?? 0,

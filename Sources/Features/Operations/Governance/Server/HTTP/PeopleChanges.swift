@@ -11,7 +11,8 @@ extension PeopleHandler {
         return try await answer(form: form) { values in
             var random = SystemRandomNumberGenerator()
             let person = Identifier(using: &random)
-            let (name, role) = (values["name"] ?? "", values["role"] ?? "")
+            let name = values["name"] ?? ""
+            let role = values["role"] ?? ""
             let enrol = PeopleCommand.enrol(
                 person: person, member: node.identity.member, keys: [], roles: [role])
             let request = SignatureRequest(
@@ -63,7 +64,9 @@ extension PeopleHandler {
         try requireNoQuery()
         let listed = try await listed()
         let values = try await FormValues(call)
-        let (person, id, name) = (listed.person, listed.person.id, listed.name)
+        let person = listed.person
+        let id = listed.person.id
+        let name = listed.name
         if let role = values["revoke"], person.roles.contains(role) {
             try roster.change(id) { $0.formerRoles = person.roles }
             return try await sign(
@@ -104,7 +107,9 @@ extension PeopleHandler {
         case "register": return try await registerKey(listed)
         case "invite": return try await invite(listed)
         case "dismiss":
-            try roster.change(id) { ($0.request, $0.invitation) = (nil, nil) }
+            try roster.change(id) { 
+                                    $0.request = nil
+                                    $0.invitation = nil }
             return .saved(next: listed.path)
         default:
             throw NodeError(

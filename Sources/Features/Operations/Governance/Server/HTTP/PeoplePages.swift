@@ -63,7 +63,8 @@ package struct PeopleHandler: RouteHandler {
     func personPage() async throws -> Response {
         try requireNoQuery()
         let listed = try await listed()
-        let (person, action) = (listed.person, "\(listed.path)/change")
+        let person = listed.person
+        let action = "\(listed.path)/change"
         let isSelf = person.id == call.caller?.person
         let grant = Form(
             "Grant a role", action: "\(listed.path)/grant", fields: [try roleField(for: person)],
@@ -105,7 +106,8 @@ package struct PeopleHandler: RouteHandler {
     }
 
     private func keys(_ html: inout HTML, _ listed: ListedPerson) {
-        let (action, nowMs) = ("\(listed.path)/change", clock())
+        let action = "\(listed.path)/change"
+        let nowMs = clock()
         if let key = listed.requested {
             html.element("p", "They ask you to register a new key with the code \(key.id.code).")
             html.element("div", [("class", "buttons")]) { html in

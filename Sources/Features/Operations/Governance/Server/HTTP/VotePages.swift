@@ -96,11 +96,14 @@ struct VoteHandler: RouteHandler {
         switch (vote, proposal) {
         case ("approve", let proposal?)
         where proposal.isAwaited && !proposal.needsCheck && proposal.restored == nil:
-            (verb, command) = ("Approve", Act.approve(proposal.id))
+            verb = "Approve"
+            command = Act.approve(proposal.id)
         case ("reject", let proposal?) where proposal.isOwn:
-            (verb, command) = ("Withdraw", Act.refuse(proposal.id, reason: "withdrawn"))
+            verb = "Withdraw"
+            command = Act.refuse(proposal.id, reason: "withdrawn")
         case ("reject", let proposal?) where proposal.isAwaited:
-            (verb, command) = ("Reject", Act.refuse(proposal.id, reason: "rejected"))
+            verb = "Reject"
+            command = Act.refuse(proposal.id, reason: "rejected")
         default:
             throw NodeError(
                 .conflict, "this proposal is closed or does not await this vote from you",
@@ -115,7 +118,8 @@ struct VoteHandler: RouteHandler {
 
     /// The earliest deadline first.
     func openProposals(for caller: Caller) async throws -> [OpenProposal] {
-        let (state, nowMs) = (node.engine.state, ledgerTimeMs)
+        let state = node.engine.state
+        let nowMs = ledgerTimeMs
         var open: [OpenProposal] = []
         for (id, proposal) in try state.proposals().sorted(by: { $0.1.deadlineMs < $1.1.deadlineMs }
         )

@@ -40,7 +40,8 @@ struct GuestHandler: RouteHandler {
     /// Deletes a guest's folder, unless that has a member's only keys.
     func remove() async throws -> GuestReport.Entry {
         let guest = try guest
-        let (member, last) = (try guest.member().id, await entry(guest))
+        let member = try guest.member().id
+        let last = await entry(guest)
         try requireDispensable(guest, member, last.state)
         try node.invitations.withdraw(member)
         try await supervisor.stop(guest)
@@ -103,7 +104,8 @@ struct GuestHandler: RouteHandler {
         entry.process = supervisor[guest]?.process
         do {
             let (member, name) = try guest.member()
-            (entry.member, entry.memberName) = ("\(member)", name)
+            entry.member = "\(member)"
+            entry.memberName = name
             entry.usage = try await withTaskExecutorPreference(SerialThread("cairn.usage")) {
                 try MemberFigures(of: member, at: node)
             }

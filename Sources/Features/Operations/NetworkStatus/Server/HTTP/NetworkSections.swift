@@ -6,7 +6,8 @@ extension NetworkStatusFeature: PageContributor {
         -> PageSection?
     {
         guard case .network = slot, let caller else { return nil }
-        let (report, nowMs) = (try NetworkReport(handlers.node), handlers.clock())
+        let report = try NetworkReport(handlers.node)
+        let nowMs = handlers.clock()
         let isOperator =
             Permissions.decide(
                 Permissions.operations, caller, subject: nil, home: handlers.node.identity.member)
@@ -83,7 +84,8 @@ private enum NetworkSections {
 
     /// A silent node's CPU and memory are no longer true; its ledger and disk probably are.
     private static func cells(_ node: NetworkReport.Node) -> [String?] {
-        let (last, live) = (node.status, node.state == .silent ? nil : node.status)
+        let last = node.status
+        let live = node.state == .silent ? nil : node.status
         return [
             last.map {
                 $0.blocksBehind == 0

@@ -37,7 +37,8 @@ struct ListedRevocation: Codable, APIDescribed {
     let refusal: String?
 
     init(_ revocation: Revocation, refusal: RefusalReason?) {
-        (person, self.refusal) = (revocation.person, refusal?.rawValue)
+        person = revocation.person
+        self.refusal = refusal?.rawValue
         command =
             switch revocation.target {
             case .key(let key): "cairn person revoke-key \(revocation.person) \(key)"

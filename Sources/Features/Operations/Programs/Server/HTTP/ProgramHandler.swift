@@ -58,7 +58,8 @@ struct ProgramHandler: RouteHandler {
     }
 
     func events(last count: Int = ProgramLimit.eventsKept) async throws -> ProgramEvents {
-        let (name, state) = (try program().name, try state)
+        let name = try program().name
+        let state = try state
         let transaction = try parameters.value("transaction").map {
             try Self.bytes($0, of: "transaction").field
         }
@@ -78,7 +79,9 @@ struct ProgramHandler: RouteHandler {
     }
 
     func query(_ query: ProgramQuery) async throws -> ProgramAnswer {
-        let (name, state, caller) = (try program().name, try state, try caller)
+        let name = try program().name
+        let state = try state
+        let caller = try caller
         // As in a call, roles that the network has defined count too.
         let roles = try Authority.signer(caller.person, node.engine.state.overlay)?.roles ?? []
         let call = ProgramCall(

@@ -61,7 +61,9 @@ extension ProgramHandler {
     /// GET /programs/{name}
     func programPage() async throws -> Response {
         try parameters.requireOnly(["channel", "from"])
-        let (program, channel, state) = (try program(), try ledger.name, try entries())
+        let program = try program()
+        let channel = try ledger.name
+        let state = try entries()
         let events = try await events(last: Self.eventsShown).events
         return await page(title: "Program \(program.name)") { html in
             html.styleSheet("programs.css")

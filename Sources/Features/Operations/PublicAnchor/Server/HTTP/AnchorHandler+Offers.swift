@@ -6,8 +6,10 @@ import StudiesContract
 /// A genome's secret comes from its owner's wallet, and this node first sees it in her consent.
 extension AnchorHandler {
     func invoice(_ request: InvoiceRequest) async throws -> InvoiceReport {
-        let (studies, reader) = (services[StudyService.self], try reader)
-        let (study, wei) = (try studies.study(named: request.study), try Ether.wei(request.amount))
+        let studies = services[StudyService.self]
+        let reader = try reader
+        let study = try studies.study(named: request.study)
+        let wei = try Ether.wei(request.amount)
         let patient = try await studies.patient(request.patient, reader)
         guard try await GenomeReader(reader).hasGenome(of: patient.row),
             let first = try node.records.index.version(record: patient.row.record, 1)

@@ -7,12 +7,14 @@ struct AnchorHandler: RouteHandler {
     let service: AnchorService
 
     init(context: RouteContext) throws {
-        (self.context, service) = (context, try AnchorService.of(context.services))
+        self.context = context
+        service = try AnchorService.of(context.services)
     }
 
     /// Asks the endpoint nothing, so that it also answers while that is down.
     func status() throws -> AnchorStatus {
-        let (account, retries) = (try service.account(), service.retries.status)
+        let account = try service.account()
+        let retries = service.retries.status
         return AnchorStatus(
             account: "\(try account.key.address())",
             balance: service.balanceWei.withLock { $0 }.map(Ether.text),

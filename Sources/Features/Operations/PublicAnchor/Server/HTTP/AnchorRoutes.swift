@@ -23,8 +23,10 @@ struct AnchorPayment: Codable, Sendable {
     let receiver: String?
 
     init(_ payment: Payment) {
-        (kind, state) = (payment.kind, payment.state)
-        (invoice, receiver) = ("\(payment.invoice)", payment.receiver?.description)
+        kind = payment.kind
+        state = payment.state
+        invoice = "\(payment.invoice)"
+        receiver = payment.receiver?.description
     }
 }
 

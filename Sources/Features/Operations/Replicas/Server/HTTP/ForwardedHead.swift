@@ -21,12 +21,18 @@ struct ForwardedHead: Codable {
     static let field = HTTPField.Name.own("Cairn-Forwarded")
 
     init(_ head: HTTPRequest, _ caller: Caller, address: String) {
-        (scheme, authority, path) = (head.scheme, head.authority, head.path)
+        scheme = head.scheme
+        authority = head.authority
+        path = head.path
         self.address = address
-        (person, member) = (Data(caller.person.bytes), Data(caller.member.bytes))
-        (roles, tier) = (caller.roles.map(\.rawValue), caller.tier.rawValue)
-        (key, evidence) = (caller.key.map { Data($0.bytes) }, Data(caller.evidence.bytes))
-        (client, grants) = (caller.scope?.client, caller.scope?.grants)
+        person = Data(caller.person.bytes)
+        member = Data(caller.member.bytes)
+        roles = caller.roles.map(\.rawValue)
+        tier = caller.tier.rawValue
+        key = caller.key.map { Data($0.bytes) }
+        evidence = Data(caller.evidence.bytes)
+        client = caller.scope?.client
+        grants = caller.scope?.grants
         patient = caller.scope?.patient
     }
 

@@ -236,7 +236,8 @@ final class WriteForwarder: RequestForwarder, ClosableService {
         }
         var head = call.request.head
         let forwarded = try ForwardedHead(head.headerFields[ForwardedHead.field])
-        (head.scheme, head.authority) = (forwarded.scheme, forwarded.authority)
+        head.scheme = forwarded.scheme
+        head.authority = forwarded.authority
         head.path = forwarded.path
         head.headerFields[ForwardedHead.field] = nil
         await waitForLease()

@@ -59,7 +59,8 @@ struct CounterHandler: RouteHandler {
     func open(_ text: String, over name: String?) async throws
         -> (counter: ForeignCounter, issuer: Identifier, network: Digest)
     {
-        let (token, all) = (try ForeignToken(text: text), try bridges)
+        let token = try ForeignToken(text: text)
+        let all = try bridges
         try requests.requireActive()
         let named = all.filter { name == nil || $0.name == name }
         guard let bridge = named.first, named.count == 1 else {
@@ -100,7 +101,8 @@ struct CounterHandler: RouteHandler {
 
     /// Dispenses, or makes sure that this request never will.
     func dispense(_ order: ForeignOrder, key: String?) async throws -> ForeignDispense {
-        let (token, member) = (try ForeignToken(text: order.token), requests.member)
+        let token = try ForeignToken(text: order.token)
+        let member = requests.member
         let seconds = order.wait ?? ForeignOrder.waitSeconds.usual
         guard (1...ForeignOrder.waitSeconds.max).contains(seconds) else {
             throw NodeError(.badRequest, "wait must be 1 to \(ForeignOrder.waitSeconds.max)")
@@ -110,7 +112,9 @@ struct CounterHandler: RouteHandler {
         let id = token.hash(for: member, "id/\(attempt)")
         let goods = [order.quantity, order.pack ?? "", order.product ?? ""].joined(separator: "/")
         let terms = token.hash(for: member, "terms/\(attempt)/\(goods)")
-        var (isNew, notes, failure) = (false, [String](), NodeError?.none)
+        var isNew = false
+        var notes = [String]()
+        var failure = NodeError?.none
         if try requests.fill(id) == nil {
             let (counter, issuer, network) = try await open(order.token, over: order.bridge)
             let (supply, check) = try await counter.approve(
@@ -118,10 +122,13 @@ struct CounterHandler: RouteHandler {
                 substitution: order.substitution,
                 override: order.override, alerts: order.alerts)
             var fill = WireForeignFill()
-            (fill.network, fill.partner) = (network.bytes.field, issuer.bytes.field)
-            (fill.terms, fill.waitMs) = (terms.bytes.field, UInt32(Duration.seconds(seconds).ms))
+            fill.network = network.bytes.field
+            fill.partner = issuer.bytes.field
+            fill.terms = terms.bytes.field
+            fill.waitMs = UInt32(Duration.seconds(seconds).ms)
             if let pack = try supply.pack { fill.pack = pack.token.bytes.field }
-            (isNew, notes) = (try await submit(.request(fill), id), check)
+            isNew = try await submit(.request(fill), id)
+            notes = check
             let lock = PharmacyCall.Request.lock(
                 record: token.record, proof: proof(token), id: id, supply: supply)
             do {
@@ -137,7 +144,8 @@ struct CounterHandler: RouteHandler {
         }
         try await decide(id, within: .seconds(failure == nil ? seconds : 0), failure)
         var report = try await show(id)
-        (report.replay, report.notes) = (!isNew, report.notes + notes)
+        report.replay = !isNew
+        report.notes = report.notes + notes
         return report
     }
 

@@ -40,7 +40,8 @@ extension CounterHandler {
     }
 
     private func serve(_ values: FormValues) async throws -> Response {
-        let (token, bridge) = (values["token"] ?? "", values["bridge"] ?? "")
+        let token = values["token"] ?? ""
+        let bridge = values["bridge"] ?? ""
         let named = [values["pack"], values["product"]].compactMap(\.self).joined(separator: " ")
         var problem: String?
         if values["step"] != nil {
@@ -90,7 +91,8 @@ extension CounterHandler {
             return .saved(next: path)
         }
         let report = try await show(id)
-        let (isDispensed, claim) = (report.state == .dispensed, report.details?.claim?.status)
+        let isDispensed = report.state == .dispensed
+        let claim = report.details?.claim?.status
         let fields = [
             Field("amount", "Price", isRequired: true, hint: "Such as 12.50."),
             Field("currency", "Currency", isRequired: true, hint: "That of the plan, such as EUR."),

@@ -97,7 +97,8 @@ extension EPCISFeature: EndpointProvider {
 enum EPCISProblem {
     /// - Parameter plain: the response that the error gets elsewhere, for its status and headers.
     static func response(_ error: any Error, _ plain: Response, isCapture: Bool) -> Response {
-        let (status, error) = (plain.status, error as? NodeError)
+        let status = plain.status
+        let error = error as? NodeError
         let exception =
             switch status.code {
             case 400: isCapture ? "Validation" : "QueryParameter"

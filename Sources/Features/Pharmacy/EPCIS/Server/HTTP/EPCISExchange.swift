@@ -86,7 +86,8 @@ struct EPCISExchange: RouteHandler {
         var digits = Array(
             CaptureDocument.identity(
                 of: try JSONDocument(parsing: event).root, in: LinkedDataContext()))
-        (digits[12], digits[16]) = ("8", "8")
+        digits[12] = "8"
+        digits[16] = "8"
         for place in [20, 16, 12, 8] { digits.insert("-", at: place) }
         return event.dropLast() + Array(",\"eventID\":\"urn:uuid:\(String(digits))\"}".utf8)
     }
@@ -126,7 +127,8 @@ struct EPCISExchange: RouteHandler {
     func jobs() async throws -> Response {
         // Each may list a thousand errors.
         let perPageMax = 100
-        var (limit, cursor) = (EventQuery.perPageDefault, String?.none)
+        var limit = EventQuery.perPageDefault
+        var cursor = String?.none
         for (name, value) in try call.parameters() {
             switch name {
             case "perPage": limit = min(try EventQuery.count(name, value, least: 1), perPageMax)

@@ -25,8 +25,10 @@ package struct ForeignCounter: Sendable {
     ) throws {
         // No id from there may select a record here.
         var answer = shown.answer
-        (answer.patient, answer.overrides) = ("", nil)
-        (handler, self.token) = (try PrescriptionHandler(context), token.token)
+        answer.patient = ""
+        answer.overrides = nil
+        handler = try PrescriptionHandler(context)
+        self.token = token.token
         redeemed = .init(view: try shown.view(issuer: issuer, named: name), answer: answer)
         formulary = try SafetyHandler(context).formulary()
     }
@@ -119,7 +121,8 @@ package struct ForeignCounter: Sendable {
 
     /// The form whose fields are `approve`'s arguments. It has none if nothing can be dispensed.
     package func form(action: String, _ values: FormValues) async throws -> Form {
-        let (view, isControlled) = (view, view.isControlled(formulary))
+        let view = view
+        let isControlled = view.isControlled(formulary)
         // What is wrong with either was said by `approve`.
         let supply = try? await supply(values["product"], values["pack"].map(verify))
         let check = try await check(supply)

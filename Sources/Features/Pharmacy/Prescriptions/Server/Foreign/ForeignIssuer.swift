@@ -30,14 +30,20 @@ package struct ForeignIssuer: Sendable {
             Wire.decode(
                 WireDisclosure.self, from: [UInt8](answer.disclosure), what: "prescription",
                 limitBytes: answer.disclosure.count), signed: nil)
-        (answer.height, answer.transaction, answer.disclosure) = (0, "", Data())
-        (answer.patient, answer.prescriber, answer.sensitivity) = ("", "", [])
+        answer.height = 0
+        answer.transaction = ""
+        answer.disclosure = Data()
+        answer.patient = ""
+        answer.prescriber = ""
+        answer.sensitivity = []
         var entry = try issuer.ledger.entry(source.id) ?? WirePrescriptionState()
         entry.key = Data()
         shown = ForeignPrescription(
             answer: answer, order: Data(order.json.rawBytes), entry: Data(Wire.encode(entry)),
             nowMs: issuer.ledger.nowMs)
-        (self.issuer, self.source, token) = (issuer, source, ForeignToken(token: source.token))
+        self.issuer = issuer
+        self.source = source
+        token = ForeignToken(token: source.token)
     }
 
     /// Its entry on the ledger.
@@ -52,7 +58,8 @@ package struct ForeignIssuer: Sendable {
     package func dispense(_ given: ForeignSupply, id fhirID: String, by performers: [String]) throws
         -> JSONObject
     {
-        let (view, supply) = (try shown.view(issuer: issuer.access.member, named: ""), given.supply)
+        let view = try shown.view(issuer: issuer.access.member, named: "")
+        let supply = given.supply
         try Reason.require([
             "product": supply.title ?? "", "substitution": supply.substitutionReason,
             "override": supply.overrideReason,

@@ -43,7 +43,8 @@ extension PrescriptionHandler {
         if try ledger.entry(own.source.id) == nil { _ = try issuer.terms(of: own.source) }
         if own.isWaiting { throw Issuer.notSent }
         var reply = own.view.reply
-        (reply.token, reply.prescription) = (own.source.token.text, stored.row.reference)
+        reply.token = own.source.token.text
+        reply.prescription = stored.row.reference
         if isDoctor, let report = own.report {
             let warnings = PrescriptionAPI.Warning.all(in: report)
             reply.warnings = warnings.isEmpty ? nil : warnings
@@ -59,7 +60,8 @@ extension PrescriptionHandler {
             let own = try await prescription(stored)
             var reply = own.view.reply
             reply.add(own.blocking == nil ? nil : own.report, try await overrides(of: own.source))
-            (reply.prescription, reply.alerts) = (stored.row.reference, own.blocking?.code)
+            reply.prescription = stored.row.reference
+            reply.alerts = own.blocking?.code
             return try .json(encoding: reply)
         }
         let token = try PrescriptionToken(text: text)
@@ -173,8 +175,10 @@ extension Pharmacy.Outcome {
     fileprivate var reply: PrescriptionAPI.Reply {
         var reply = view.reply
         reply.dispense = DispenseRecord.reference(of: fill)
-        (reply.dispenseQuantity, reply.replay) = (quantity, isReplay)
-        (reply.product, reply.substitution) = (supply?.title, supply?.substitutionReason)
+        reply.dispenseQuantity = quantity
+        reply.replay = isReplay
+        reply.product = supply?.title
+        reply.substitution = supply?.substitutionReason
         return reply
     }
 }

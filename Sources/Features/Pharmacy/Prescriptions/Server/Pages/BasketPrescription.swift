@@ -67,7 +67,8 @@ package struct BasketPrescription {
                 localized("Your account has no name, and a prescription must name its prescriber."))
         }
         signingFields = try await handler.signingFields(draft, report)
-        (self.handler, self.draft) = (handler, draft)
+        self.handler = handler
+        self.draft = draft
     }
 
     /// Whether it was reviewed lately, with a reason for exactly the severe alerts that it has now.

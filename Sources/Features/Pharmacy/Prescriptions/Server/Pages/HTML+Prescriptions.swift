@@ -52,7 +52,8 @@ extension HTML {
 
     /// What prescriber, patient and pharmacist all see.
     mutating func prescription(_ view: PrescriptionView) {
-        let (entry, signature) = (view.entry, view.signature)
+        let entry = view.entry
+        let signature = view.signature
         func day(_ ms: UInt64) -> String? { ms == 0 ? nil : Local.day(Int64(clamping: ms)) }
         func joined(_ parts: String?...) -> String {
             Local.joined(parts.compactMap { $0 })

@@ -10,7 +10,8 @@ extension PrescriptionHandler {
         func path(_ stored: StoredVersion) -> String { "/pharmacy/dispenses/\(stored.row.fhirID)" }
         let affected = try Recalls.affecting(reader, upTo: ledger.nowMs).map(\.found)
             .filter { $0.data.share == nil }
-        var (recalled, asks) = ([WorkItem](), true)
+        var recalled = [WorkItem]()
+        var asks = true
         for (stored, json) in try await open(affected) {
             // Only the prescriber's member has the name, and each lookup is a round trip.
             let redeemed = asks ? try await prescription(ofDispense: stored.row) : nil

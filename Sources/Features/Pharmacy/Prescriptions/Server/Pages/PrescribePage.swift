@@ -144,7 +144,8 @@ extension PrescriptionHandler {
         func hidden(_ pairs: [(String, String)]) -> [Field] {
             pairs.map { Field($0.0, "", .hidden, initial: $0.1) }
         }
-        let (values, open) = (draft.values, OpenAlerts(report))
+        let values = draft.values
+        let open = OpenAlerts(report)
         let typed = first.fields.map { ($0.name, values[$0.name] ?? "") }
         let signing = try await signingFields(draft, report)
         let stamping = try Stamping(try handlers.ledgerPerson(call), node)

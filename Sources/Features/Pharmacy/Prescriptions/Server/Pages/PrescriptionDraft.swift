@@ -37,7 +37,9 @@ extension PrescriptionHandler {
             let atMs = values["at"].flatMap({ UInt64($0) }), atMs <= ledger.nowMs,
             ledger.nowMs - atMs + Self.skewMs < windowMs
         {
-            (draft.seed, draft.atMs, draft.isReviewed) = (seed, atMs, true)
+            draft.seed = seed
+            draft.atMs = atMs
+            draft.isReviewed = true
         }
         return draft
     }
@@ -107,7 +109,9 @@ extension PrescriptionHandler {
     }
 
     func content(_ draft: Draft) async throws -> [UInt8] {
-        let (values, atMs, former) = (draft.values, Int64(clamping: draft.atMs), draft.former)
+        let values = draft.values
+        let atMs = Int64(clamping: draft.atMs)
+        let former = draft.former
         let same = former?.medicine == values["medication"] ? former : nil
         let medicine =
             try same?.concept.map { JSONObject(copying: $0) }
@@ -148,7 +152,8 @@ extension PrescriptionHandler {
 
     /// The id of the intent that `save` will submit.
     func intent(_ draft: Draft) async throws -> Digest {
-        let (content, stamp) = (try await content(draft), try stamp(draft))
+        let content = try await content(draft)
+        let stamp = try stamp(draft)
         let commitment =
             stamp.byElements
             ? Commitment(content: content, secret: stamp.secret(0)) {
@@ -184,7 +189,9 @@ extension PrescriptionHandler {
                 let given = try? EStamp(wire)
             else { throw NodeError(.badRequest, "the signature is malformed") }
             var stamp = try stamp(draft)
-            (stamp.scheme, stamp.key, stamp.signature) = (given.scheme, given.key, given.signature)
+            stamp.scheme = given.scheme
+            stamp.key = given.key
+            stamp.signature = given.signature
             signed = stamp
         }
         let request = WriteRequest(

@@ -168,7 +168,8 @@ extension PrescriptionHandler {
         let own = try await prescription(
             stored, rechecks: isDoctor,
             overriding: values?.override)
-        let (view, row) = (own.view, own.source.found.row)
+        let view = own.view
+        let row = own.source.found.row
         let path = "/prescriptions/\(row.fhirID)"
         if values != nil, own.blocking == nil { return .saved(next: path) }
         let dispenses = try await open(

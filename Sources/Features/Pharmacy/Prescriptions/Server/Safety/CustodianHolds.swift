@@ -21,7 +21,8 @@ final class CustodianHolds: Sendable {
     }
 
     /// A page waits this long, and then spares the next pages the wait.
-    private static let (wait, silence) = (Duration.seconds(2), Duration.seconds(10))
+    private static let wait = Duration.seconds(2)
+    private static let silence = Duration.seconds(10)
     /// Some megabytes.
     private static let answersMax = 20_000
     private let state = Mutex(State())

@@ -20,9 +20,11 @@ extension Issuer: MedicationGate {
     func holds(_ orders: [VersionRow], _ reader: RecordReader) async throws -> [Identifier:
         PrescriptionHold]
     {
-        var (held, checks) = ([Identifier: PrescriptionHold](), [Identifier: RecordCheck]())
+        var held = [Identifier: PrescriptionHold]()
+        var checks = [Identifier: RecordCheck]()
         var copies = [VersionRow]()
-        let (active, start) = (["active", "unknown"], ContinuousClock.now)
+        let active = ["active", "unknown"]
+        let start = ContinuousClock.now
         for row in orders {
             // By the index, since most of a chart's prescriptions are over.
             guard

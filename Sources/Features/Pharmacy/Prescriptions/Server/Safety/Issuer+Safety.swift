@@ -162,7 +162,8 @@ extension Issuer {
         func name(_ person: Identifier) async throws -> String {
             try await Issuer.practitionerName(person, records) ?? "user \(person)"
         }
-        let (author, requester) = (source.stored.sidecar.author, source.order.requester)
+        let author = source.stored.sidecar.author
+        let requester = source.order.requester
         let signer = try await name(author)
         if author != source.firstAuthor,
             try source.order.status != "active" || !isPractitioner(author)

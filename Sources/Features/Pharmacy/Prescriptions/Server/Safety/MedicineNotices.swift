@@ -85,7 +85,8 @@ final class MedicineNotices: RecordNoticeSource {
     private func findings() async throws -> [Finding] {
         let turn = await turns.take(["look"])
         defer { turn.end() }
-        let (before, start) = (last.withLock { $0 }, ContinuousClock.now)
+        let before = last.withLock { $0 }
+        let start = ContinuousClock.now
         guard start >= before.freshUntil else { return before.findings }
         var next = Snapshot()
         let sinceMs = nowMs - Self.shownMs
@@ -187,7 +188,8 @@ final class MedicineNotices: RecordNoticeSource {
         _ kind: Notice.Kind, _ entry: MedicationEntry, _ cause: FoundRecord,
         _ others: [Identifier] = []
     ) throws -> Finding {
-        let (row, atMs) = (entry.stored.row, UInt64(clamping: cause.row.lastUpdatedMs))
+        let row = entry.stored.row
+        let atMs = UInt64(clamping: cause.row.lastUpdatedMs)
         let requesters = try entry.json.reference("requester")?.literal
             .map { try records.index.people(behind: $0) }
         let doctor = try ((requesters ?? []) + [entry.stored.sidecar.author]).first {

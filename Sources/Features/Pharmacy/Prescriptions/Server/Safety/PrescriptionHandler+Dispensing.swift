@@ -23,7 +23,8 @@ extension PrescriptionHandler {
     func check(_ redeemed: Pharmacy.Redeemed, _ token: PrescriptionToken, _ supply: Supply? = nil)
         async throws -> DispenseCheck
     {
-        let (view, answer) = (redeemed.view, redeemed.answer)
+        let view = redeemed.view
+        let answer = redeemed.answer
         let isSubstitute = supply?.isSubstitute == true
         let medicine = try view.order.proposed(concept(of: supply, for: view))
         let patient = try await open(readable(present([answer.patient]))).first?.stored
@@ -54,7 +55,8 @@ extension PrescriptionHandler {
     }
 
     private func awaitCopies(_ ids: [String]) async throws {
-        let (arrivals, start) = (services[ShareExchange.self].arrivedCopies, ContinuousClock.now)
+        let arrivals = services[ShareExchange.self].arrivedCopies
+        let start = ContinuousClock.now
         while start.duration(to: .now) < Self.shareWait {
             let seen = arrivals.height
             if try present(ids).count == ids.count { return }

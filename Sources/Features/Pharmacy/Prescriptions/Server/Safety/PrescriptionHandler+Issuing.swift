@@ -49,7 +49,8 @@ extension PrescriptionHandler {
     /// Stores a DetectedIssue for each alert, once.
     func override(_ open: OpenAlerts, of source: Issuer.Source, reason: String) async throws {
         let known = try await overrides(of: source).map(\.alert)
-        let (author, patient) = (try await author(), try await issuer.patient(of: source))
+        let author = try await author()
+        let patient = try await issuer.patient(of: source)
         let entries = try open.alerts.filter { !known.contains($0.text) }.map { alert in
             let about = try [source.found] + alert.sources(in: records.index)
             let issue = alert.overridden(

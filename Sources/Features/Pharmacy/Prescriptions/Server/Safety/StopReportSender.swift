@@ -12,7 +12,8 @@ struct StopReportSender: PrimaryWorker {
     private static let idleMs = 600_000
 
     init(_ issuer: Issuer, _ services: FeatureServices) {
-        (self.issuer, failures) = (issuer, RetryQueue("stop-reports", services))
+        self.issuer = issuer
+        failures = RetryQueue("stop-reports", services)
     }
 
     func run(_ environment: WorkerEnvironment) async {

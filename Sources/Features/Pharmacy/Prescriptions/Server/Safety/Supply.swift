@@ -21,12 +21,14 @@ struct Supply: Codable, Sendable {
     private static let ingredient = "ingredient"
 
     init(name: String?, gtin: String?, for prescribed: String, _ formulary: DrugKnowledge) {
-        (self.name, self.gtin) = (name, gtin)
+        self.name = name
+        self.gtin = gtin
         guard let name else {
             if gtin != nil { uncompared = [Self.ingredient, "strength", "form"] }
             return
         }
-        let (given, wanted) = (formulary.product(name), formulary.product(prescribed))
+        let given = formulary.product(name)
+        let wanted = formulary.product(prescribed)
         differences = given.differences(from: wanted).map(\.rawValue)
         uncompared = given.uncompared(with: wanted).map(\.rawValue)
     }

@@ -57,7 +57,8 @@ package struct BoundPacks: Sendable {
             try !bridge.isClosed, bridge.channel.problem == nil
         else { return }
         var decoy = WireBindPack()
-        (decoy.pack, decoy.binding) = (Data(count: Identifier.size), Data(count: bindingBytes))
+        decoy.pack = Data(count: Identifier.size)
+        decoy.binding = Data(count: bindingBytes)
         try await bridge.submit(.bind(decoy), to: bridge.channel)
         if isAnchored { try await bridge.confirm() }
     }
@@ -65,7 +66,9 @@ package struct BoundPacks: Sendable {
     private func submit(_ token: Identifier, _ previous: Data, _ binding: Data) async throws {
         try bridge.requireTrading()
         var step = WireBindPack()
-        (step.pack, step.previous, step.binding) = (token.bytes.field, previous, binding)
+        step.pack = token.bytes.field
+        step.previous = previous
+        step.binding = binding
         try await bridge.submit(.bind(step), to: bridge.channel)
     }
 
@@ -84,7 +87,8 @@ package struct BoundPacks: Sendable {
     /// Reports changes until it is cancelled: a pack that a block names, or `nil` if any may have
     /// changed, as at the start and with an exit.
     package func watch(_ report: @Sendable (Identifier?) -> Void) async throws {
-        let (heads, reader) = (bridge.channel.engine.heads, bridge.channel.reader)
+        let heads = bridge.channel.engine.heads
+        let reader = bridge.channel.reader
         try await heads.until { try bridge.link(on: bridge.channel).sent > 0 }
         var height = heads.height
         report(nil)

@@ -9,7 +9,8 @@ extension SupplyChain {
     func requireNotElsewhere(_ unknown: [EPC]) throws {
         guard !unknown.isEmpty else { return }
         for other in [ledgers.main] + ledgers.channels where other !== ledger {
-            let (state, isFrozen) = try (other.overlay, bridge(to: other).isFrozen)
+            let state = other.overlay
+            let isFrozen = try bridge(to: other).isFrozen
             for epc in unknown {
                 guard let unit = try EventPlan.Unit(epc, state), unit.state.away.isEmpty else {
                     continue

@@ -39,11 +39,13 @@ extension PackBridge {
         while try link(on: main).sent > last.value?.received ?? 0 {
             try await submit(.refund(last.proof.field), to: main)
         }
-        var (batch, bytes) = ([Identifier](), 0)
+        var batch = [Identifier]()
+        var bytes = 0
         for unit in try ownUnits(at: height) {
             if bytes + unit.bytes > Packs.transferBytesMax {
                 try await withdraw(batch, at: height)
-                (batch, bytes) = ([], 0)
+                batch = []
+                bytes = 0
             }
             batch.append(unit.token)
             bytes += unit.bytes

@@ -84,7 +84,8 @@ struct PackBridge: Sendable {
 
     /// Succeeds also if another node delivered the same proof first.
     func submit(_ action: WireCrossChannel.OneOf_Step, to ledger: ChannelLedger) async throws {
-        var (step, random) = (WirePackStep(), SystemRandomNumberGenerator())
+        var step = WirePackStep()
+        var random = SystemRandomNumberGenerator()
         step.id = Identifier(using: &random).bytes.field
         step.cross.channel = name
         step.cross.step = action

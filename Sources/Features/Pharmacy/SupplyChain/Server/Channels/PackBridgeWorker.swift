@@ -12,7 +12,8 @@ struct PackBridgeWorker: ChannelWorker {
     private static let tick = Duration.milliseconds(500)
 
     init(_ service: SupplyChain) {
-        (self.service, retries) = (service, RetryQueue("pack-channels", service.services))
+        self.service = service
+        retries = RetryQueue("pack-channels", service.services)
     }
 
     /// The jobs run side by side, so that an exit never waits for the channel that has stopped.

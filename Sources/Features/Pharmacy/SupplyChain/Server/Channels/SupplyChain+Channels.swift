@@ -30,7 +30,8 @@ extension SupplyChain {
     /// A channel's state with main's registrations, recalls and broken cold chains, which so take
     /// effect before their transfers arrive.
     var channelOverlay: StateOverlay {
-        let (main, own) = (records.state, ledger.engine.state)
+        let main = records.state
+        let own = ledger.engine.state
         return StateOverlay(
             contracts: .standard,
             base: { bytes in

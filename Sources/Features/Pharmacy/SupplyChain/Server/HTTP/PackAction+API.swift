@@ -37,7 +37,8 @@ extension PackAction {
 
     /// Those of a `PackRequest` that it reads.
     private var fields: [(String, JSONSchema)] {
-        let (text, texts) = (APISchema.string, APISchema.list(APISchema.string))
+        let text = APISchema.string
+        let texts = APISchema.list(APISchema.string)
         let degrees = APISchema.decimal
         return switch self {
         case .register:

@@ -77,10 +77,17 @@ extension PackRequest {
             values.number(name).flatMap { Temperature($0.text) }
         }
         self.init()
-        (gtin, gln, name, lot) = (values["gtin"], values["gln"], values["name"], values["lot"])
-        (expiry, container, to) = (values["expiry"], values["container"], values["to"])
-        (shipment, reason) = (values["shipment"], values["reason"])
-        (minCelsius, maxCelsius) = (degrees("min"), degrees("max"))
+        gtin = values["gtin"]
+        gln = values["gln"]
+        name = values["name"]
+        lot = values["lot"]
+        expiry = values["expiry"]
+        container = values["container"]
+        to = values["to"]
+        shipment = values["shipment"]
+        reason = values["reason"]
+        minCelsius = degrees("min")
+        maxCelsius = degrees("max")
         count = values["count"].flatMap { Int($0) }
         codes = values["codes"]?.split(separator: "\n").map(String.init)
             .filter { !$0.allSatisfy(\.isWhitespace) }
@@ -95,7 +102,8 @@ extension PackPages {
 
     /// GET and POST /packs/{action}
     func packForm() async throws -> Response {
-        let (service, caller) = try (service, caller)
+        let service = try service
+        let caller = try caller
         guard let action = PackAction(rawValue: call.argument(0)) else {
             throw NodeError(.notFound, "there is no such page")
         }

@@ -10,7 +10,8 @@ struct PackPages: RouteHandler {
     /// GET /packs
     func verifyPackPage() async throws -> Response {
         let caller = try caller
-        var (answer, problem) = (Verification?.none, String?.none)
+        var answer = Verification?.none
+        var problem = String?.none
         if let code = try call.packCode() {
             do { answer = try await node.supplyChain.verify(code) } catch let error as NodeError
                 where error.code == .badRequest

@@ -27,7 +27,8 @@ extension SupplyChainFeature: PageContributor {
         guard case .home = slot, let caller = call.caller, worksHere(caller),
             caller.member == handlers.node.identity.member
         else { return nil }
-        let (service, nowMs) = (handlers.node.supplyChain, handlers.clock())
+        let service = handlers.node.supplyChain
+        let nowMs = handlers.clock()
         let shipments = try service.listed.flatMap { try $0.shipments() }
         let recalls = try await service.listedStock { lot, holding in
             lot.recalledMs != 0
@@ -49,7 +50,8 @@ extension SupplyChainFeature: PageContributor {
 extension PackPages {
     /// GET /packs/stock
     func packStockPage() async throws -> Response {
-        let (service, caller) = try (service, caller)
+        let service = try service
+        let caller = try caller
         let lots = try await service.stock()
         let recalls = try await service.listedStock { lot, _ in lot.recalledMs != 0 }
         let shipments = try service.listed.flatMap { try $0.shipments() }

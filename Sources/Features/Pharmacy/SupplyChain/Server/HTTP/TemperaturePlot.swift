@@ -12,7 +12,8 @@ extension HTML {
         let points: [Point] = readings.compactMap { one in
             Instant.parse(one.time).map { ($0, one.celsius) }
         }
-        let (times, values) = (points.map(\.ms), points.map(\.celsius))
+        let times = points.map(\.ms)
+        let values = points.map(\.celsius)
         guard let start = times.min(), let end = times.max(), let lowest = values.min(),
             let highest = values.max()
         else {
@@ -23,8 +24,10 @@ extension HTML {
             "\(readings.count) reading\(readings.count == 1 ? "" : "s") from \(lowest) to "
             + "\(highest) °C\(outside > 0 ? ", \(outside) outside the range" : ""). \(range)"
         element("p", words)
-        let (low, high) = (product?.minCelsius, product?.maxCelsius)
-        let (bottom, top) = (min(lowest, low ?? lowest), max(highest, high ?? highest))
+        let low = product?.minCelsius
+        let high = product?.maxCelsius
+        let bottom = min(lowest, low ?? lowest)
+        let top = max(highest, high ?? highest)
         let shown = Self.thinned(points, from: start, to: end)
         chart(words, x: Double(start)...Double(end), y: bottom.degrees...top.degrees) { chart in
             if product?.hasRange == true {

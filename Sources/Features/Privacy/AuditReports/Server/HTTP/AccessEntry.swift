@@ -45,7 +45,8 @@ extension AccessEntry {
         of patient: String, for request: AccessRequest, alias: Identifier?, connection: Digest?,
         _ handlers: Handlers
     ) async throws -> (entries: [AccessEntry], hasOlder: Bool) {
-        let (node, records) = (handlers.node, handlers.node.records)
+        let node = handlers.node
+        let records = handlers.node.records
         var seen = try await AccessTrace(request, of: patient, .listing, node)
         // The home member must not learn them.
         if connection != nil { seen.recipients = [:] }

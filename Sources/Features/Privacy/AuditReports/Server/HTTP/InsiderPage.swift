@@ -90,7 +90,8 @@ extension InsiderReport.Reason {
 extension AuditReportsFeature {
     /// Recommends least privilege to the privacy officer of a member that lacks it.
     static func leastPrivilegeAdvice(for caller: Caller, _ node: CairnNode) throws -> PageSection? {
-        let (state, identity) = (node.records.state.overlay, node.identity)
+        let state = node.records.state.overlay
+        let identity = node.identity
         guard caller.holds(.privacyOfficer),
             try !state.hasLeastPrivilege(identity.member, in: identity.genesis)
         else { return nil }

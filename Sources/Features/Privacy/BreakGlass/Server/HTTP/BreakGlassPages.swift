@@ -24,7 +24,8 @@ extension BreakGlassFeature: PageContributor {
     package static func section(_ slot: PageSlot, for caller: Caller?, _ handlers: Handlers) throws
         -> PageSection?
     {
-        let (node, hasAccounts) = (handlers.node, handlers.accountLink() != nil)
+        let node = handlers.node
+        let hasAccounts = handlers.accountLink() != nil
         switch slot {
         case .patientSearch(let words, let isEmpty):
             let form = try EmergencyForm(caller, node, hasAccounts: hasAccounts, words: words)

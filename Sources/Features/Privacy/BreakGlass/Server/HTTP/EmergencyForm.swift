@@ -30,7 +30,9 @@ struct EmergencyForm {
         guard let caller, let person = try node.people.person(caller.person),
             Permissions.mayBreakGlass(caller, home: node.identity.member)
         else { return nil }
-        (self.words, self.label, self.hasAccounts) = (words, label, hasAccounts)
+        self.words = words
+        self.label = label
+        self.hasAccounts = hasAccounts
         stamping = try Stamping(person, node)
         others = try node.peers.members()
             .filter { $0.id != node.identity.member && $0.until == nil }

@@ -68,7 +68,8 @@ struct EmergencyHandler: RouteHandler {
             request,
             subjects.map { subject in
                 var note = AccessNote(.listing, of: subject, nil)
-                (note.step, note.source) = (.emergency, opened.id)
+                note.step = .emergency
+                note.source = opened.id
                 return note
             })
         var granted = GrantedAccess(
@@ -88,12 +89,14 @@ struct EmergencyHandler: RouteHandler {
     /// This member's, and others' that asked it for records, the newest first, and how many the
     /// network had.
     func list() throws -> EmergencyList {
-        let (service, now) = (node.access.emergencies, clock())
+        let service = node.access.emergencies
+        let now = clock()
         let member = node.identity.member.bytes.field
         let own = try node.engine.state.emergencies().lazy
             .filter { [$0.entry.member, $0.entry.event.custodian].contains(member) }
         let listed = try Array(own.prefix(Self.shownMax)).map { id, entry in
-            let (event, isReviewed) = (entry.event, !entry.reviewer.isEmpty)
+            let event = entry.event
+            let isReviewed = !entry.reviewer.isEmpty
             return EmergencyList.Emergency(
                 id: "\(id)", person: Hex.encode(entry.person), member: Hex.encode(entry.member),
                 reason: event.reason, review: entry.standing(atMs: now), atMs: event.atMs,

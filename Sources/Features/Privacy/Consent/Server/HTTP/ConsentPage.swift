@@ -19,9 +19,8 @@ extension ConsentHandler {
         let stamping = try Stamping(person, node)
         // Staff writes down what a patient says before a witness, and that takes two keys.
         let speaks = [Role.patient, .guardian].contains { person.knownRoles.contains($0) }
-        let (offline, systems) = (
-            ConsentWords.whileOffline(node), try await ConsentWords.treatmentSystems(node)
-        )
+        let offline = ConsentWords.whileOffline(node)
+        let systems = try await ConsentWords.treatmentSystems(node)
         let page = await page(title: localized("Consent"), kind: "consents")
         return Response.page(
             page.html { html in

@@ -6,7 +6,8 @@ extension ErasureHandler {
     func requestErasure() async throws -> Response {
         let parameters = try parameters
         try parameters.requireOnly(["record"])
-        let (reader, caller) = (try reader, try caller)
+        let reader = try reader
+        let caller = try caller
         let patient = try await reader.read(type: "Patient", id: try call.resourceID(0))
         guard try await mayRequestErasure(of: patient, caller) else { throw ErasureRules.notOwn }
         var target = ErasureTarget.subject(patient.row.fhirID)
@@ -17,7 +18,8 @@ extension ErasureHandler {
             guard stored.sidecar.origin == nil, stored.sidecar.patient == patient.sidecar.patient
             else { throw ErasureRules.notOwn }
             if row.type != "Patient" {
-                (target, what) = (.record(row.reference), "“\(try Self.title(stored))”")
+                target = .record(row.reference)
+                what = "“\(try Self.title(stored))”"
             }
         }
         let member = try records.state.member(node.identity.member)?.description_p.name ?? ""

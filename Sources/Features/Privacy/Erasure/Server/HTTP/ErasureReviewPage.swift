@@ -123,10 +123,8 @@ extension ErasureHandler {
         return { html in
             html.element("p", [("class", "lead"), ("id", "standing")]) { html in
                 html.element("strong", ErasureWords.state(erasure.standing) + ".")
-                let (count, time) = (
-                    ErasureWords.count(erasure.records.count),
-                    Local.minute(Int64(clamping: erasure.askedMs))
-                )
+                let count = ErasureWords.count(erasure.records.count)
+                let time = Local.minute(Int64(clamping: erasure.askedMs))
                 html.text(" " + localized("\(count), requested on \(time)"))
             }
             html.facts(lines)

@@ -46,9 +46,12 @@ struct ListedErasure: Codable, APIDescribed {
     var decidedMs: UInt64?
 
     init(_ id: Digest, _ erasure: WireErasureState) {
-        (self.id, standing) = ("\(id)", APIEnumNames.standing(erasure.standing))
-        (member, ground) = (Hex.encode(erasure.member), erasure.ground)
-        (asker, askedMs) = (Hex.encode(erasure.asker), erasure.askedMs)
+        self.id = "\(id)"
+        standing = APIEnumNames.standing(erasure.standing)
+        member = Hex.encode(erasure.member)
+        ground = erasure.ground
+        asker = Hex.encode(erasure.asker)
+        askedMs = erasure.askedMs
         records = erasure.records.map { Hex.encode($0) }
         holders = erasure.holders.map {
             guard !$0.receipt.isEmpty else { return Holder(member: Hex.encode($0.member)) }
@@ -58,7 +61,8 @@ struct ListedErasure: Codable, APIDescribed {
         }
         if !erasure.appeal.isEmpty { appeal = erasure.appeal }
         guard !erasure.officer.isEmpty else { return }
-        (officer, reason) = (Hex.encode(erasure.officer), erasure.reason)
+        officer = Hex.encode(erasure.officer)
+        reason = erasure.reason
         decidedMs = erasure.decidedMs
     }
 }
@@ -74,11 +78,16 @@ struct LegalHold: Codable, APIDescribed {
     var liftedMs: UInt64?
 
     init(_ id: Digest, _ hold: WireHoldState) {
-        (self.id, member, officer) = ("\(id)", Hex.encode(hold.member), Hex.encode(hold.officer))
-        (reason, sinceMs, patients) = (hold.reason, hold.sinceMs, hold.patients)
+        self.id = "\(id)"
+        member = Hex.encode(hold.member)
+        officer = Hex.encode(hold.officer)
+        reason = hold.reason
+        sinceMs = hold.sinceMs
+        patients = hold.patients
         records = hold.records.map { Hex.encode($0) }
         guard !hold.liftedBy.isEmpty else { return }
-        (liftedBy, liftedBecause) = (Hex.encode(hold.liftedBy), hold.liftedBecause)
+        liftedBy = Hex.encode(hold.liftedBy)
+        liftedBecause = hold.liftedBecause
         liftedMs = hold.liftedMs
     }
 }

@@ -107,6 +107,7 @@ extension PortalCall.Accesses {
     ) async throws {
         let found = try await AccessEntry.all(
             of: account.row.fhirID, for: request, alias: alias, connection: connection, handlers)
-        (entries, hasOlder) = (found.entries, found.hasOlder)
+        entries = found.entries
+        hasOlder = found.hasOlder
     }
 }

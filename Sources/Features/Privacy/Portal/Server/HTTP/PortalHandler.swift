@@ -72,7 +72,8 @@ struct PortalHandler: RouteHandler {
     }
 
     func prepareConnection() async throws -> Response {
-        let (account, member) = (try Account(context), try otherMember())
+        let account = try Account(context)
+        let member = try otherMember()
         let ward = account.isWard ? try await accounts.ward(account.row) : nil
         if let ward { _ = try await accounts.account(of: caller, ward: ward) }
         let question = PortalCall.Connecting(

@@ -136,7 +136,8 @@ extension PortalHandler {
 
     private func request() async throws -> (RecordsRequest.Kept, RecordsRequest.Party) {
         try requireNoQuery()
-        let (id, all) = (call.argument(0), try await node.recordsRequests.all(for: reader))
+        let id = call.argument(0)
+        let all = try await node.recordsRequests.all(for: reader)
         guard let found = all.first(where: { "\($0.kept.request.id)" == id }) else {
             throw NodeError(
                 .notFound, "you have no access request with this id",

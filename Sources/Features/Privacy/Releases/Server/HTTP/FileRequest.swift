@@ -36,7 +36,8 @@ struct FileRequest {
         let purpose = PurposeOfUse(rawValue: entry.asked.purpose)
         let words = localized(
             key: purpose.flatMap { FileRequest.purposes[$0] } ?? entry.asked.purpose)
-        let (who, member) = (name(entry.person), member ?? localized("a member"))
+        let who = name(entry.person)
+        let member = member ?? localized("a member")
         if entry.hasNext {
             let policy = (try? SignaturePolicy(entry.next.policy))?.text() ?? "nobody"
             return isOwn
@@ -71,7 +72,8 @@ struct FileRequest {
                 return localized("Refused.")
             }
             let reason = FileRequest.reasons.first { $0.0 == refusal.refusal }?.1
-            let (who, time) = (name(refusal.person), minute(entry.decidedMs))
+            let who = name(refusal.person)
+            let time = minute(entry.decidedMs)
             return reason.map {
                 localized("Refused by \(who) on \(time), because \(localized(key: $0)).")
             } ?? localized("Refused by \(who) on \(time): \(refusal.refusal).")

@@ -61,7 +61,8 @@ struct ReleaseHandler: RouteHandler {
 
     /// The requests that the caller made or may answer, with the names of people and members.
     private func requests() async throws -> [FileRequest] {
-        let (person, members) = (try caller.person, try node.peers.members())
+        let person = try caller.person
+        let members = try node.peers.members()
         var requests: [FileRequest] = []
         for asked in try await reader.access.releases.all(shownTo: reader) {
             var request = FileRequest(asked: asked, isOwn: Identifier(asked.entry.person) == person)

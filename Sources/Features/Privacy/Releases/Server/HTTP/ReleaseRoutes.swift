@@ -51,11 +51,17 @@ struct ListedRelease: Codable, APIDescribed {
     let answers: [Answer]
 
     init(_ request: FileRequest) {
-        let (asked, entry) = (request.asked, request.asked.entry)
-        (id, text) = ("\(asked.id)", "\(request.question) \(request.standing)")
-        (person, member) = (Hex.encode(entry.person), Hex.encode(entry.member))
-        (holder, purpose) = (Hex.encode(entry.asked.holder), entry.asked.purpose)
-        (standing, awaitsYou, file) = (asked.standing, asked.awaitsYou, asked.file)
+        let asked = request.asked
+        let entry = request.asked.entry
+        id = "\(asked.id)"
+        text = "\(request.question) \(request.standing)"
+        person = Hex.encode(entry.person)
+        member = Hex.encode(entry.member)
+        holder = Hex.encode(entry.asked.holder)
+        purpose = entry.asked.purpose
+        standing = asked.standing
+        awaitsYou = asked.awaitsYou
+        file = asked.file
         sinceMs = entry.sinceMs
         untilMs = asked.standing == .approved ? entry.openUntilMs : entry.asked.untilMs
         answers = entry.stamps.map {

@@ -32,11 +32,13 @@ struct ShareHandler: RouteHandler {
             listed.subject = subject
         }
         if !share.endedBy.isEmpty {
-            (listed.endedBy, listed.endedMs) = (Hex.encode(share.endedBy), share.endedMs)
+            listed.endedBy = Hex.encode(share.endedBy)
+            listed.endedMs = share.endedMs
             listed.endedBecause = share.endedBecause
         }
         if !share.receipt.isEmpty {
-            (listed.receipt, listed.purgedMs) = (Hex.encode(share.receipt), share.purgedMs)
+            listed.receipt = Hex.encode(share.receipt)
+            listed.purgedMs = share.purgedMs
         }
         return listed
     }

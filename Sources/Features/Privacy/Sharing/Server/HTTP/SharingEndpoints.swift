@@ -39,7 +39,8 @@ extension SharingFeature: PeerEndpointProvider {
     package static func answer(_ call: PeerCall, _ responder: PeerResponder) async throws
         -> Response?
     {
-        let (node, limit) = (responder.node, ShareSender.messageBytesMax)
+        let node = responder.node
+        let limit = ShareSender.messageBytesMax
         // The other node says how far it has come, and gets what comes next.
         if call.posts(to: "shares") {
             return try await responder.exchange(call, limitBytes: limit, node.share)

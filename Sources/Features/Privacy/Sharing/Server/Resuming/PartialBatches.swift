@@ -41,7 +41,8 @@ final class PartialBatches: Sendable {
                 // After a gap, the blob starts again.
                 guard piece.offset <= blob.count else { continue }
                 blob.append(piece.bytes.dropFirst(blob.count - piece.offset))
-                (known[piece.blob], own[piece.blob]) = (blob, blob)
+                known[piece.blob] = blob
+                own[piece.blob] = blob
             }
             let fits =
                 own.count <= 2 * SharePart.blobsMax
@@ -50,7 +51,8 @@ final class PartialBatches: Sendable {
             partials[custodian] = Array(all.prefix(Self.sharesMax))
             return known
         }
-        var (batch, isWhole) = (batch, part.isLast)
+        var batch = batch
+        var isWhole = part.isLast
         batch.replaceBlobs { name, _ in
             let blob = Identifier(name).flatMap { blobs[$0] }
             isWhole = isWhole && blob != nil

@@ -26,10 +26,13 @@ final class ShareLink: Sendable {
     private static let upgradeWait = Duration.seconds(600)
 
     init(_ receiver: ShareReceiver, isSlow: Bool) {
-        (self.receiver, self.isSlow) = (receiver, isSlow)
+        self.receiver = receiver
+        self.isSlow = isSlow
     }
 
-    func noteCut() { state.withLock { ($0.wasCut, $0.budget) = (true, Self.budgets.lowerBound) } }
+    func noteCut() { state.withLock { 
+                                      $0.wasCut = true
+                                      $0.budget = Self.budgets.lowerBound } }
 
     func noteIdle() { state.withLock { $0.wasCut = false } }
 
@@ -59,7 +62,8 @@ final class ShareLink: Sendable {
     private func post(
         _ route: String, _ transport: SharingTransport, _ make: (State) throws -> SharePart
     ) async throws -> SharePart? {
-        let (known, start) = (state.withLock { $0 }, ContinuousClock.now)
+        let known = state.withLock { $0 }
+        let start = ContinuousClock.now
         guard isSlow || known.wasCut, let post = transport.post,
             known.refused.map({ $0 + Self.upgradeWait < start }) != false
         else { return nil }
@@ -71,7 +75,8 @@ final class ShareLink: Sendable {
             state.withLock { $0.refused = start }
             return nil
         }
-        let (time, bounds) = (ContinuousClock.now - start, Self.budgets)
+        let time = ContinuousClock.now - start
+        let bounds = Self.budgets
         state.withLock {
             if time > Self.partTime.upperBound {
                 $0.budget = max($0.budget / 2, bounds.lowerBound)

@@ -63,7 +63,9 @@ extension SharePart {
     init(of batch: [UInt8], after arrived: [Piece], budget: Int) throws {
         var batch = try WireShareBatch(decoding: batch)
         var offsets = Dictionary(arrived.map { ($0.blob, $0.offset) }) { first, _ in first }
-        var (pieces, left, isLast) = ([Piece](), budget, true)
+        var pieces = [Piece]()
+        var left = budget
+        var isLast = true
         try batch.replaceBlobs { blob, locator in
             // A small segment may be encrypted anew each time, so it cannot be split.
             let small = blob.count <= Self.smallBytesMax ? locator : nil
@@ -80,7 +82,9 @@ extension SharePart {
             return name.bytes.field
         }
         if !isLast {
-            (batch.versions, batch.intents, batch.withdrawn) = ([], [], [])
+            batch.versions = []
+            batch.intents = []
+            batch.withdrawn = []
             batch.clearKeyring()
         }
         self.init(body: Wire.encode(batch), pieces: pieces, isLast: isLast)

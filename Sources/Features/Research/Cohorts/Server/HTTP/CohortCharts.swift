@@ -16,7 +16,8 @@ extension HTML {
                 "p",
                 "95% interval: \(interval.words). Counted at "
                     + "\(result.members.joined(separator: ", ")).")
-            let (spent, left) = (result.privacy.epsilonSpent, result.privacy.epsilonLeft)
+            let spent = result.privacy.epsilonSpent
+            let left = result.privacy.epsilonLeft
             html.paragraph(
                 "All figures contain random noise that protects patients. "
                     + (spent == 0 ? "This repeated query was free" : "This cost \(spent.short)")
@@ -71,7 +72,8 @@ extension HTML {
         let label = bins.map(\.words).joined(separator: "; ")
         chart(label, x: 0...Double(bins.count), y: 0...most) { chart in
             for (place, bin) in bins.enumerated() {
-                let (left, high) = (Double(place), Double(bin.interval.high))
+                let left = Double(place)
+                let high = Double(bin.interval.high)
                 chart.column(from: left, to: left + 1, value: Double(bin.count), title: bin.words)
                 chart.interval(x: left + 0.5, from: Double(bin.interval.low), to: high)
                 let hasRoom = bins.count <= Self.barsUsual

@@ -37,7 +37,8 @@ struct CohortHandler: RouteHandler {
 
     /// GET and POST /cohorts
     func cohortPage() async throws -> Response {
-        let (caller, title) = (try caller, "Cohorts")
+        let caller = try caller
+        let title = "Cohorts"
         let studies = try node.studies.studies(of: caller.person).filter { $0.status == .active }
         guard !studies.isEmpty else {
             return await page(title: title) { html in

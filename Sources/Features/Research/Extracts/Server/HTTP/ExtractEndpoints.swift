@@ -92,7 +92,8 @@ struct ExtractHandler: RouteHandler {
 extension ExtractHandler {
     /// GET /studies/{id}/extracts
     func extractsPage() async throws -> Response {
-        let (caller, study) = (try caller, try node.studies.study(named: call.argument(0)))
+        let caller = try caller
+        let study = try node.studies.study(named: call.argument(0))
         let downloads = study.researcher == caller.person && study.status == .active
         let refusals = downloads ? try await node.extracts.refusals(of: study) : []
         let own = try await permitSection(study, caller)

@@ -81,7 +81,8 @@ extension GenomeHandler {
         let patient = try await reader.read(type: "Patient", id: call.argument(0))
         let path = "/patients/\(patient.row.fhirID)"
         let name = try JSONDocument(parsing: patient.content).root.displayName
-        let (text, offset) = (values["region"], try values.number("offset", in: 0...Int(Int32.max)))
+        let text = values["region"]
+        let offset = try values.number("offset", in: 0...Int(Int32.max))
         let region = text.flatMap { try? Region($0) }
         let found = try await GenomeReader(reader).variants(
             of: patient.row, in: region, offset: offset ?? 0, count: Self.variantsShown)

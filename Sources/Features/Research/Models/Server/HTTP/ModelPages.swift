@@ -77,7 +77,8 @@ extension ModelHandler {
     }
 
     fileprivate func modelForm() async throws -> Response {
-        let (caller, title) = (try caller, "Fit a model")
+        let caller = try caller
+        let title = "Fit a model"
         let studies = try node.studies.studies(of: caller.person).filter { $0.status == .active }
         guard let first = studies.first else {
             return await page(title: title) {

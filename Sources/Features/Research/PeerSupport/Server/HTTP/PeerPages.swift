@@ -78,7 +78,8 @@ extension PeerHandler {
             try await exchange.store.remove(profile.pseudonym)
             return .saved(next: "/peer-support")
         }
-        let (list, path) = (try await exchange.peers(of: profile), profile.path + "/peers/")
+        let list = try await exchange.peers(of: profile)
+        let path = profile.path + "/peers/"
         let conversations = profile.report.conversations.map { contact in
             WorkItem(
                 contact.pseudonym, path: path + contact.pseudonym,

@@ -58,13 +58,16 @@ extension HTML {
         _ series: Dashboard.Series, _ dates: [String], _ alerts: Set<String>
     ) {
         let most = max(5, series.counts.max() ?? 0, Int(series.expected.max() ?? 0) + 1)
-        let (name, end) = (series.region ?? "All regions", Double(dates.count))
+        let name = series.region ?? "All regions"
+        let end = Double(dates.count)
         let label = "\(name): \(series.total) patients, \(alerts.count) days with alerts"
         element("figure") { html in
             html.element("figcaption", name)
             html.chart(label, x: 0...end, y: 0...Double(most), height: 80) { chart in
                 for (day, count) in series.counts.enumerated() where count > 0 {
-                    let (x, y, isAlert) = (Double(day), Double(count), alerts.contains(dates[day]))
+                    let x = Double(day)
+                    let y = Double(count)
+                    let isAlert = alerts.contains(dates[day])
                     let title = "\(FHIRTime.words(dates[day])): \(count)"
                     chart.column(from: x, to: x + 1, value: y, title: title, isAlarm: isAlert)
                     if isAlert { chart.note("▼", x: x + 0.5, y: y, isAlarm: true) }

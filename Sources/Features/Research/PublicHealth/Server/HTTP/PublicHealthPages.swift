@@ -19,7 +19,8 @@ extension PublicHealthHandler {
     }
 
     func casesPage() async throws -> Response {
-        let (offset, cases) = (try offset(), try await cases())
+        let offset = try offset()
+        let cases = try await cases()
         let items = cases.reports.map {
             WorkItem(
                 $0.title, path: "\(PublicHealthPages.cases)/\($0.id)", detail: $0.detail,

@@ -6,7 +6,9 @@ struct StudyHandler: RouteHandler {
     let context: RouteContext
     let caller: Caller
 
-    init(context: RouteContext) throws { (self.context, caller) = (context, try context.caller) }
+    init(context: RouteContext) throws { 
+                                         self.context = context
+                                         caller = try context.caller }
 
     var service: StudyService { node.studies }
 
@@ -29,9 +31,12 @@ struct StudyHandler: RouteHandler {
         var proposal = StudyProposal(
             title: body.title ?? "", purpose: body.purpose ?? "",
             budget: body.budget ?? PrivacyBudget.standard)
-        (proposal.types, proposal.sensitive) = (body.types, body.sensitive)
-        (proposal.start, proposal.end) = (body.start, body.end)
-        (proposal.members, proposal.protocolDigest) = (body.members, body.protocol)
+        proposal.types = body.types
+        proposal.sensitive = body.sensitive
+        proposal.start = body.start
+        proposal.end = body.end
+        proposal.members = body.members
+        proposal.protocolDigest = body.protocol
         return try service.statement(proposing: service.terms(of: proposal)).prepared
     }
 

@@ -121,7 +121,8 @@ private struct ResearchView {
     }
 
     private func use(_ line: ResearchStanding.Line) -> WorkItem {
-        let (count, last) = (line.usesMs.count, Local.minute(Int64(line.usesMs.last ?? 0)))
+        let count = line.usesMs.count
+        let last = Local.minute(Int64(line.usesMs.last ?? 0))
         let times = localized(
             "once, on \(last)", plural: "\(count) times, last on \(last)", count: count)
         return WorkItem(

@@ -38,7 +38,8 @@ extension StudyHandler {
     }
 
     func studiesPage() async throws -> Response {
-        let (standing, all) = (try service.policy(), try service.all())
+        let standing = try service.policy()
+        let all = try service.all()
         let isResearcher = caller.holds(.researcher)
         let others = try all.filter {
             !awaitsDecision($0) && !(isResearcher && $0.researcher == caller.person)
@@ -54,7 +55,8 @@ extension StudyHandler {
     }
 
     private func policy(_ standing: PolicyStanding, _ html: inout HTML) {
-        let (now, other) = (standing.policy, standing.policy.other)
+        let now = standing.policy
+        let other = standing.policy.other
         html.element("p", "The network's policy is \(now.rawValue): \(now.meaning).")
         if let (cap, left) = standing.yearlyBudget {
             html.element(
@@ -136,7 +138,8 @@ extension StudyHandler {
     }
 
     private func budget(_ study: Study, _ html: inout HTML) {
-        let (spent, budget) = (PrivacyBudget.text(study.spent), PrivacyBudget.text(study.budget))
+        let spent = PrivacyBudget.text(study.spent)
+        let budget = PrivacyBudget.text(study.budget)
         let queries = study.entry.queries
         html.element(
             "p",
@@ -205,8 +208,10 @@ extension StudyHandler {
             var proposal = StudyProposal(
                 title: values["title"] ?? "", purpose: values["purpose"] ?? "",
                 budget: values.number("budget")?.text ?? "")
-            (proposal.types, proposal.sensitive) = (values.list("types"), values.list("sensitive"))
-            (proposal.start, proposal.end) = (values["start"], values["end"])
+            proposal.types = values.list("types")
+            proposal.sensitive = values.list("sensitive")
+            proposal.start = values["start"]
+            proposal.end = values["end"]
             proposal.members = values.list("members")
             proposal.protocolDigest = values.file("protocol").map { "\(Digest.sha256($0.bytes))" }
             do {

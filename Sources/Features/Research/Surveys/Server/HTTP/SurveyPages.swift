@@ -15,7 +15,8 @@ extension SurveysFeature: PageContributor {
 /// `surveys.js` reveals and submits the forms, so that a browser never posts one with its cookies.
 extension SurveyHandler {
     func tokensPage() async throws -> Response {
-        let (all, person) = (try service.all(), try caller.person)
+        let all = try service.all()
+        let person = try caller.person
         let evidence = try await evidence(for: all)
         let lead = localized(
             """
@@ -101,7 +102,8 @@ extension SurveyHandler {
     }
 
     private func results(_ survey: Survey, _ html: inout HTML) {
-        let (batch, answers) = (survey.question.batch, survey.answers)
+        let batch = survey.question.batch
+        let answers = survey.answers
         html.paragraph(
             localized("Answers are published in groups of \(batch). Published so far: \(answers)."),
             style: "quiet")

@@ -107,7 +107,8 @@ extension TrialHandler {
 
     func candidatesPage() async throws -> Response {
         let trial = try await trial()
-        let (list, path) = (try await candidates(for: trial), trial.study.trialPath)
+        let list = try await candidates(for: trial)
+        let path = trial.study.trialPath
         let count = list.candidates == 1 ? "1 patient meets" : "\(list.candidates) patients meet"
         return await page(title: "Candidates: \(trial.study.title)") { html in
             html.styleSheet("trials.css")
@@ -142,7 +143,8 @@ extension TrialHandler {
     }
 
     func inviteButton() async throws -> Response {
-        let (trial, values) = (try await trial(), try await FormValues(call))
+        let trial = try await trial()
+        let values = try await FormValues(call)
         try await node.screening.invite(values.list("patient"), to: trial, reader)
         return .saved(next: trial.study.trialPath + "/candidates")
     }
@@ -168,7 +170,8 @@ extension TrialReport {
 extension TrialHandler {
     func trialPage() async throws -> Response {
         let trial = try await trial()
-        let (study, report) = (trial.study, try await report(trial))
+        let study = trial.study
+        let report = try await report(trial)
         let text = try node.trials.file(of: study).text
         return await page(title: study.title) { html in
             html.styleSheet("trials.css")
@@ -211,7 +214,8 @@ extension TrialHandler {
             }
         }
         // The Research page's own route prepares the signature.
-        let (sign, id) = ("/patients/\(own.patient)/research", "\(trial.study.id)")
+        let sign = "/patients/\(own.patient)/research"
+        let id = "\(trial.study.id)"
         html.element("div", [("class", "buttons")]) { html in
             if own.status == .enrolled {
                 html.postButton(
