@@ -110,17 +110,20 @@ struct Feature {
     /// The features that it imports. Its contract and its parser may import those of their kind.
     let uses: [String]
     let parts: Set<Part>
+    /// What its tests need beside it and the features that it uses.
+    let testsUse: [String]
     /// Of its main target. Contracts and parsers are always optimised.
     let settings: [SwiftSetting]
 
     init(
         _ area: Area, _ name: String, uses: [String] = [], _ parts: Set<Part> = [],
-        settings: [SwiftSetting] = sizeOptimised
+        testsUse: [String] = [], settings: [SwiftSetting] = sizeOptimised
     ) {
         self.area = area
         self.name = name
         self.uses = uses
         self.parts = parts
+        self.testsUse = testsUse
         self.settings = settings
     }
 
@@ -130,7 +133,7 @@ struct Feature {
 
     var targets: [Target] {
         let path = "Sources/\(folder)/\(name)"
-        let imports = ["CairnKit"] + uses + [parser].compactMap { $0 }
+        let imports = ["CairnKit"] + uses + [contract, parser].compactMap { $0 }
         let folders: [Part: String] = [
             .contract: "Contract", .parser: "Parser", .embedded: "Embedded",
         ]
@@ -160,24 +163,25 @@ struct Feature {
     }
 
     var testTarget: Target? {
-        parts.contains(.tests)
-            ? tests(folder, name + "Tests", ["NodeTestSupport", "LocalEtcd"]) : nil
+        guard parts.contains(.tests) else { return nil }
+        let imports = [name, "NodeTestSupport"] + testsUse
+        return tests(folder, name + "Tests", imports.map { .target(name: $0) })
     }
 }
 
 let features = [
-    Feature(.privacy, "AuditReports", uses: ["Consent", "Directory"], [.tests]),
-    Feature(.privacy, "BreakGlass", [.assets, .tests], settings: unoptimised),
-    Feature(.privacy, "Consent", uses: ["Directory"], [.assets, .tests]),
-    Feature(.privacy, "Erasure", [.tests]),
+    Feature(.privacy, "AuditReports", uses: ["Consent", "Directory"], [.tests], testsUse: ["SampleData"]),
+    Feature(.privacy, "BreakGlass", [.assets, .tests], testsUse: ["Inbox"], settings: unoptimised),
+    Feature(.privacy, "Consent", uses: ["Directory"], [.assets, .tests], testsUse: ["Backup", "Inbox", "Releases"]),
+    Feature(.privacy, "Erasure", [.tests], testsUse: ["ArgumentParser", "Backup", "Inbox"]),
     Feature(
         .privacy, "Portal",
         uses: ["AuditReports", "Consent", "Directory", "FHIROperations", "Sharing"], [.assets],
         settings: unoptimised),
     Feature(.privacy, "Receivers", uses: ["Erasure"], settings: unoptimised),
-    Feature(.privacy, "Releases", [.contract, .assets, .tests], settings: unoptimised),
+    Feature(.privacy, "Releases", [.contract, .assets, .tests], testsUse: ["Inbox"], settings: unoptimised),
     Feature(
-        .privacy, "Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
+        .privacy, "Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests], testsUse: ["AuditReports", "Backup", "Inbox", "Releases"]),
     Feature(
         .care, "Care",
         uses: [
@@ -190,20 +194,20 @@ let features = [
         .care, "Corrections", uses: ["Consent", "Erasure", "Orders", "Sharing"],
         settings: unoptimised),
     Feature(.care, "Directory", [.tests], settings: unoptimised),
-    Feature(.care, "Inbox", uses: ["BreakGlass", "Consent", "Erasure"], [.tests]),
+    Feature(.care, "Inbox", uses: ["BreakGlass", "Consent", "Erasure"], [.tests], testsUse: ["Backup", "Receivers"]),
     Feature(
-        .care, "Orders", uses: ["Directory", "Terminology"], [.assets, .tests],
+        .care, "Orders", uses: ["Directory", "Terminology"], [.assets, .tests], testsUse: ["Inbox"],
         settings: unoptimised),
     Feature(
         .care, "Abroad",
         uses: [
             "Bridges", "BridgesContract", "Channels", "ChannelsContract", "Consent", "Erasure",
             "FHIROperations", "Portal", "Sharing",
-        ], [.assets, .tests], settings: unoptimised),
+        ], [.assets, .tests], testsUse: ["Backup", "ChannelTestSupport"], settings: unoptimised),
     Feature(
         .care, "PatientHome", uses: ["FHIROperations", "Inbox", "Portal", "Prescriptions"],
         [.assets, .tests], settings: unoptimised),
-    Feature(.care, "PatientIdentity", uses: ["Consent"], [.assets, .tests]),
+    Feature(.care, "PatientIdentity", uses: ["Consent"], [.assets, .tests], testsUse: ["SampleData"]),
     Feature(
         .care, "Questionnaires", uses: ["Orders", "Profiles", "Terminology"], [.assets, .tests],
         settings: unoptimised),
@@ -213,7 +217,7 @@ let features = [
             "Bridges", "BridgesContract", "Insurance", "Prescriptions", "PrescriptionsContract",
             "SupplyChainContract",
         ],
-        [.contract, .tests], settings: unoptimised),
+        [.contract, .tests], testsUse: ["ChannelTestSupport"], settings: unoptimised),
     Feature(.pharmacy, "EPCIS", [.tests]),
     Feature(
         .pharmacy, "Formulary", uses: ["SpreadsheetsParser", "Terminology"], [.assets, .tests]),
@@ -223,11 +227,11 @@ let features = [
             "Erasure", "Formulary", "Sharing", "SupplyChain", "SupplyChainContract",
             "Terminology",
         ],
-        [.contract, .assets, .tests]),
+        [.contract, .assets, .tests], testsUse: ["StandardContracts"]),
     Feature(
         .pharmacy, "SupplyChain", uses: ["Channels", "ChannelsContract", "EPCIS"],
-        [.contract, .assets, .tests]),
-    Feature(.insurance, "Insurance", uses: ["Erasure", "Sharing"], [.contract, .assets, .tests]),
+        [.contract, .assets, .tests], testsUse: ["ChannelTestSupport", "LocalEtcd", "Prescriptions", "StandardContracts"]),
+    Feature(.insurance, "Insurance", uses: ["Erasure", "Sharing"], [.contract, .assets, .tests], testsUse: ["ArgumentParser", "StandardContracts"]),
     Feature(
         .research, "Cohorts", uses: ["Studies", "Terminology"], [.assets, .tests], settings: strict),
     Feature(.research, "Extracts", uses: ["Studies", "Views"], [.tests]),
@@ -235,20 +239,20 @@ let features = [
         .research, "Genomes", uses: ["ChildProcess", "Cohorts", "Studies"], [.assets, .tests]),
     Feature(.research, "Models", uses: ["Cohorts", "Studies"], [.assets, .tests]),
     Feature(
-        .research, "PeerSupport", uses: ["AuditReports"], [.assets, .tests],
+        .research, "PeerSupport", uses: ["AuditReports"], [.assets, .tests], testsUse: ["Backup", "Corrections", "Portal"],
         settings: unoptimised),
-    Feature(.research, "PublicHealth", uses: ["Sharing"], [.assets, .tests]),
+    Feature(.research, "PublicHealth", uses: ["Sharing"], [.assets, .tests], testsUse: ["Backup"]),
     Feature(
         .research, "Studies", uses: ["AuditReports", "Consent", "Directory"],
-        [.contract, .assets, .tests]),
-    Feature(.research, "Surveys", uses: ["CBlinding"], [.assets, .tests], settings: unoptimised),
+        [.contract, .assets, .tests], testsUse: ["StandardContracts"]),
+    Feature(.research, "Surveys", uses: ["CBlinding"], [.assets, .tests], testsUse: ["Backup"], settings: unoptimised),
     Feature(
         .research, "Trials", uses: ["Cohorts", "Studies"], [.assets, .tests], settings: unoptimised),
     Feature(.connectors, "ClinicalDocuments", [.parser, .assets, .tests]),
     Feature(
-        .connectors, "DICOMNetwork", uses: ["CDCMTK", "Imaging", "Orders"], [.tests],
+        .connectors, "DICOMNetwork", uses: ["CDCMTK", "Imaging", "Orders"], [.tests], testsUse: ["ArgumentParser", "LocalEtcd"],
         settings: unoptimised),
-    Feature(.connectors, "Devices", [.parser, .assets, .tests], settings: strict),
+    Feature(.connectors, "Devices", [.parser, .assets, .tests], testsUse: ["LocalEtcd"], settings: strict),
     Feature(
         .connectors, "DocumentExchange",
         uses: ["ClinicalDocuments", "ClinicalDocumentsParser", "ImagingParser", "PatientIdentity"],
@@ -266,16 +270,16 @@ let features = [
         [.parser, .embedded, .tests], settings: unoptimised),
     Feature(.fhir, "BulkExport"),
     Feature(.fhir, "FHIROperations", [.tests]),
-    Feature(.fhir, "Profiles", uses: ["Terminology"], [.embedded], settings: strict),
+    Feature(.fhir, "Profiles", uses: ["Terminology"], [.embedded, .tests], testsUse: ["AdminCLI", "LocalEtcd"], settings: strict),
     Feature(.fhir, "Reindexing", settings: unoptimised),
     Feature(.fhir, "Terminology", [.assets, .tests]),
     Feature(.fhir, "Views", [.tests], settings: strict),
     Feature(.operations, "Accounts", uses: ["Governance"], [.assets], settings: unoptimised),
-    Feature(.operations, "Backup", uses: ["Erasure", "S3Backend"], [.tests]),
+    Feature(.operations, "Backup", uses: ["Erasure", "S3Backend"], [.tests], testsUse: ["ChannelTestSupport", "LocalEtcd", "Replicas"]),
     Feature(
-        .operations, "Bridges", uses: ["Channels", "ChannelsContract"], [.contract, .tests],
+        .operations, "Bridges", uses: ["Channels", "ChannelsContract"], [.contract, .tests], testsUse: ["ChannelTestSupport", "StandardContracts"],
         settings: unoptimised),
-    Feature(.operations, "Channels", [.contract], settings: unoptimised),
+    Feature(.operations, "Channels", [.contract, .tests], testsUse: ["AdminCLI", "ChannelTestSupport", "LocalEtcd"], settings: unoptimised),
     Feature(.operations, "Governance", [.assets], settings: unoptimised),
     Feature(
         .operations, "Hosting", uses: ["Backup", "ChildProcess", "NetworkStatus"],
@@ -285,14 +289,14 @@ let features = [
         settings: unoptimised),
     Feature(.operations, "NetworkStatus", [.tests], settings: unoptimised),
     Feature(
-        .operations, "Offline", uses: ["Consent", "Erasure"], [.assets, .tests],
+        .operations, "Offline", uses: ["Consent", "Erasure"], [.assets, .tests], testsUse: ["ChannelTestSupport", "Inbox", "LocalEtcd"],
         settings: unoptimised),
     Feature(
         .operations, "Programs", uses: ["CFeatureFiles", "Wasm"],
-        [.contract, .assets, .embedded, .tests], settings: unoptimised),
+        [.contract, .assets, .embedded, .tests], testsUse: ["ChannelTestSupport", "StandardContracts"], settings: unoptimised),
     Feature(
         .operations, "PublicAnchor",
-        uses: ["CEthereum", "CFeatureFiles", "Genomes", "Insurance", "Studies"], [.embedded],
+        uses: ["CEthereum", "CFeatureFiles", "Genomes", "Insurance", "Studies"], [.embedded, .tests], testsUse: ["ArgumentParser", "RecordsCLI"],
         settings: unoptimised),
     Feature(.operations, "Replicas", uses: ["Erasure"]),
     Feature(.operations, "SampleLogin", [.assets], settings: unoptimised),
@@ -374,17 +378,14 @@ let core: [Target] = [
         .core, "StandardContracts",
         ["Contracts"] + features.compactMap(\.contract).map { .target(name: $0) }),
     target(
-        .core, "CairnClient",
-        ["FHIR", "Identity", "StandardContracts", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
+        .core, "ClientKit",
+        ["Contracts", "FHIR", "Identity", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
 ]
 
 let services: [Target] = [
     target(
         .services, "NodeSupport",
-        [
-            "FHIR", "IPFSBackend", "Identity", "Ordering", "S3Backend",
-            "StandardContracts",
-        ]),
+        ["Contracts", "FHIR", "IPFSBackend", "Identity", "Ordering", "S3Backend"]),
     target(.services, "LedgerRuntime", ["ChainStore", "Etcd", "NodeSupport", "SearchIndex"]),
     target(.services, "Replication", ["EtcdOrdering", "LedgerRuntime"]),
     target(.services, "RecordStore", ["FHIRSearch", "Replication", "VaultSharing"]),
@@ -402,7 +403,7 @@ let api: [Target] = [
     target(
         .api, "ConsoleAssets", ["LedgerCore", httpTypes, hummingbird],
         exclude: ["Assets"], settings: unoptimised),
-    target(.api, "CLIKit", ["CairnClient", "FeatureKit", arguments], settings: sizeOptimised),
+    target(.api, "CLIKit", ["ClientKit", "FeatureKit", arguments], settings: sizeOptimised),
     target(
         .api, "HTTPKit",
         [
@@ -423,20 +424,22 @@ let api: [Target] = [
         .api, "CairnKit", ["CLIKit", "Intake", "LedgerAPI", "Notifications", "PeerAPI", "SignIn"]),
     target(.api, "Console", ["CConsoleAssets", "LedgerAPI", "SignIn"], settings: sizeOptimised),
     target(.api, "Gateway", ["Console", lifecycle]),
+    target(.api, "NodeHost", ["CMalloc", "CairnKit"]),
 ]
 
 let app: [Target] = [
+    target(.app, "CairnClient", ["ClientKit", "StandardContracts"]),
     target(.app, "LocalEtcd", ["ChildProcess", "Identity"], settings: unoptimised),
     target(
         .app, "Demo",
         [
             "CLIKit", "Devices", "HL7v2", "ImagingParser", "LocalEtcd", "SampleData", "SampleLogin",
-            "BridgesContract", signals,
+            "BridgesContract", "ProgramsContract", signals,
         ],
         exclude: ["Embedded"], settings: unoptimised),
     target(
         .app, "CairnServer",
-        ["CMalloc", "Gateway", signals] + features.map { .target(name: $0.name) }),
+        ["Gateway", "NodeHost", signals] + features.map { .target(name: $0.name) }),
     target(.app, "Bench", ["CairnServer", "LocalEtcd", "SampleData"]),
     .executableTarget(
         name: "cairn", dependencies: ["AdminCLI", "Bench", "Demo"], path: "Sources/App/cairn",
@@ -464,25 +467,30 @@ let testing: [Target] = [
     .target(
         name: "TestSupport", dependencies: ["LedgerCore"], path: "Tests/TestSupport",
         swiftSettings: strict),
-    // Nodes in the tests' own process, with all features.
+    // Nodes in the tests' own process, with the privacy features and those that a suite adds.
     .target(
-        name: "NodeTestSupport", dependencies: ["TestSupport", "CairnServer", "SampleData"],
+        name: "NodeTestSupport",
+        dependencies: ["Gateway", "NodeHost", "Reindexing", "Sharing", "TestSupport"],
         path: "Tests/NodeTestSupport", swiftSettings: unoptimised),
+    // Private channels and bridges between those nodes.
+    .target(
+        name: "ChannelTestSupport", dependencies: ["BridgesContract", "NodeTestSupport"],
+        path: "Tests/ChannelTestSupport", swiftSettings: unoptimised),
     // Chain, state and pipeline on simulated machines: a program, for it runs a million seeds.
     .executableTarget(
-        name: "cairn-sim", dependencies: ["RecordStore", "TestSupport"], path: "Tests/Simulation",
+        name: "cairn-sim", dependencies: ["RecordStore", "StandardContracts", "TestSupport"], path: "Tests/Simulation",
         swiftSettings: strict),
     // The micro-benchmarks: Benchmarks/run.sh.
     .executableTarget(
-        name: "cairn-micro", dependencies: ["CMalloc", "CairnClient", "FHIRSearch", "Vault"],
+        name: "cairn-micro", dependencies: ["CMalloc", "ClientKit", "FHIRSearch", "StandardContracts", "Vault"],
         path: "Benchmarks/Micro", swiftSettings: strict),
     // What the fuzzers call: Tests/Fuzzing is a package that builds these with libFuzzer.
     .target(
         name: "FuzzEntries",
-        dependencies: ["CairnClient"] + features.compactMap(\.parser).map { .target(name: $0) },
+        dependencies: ["ClientKit", "StandardContracts"] + features.compactMap(\.parser).map { .target(name: $0) },
         path: "Tests/Fuzzing/Entries", swiftSettings: unoptimised),
 
-    tests("Core", "CairnClientTests", ["TestSupport", "cairn"]),
+    tests("Core", "ClientKitTests", ["RecordsCLI", "StandardContracts", "TestSupport"]),
     tests("Core", "ChildProcessTests", ["ChildProcess"]),
     tests("Core", "CivilTimeTests", ["CivilTime"]),
     tests("Core", "ContractsTests", ["StandardContracts", "TestSupport", compiledLate]),
@@ -499,13 +507,11 @@ let testing: [Target] = [
     tests(
         "Core", "VaultTests",
         ["IPFSBackend", "S3Backend", "TestSupport", "VaultSharing", cryptoExtras]),
-    tests("Services", "NodeTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
-    tests("Features/Privacy", "PromiseTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
-    tests("Features/Operations", "ChannelsTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
-    tests("Features/Operations", "PublicAnchorTests", ["NodeTestSupport", "RecordsCLI"]),
-    tests("Features/FHIR", "ProfilesTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
-    tests("API", "GatewayTests", ["CairnServer", "TestSupport"]),
-    tests("App", "SystemTests", ["CairnServer", "LocalEtcd", "TestSupport"]),
+    tests("Services", "NodeTests", ["AdminCLI", "CairnServer", "LocalEtcd", "NodeTestSupport", "SampleData", "StandardContracts"]),
+    tests("Features/Privacy", "PromiseTests", ["AdminCLI", "CairnServer", "ChannelTestSupport", "LocalEtcd"]),
+    tests("App", "CommandLineTests", ["TestSupport", "cairn"]),
+    tests("API", "GatewayTests", ["CairnServer", "StandardContracts", "TestSupport"]),
+    tests("App", "SystemTests", ["CairnServer", "LocalEtcd", "StandardContracts", "TestSupport"]),
     // Run cairn-sim, which lies beside them.
     .testTarget(name: "SimulationTests", dependencies: ["TestSupport"], swiftSettings: unoptimised),
     .testTarget(

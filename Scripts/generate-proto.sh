@@ -13,11 +13,10 @@ if [ -z "$plugin" ]; then
 fi
 
 declare -A homes=(
-    [vault]=Core/Vault
+    [vault]=Core/Vault [channels]=Core/Contracts
     [sidecar]=Services/NodeSupport [notice]=Services/NodeSupport [directory]=Services/NodeSupport
     [backup]=Features/Operations/Backup [escrow]=Features/Operations/Backup
     [bridges]=Features/Operations/Bridges/Contract
-    [channels]=Features/Operations/Channels/Contract
     [claims]=Features/Insurance/Insurance/Contract
     [crossborder]=Features/Pharmacy/CrossBorder/Contract
     [packs]=Features/Pharmacy/SupplyChain/Contract

@@ -1,7 +1,9 @@
-import CairnClient
+import ClientKit
+import Contracts
 import Crypto
 import Foundation
 import LedgerCore
+import StandardContracts
 
 /// What checking a proof file costs whoever has it: reading it, each stamp, each path, and the
 /// replay of who members and people were.
@@ -20,7 +22,7 @@ enum ProofCases {
             Array(try Data(contentsOf: folder.appending(path: name)))
         }
         let proof = try read(name)
-        let verifier = ProofVerifier(trust: try ProofTrust(file: try read("genesis.cairn")))
+        let verifier = ProofVerifier(trust: try ProofTrust(file: try read("genesis.cairn")), contracts: .standard)
         _ = try verifier.verify(proof)
         let message = [UInt8](repeating: 0x5a, count: 100)
         let p256 = try Library.verify(.p256(.init()), message)

@@ -125,16 +125,16 @@ let package = Package(
             ]),
         // The verifier of proofs alone: the rest of that target speaks HTTP.
         shared(
-            "CairnClient",
+            "ClientKit",
             [
                 "CivilTime", "LedgerCore", "Contracts", "StandardContracts", "Identity", "FHIR",
                 crypto,
             ],
-            path: "Core/CairnClient/Proof"),
+            path: "Core/ClientKit/Proof"),
         .target(
             name: "FuzzEntries",
             dependencies: [
-                "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
+                "LedgerCore", "Contracts", "StandardContracts", "Identity", "ClientKit", "FHIR",
                 "FHIRXML", "BridgesContract", "ChannelsContract",
                 "ClinicalDocumentsParser", "DevicesParser", "DocumentExchangeParser", "HL7v2Parser",
                 "ImagingParser", "SignalsParser", "SpreadsheetsParser", protobuf,

@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Erasure
 import FHIR
 import FHIRSearch

@@ -1,4 +1,5 @@
-import CairnClient
+import CLIKit
+import ClientKit
 import FeatureKit
 import Foundation
 import LedgerCore
@@ -62,7 +63,7 @@ final class SnapshotStage: Sendable {
     func verify(
         _ bytes: [UInt8]? = nil, trust: ProofTrust? = nil, known: Checkpoint? = nil
     ) throws -> SnapshotVerifier.Report {
-        try SnapshotVerifier(trust: trust ?? .genesis(genesis), known: known)
+        try SnapshotVerifier(trust: trust ?? .genesis(genesis), contracts: Installation.contracts, known: known)
             .verify(read: SnapshotParts.reader(bytes ?? self.bytes))
     }
 }

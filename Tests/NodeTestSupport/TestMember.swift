@@ -1,6 +1,5 @@
 import AccessPolicy
-import CairnClient
-@testable import CairnServer
+import ClientKit
 import Contracts
 import FeatureKit
 import Gateway
@@ -9,6 +8,7 @@ import Identity
 import LedgerCore
 import LedgerRuntime
 import Logging
+import NodeHost
 import NodeSupport
 import PeerAPI
 import RecordStore
@@ -170,11 +170,7 @@ final class TestMember: Sendable {
         logger.logLevel = .error
         let listening = try PeerListening(listen: "127.0.0.1:0", url: nil)
         let outside = OutsideClient(notices: NoticeClient(inside: noticeHosts.withLock { $0 }))
-        let service = NodeService(
-            node: node, client: try LeaderClients(node, hosts: listening.hosts),
-            partners: try PartnerClients(node, urls: [], hosts: listening.hosts),
-            peers: try PeerClients(node, listening: listening), outside: outside,
-            logger: logger)
+        let service = try NodeService(node, listening: listening, outside: outside, logger: logger)
         let (ports, found) = AsyncStream<Int>.makeStream()
         let gateway = GatewayServer(
             node: node,

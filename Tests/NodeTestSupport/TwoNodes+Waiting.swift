@@ -1,4 +1,3 @@
-import CairnServer
 import Contracts
 import Directory
 import FeatureKit

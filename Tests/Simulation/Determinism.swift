@@ -135,7 +135,7 @@ private struct ComparedNode {
     init(_ story: Story, store: any LedgerStore = MemoryLedgerStore()) {
         self.story = story
         self.store = store
-        state = LedgerState(store: store)
+        state = LedgerState(store: store, contracts: .standard)
     }
 
     /// Every block's hash, then a digest of each kind of state entry.
@@ -156,7 +156,7 @@ private struct ComparedNode {
             digests.append(tip.hash)
             if chance(5) {
                 // As after a restart.
-                state = LedgerState(store: store)
+                state = LedgerState(store: store, contracts: .standard)
                 guard let read = try LedgerTip(readFrom: store) else {
                     throw Violation("the store has no head")
                 }

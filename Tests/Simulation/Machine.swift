@@ -3,6 +3,7 @@ import Contracts
 import LedgerCore
 import LedgerRuntime
 @testable import RecordStore
+import StandardContracts
 import TestSupport
 import struct LedgerCore.Digest
 
@@ -50,7 +51,7 @@ struct Machine {
         _ verification: ChainVerification, known: [[UInt8]: Submission]?
     ) async throws {
         running = nil
-        let state = LedgerState(store: store)
+        let state = LedgerState(store: store, contracts: .standard)
         let chain = try ChainLog.open(
             directory: Machine.chainFolder, network: world.genesis.digest, channel: World.channel,
             disk: faulty, knownDurable: try store.head()?.height, verification: verification,

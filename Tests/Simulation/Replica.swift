@@ -3,6 +3,7 @@ import Contracts
 import KeyValue
 import LedgerCore
 import LedgerRuntime
+import StandardContracts
 import struct LedgerCore.Digest
 
 /// The chain run again from genesis, block by block as they become durable, on a machine that never
@@ -20,7 +21,7 @@ struct Replica {
 
     init(_ world: World) {
         self.world = world
-        state = LedgerState(store: store)
+        state = LedgerState(store: store, contracts: .standard)
     }
 
     var height: UInt64? { tip?.height }

@@ -23,7 +23,7 @@ enum Exceptions {
 
     /// Undocumented `package` and `public` declarations, by target.
     static let undocumented: [String: Int] = [
-        "AccessPolicy": 1, "Backup": 1, "CLIKit": 10, "CairnClient": 6,
+        "AccessPolicy": 1, "Backup": 1, "CLIKit": 10, "ClientKit": 6,
         "ChainStore": 8, "ConsoleAssets": 1, "ConsoleKit": 2, "Contracts": 4, "HTTPKit": 12,
         "Identity": 4, "KeyValue": 1, "LedgerCore": 7, "LedgerRuntime": 1, "NodeSupport": 4,
         "RecordStore": 8, "SearchIndex": 10, "SignIn": 1, "Vault": 8,

@@ -41,7 +41,7 @@ enum Imports {
         "ChainStore": ["LedgerCore", "KeyValue"],
         "SQLite": ["CSQLite"],
         "SearchIndex": ["LedgerCore", "ChainStore", "CSealedVFS", "CSQLite", "KeyValue", "SQLite"],
-        "CairnClient": [
+        "ClientKit": [
             "LedgerCore", "Contracts", "ReleasesContract", "StandardContracts", "Identity", "FHIR",
             "BridgesContract", "ProgramsContract",
         ],
@@ -73,18 +73,18 @@ enum Imports {
         "CryptoExtras": ["Identity", "Vault"],
         "Hummingbird": ["API", "Features"],
         "HummingbirdCore": ["API"],
-        "AsyncHTTPClient": ["BackendHTTP", "IPFSBackend", "S3Backend", "Etcd", "CairnClient"],
+        "AsyncHTTPClient": ["BackendHTTP", "IPFSBackend", "S3Backend", "Etcd", "ClientKit"],
         "NIOCore": [
-            "Threads", "Vault", "BackendHTTP", "Etcd", "CairnClient", "API", "Features", "App",
+            "Threads", "Vault", "BackendHTTP", "Etcd", "ClientKit", "API", "Features", "App",
         ],
         "NIOPosix": [
-            "Threads", "ChildProcess", "Vault", "BackendHTTP", "Etcd", "CairnClient", "API",
+            "Threads", "ChildProcess", "Vault", "BackendHTTP", "Etcd", "ClientKit", "API",
             "HL7v2",
             "Devices", "DICOMNetwork", "App",
         ],
-        "NIOHTTP1": ["BackendHTTP", "IPFSBackend", "S3Backend", "Etcd", "CairnClient", "API"],
+        "NIOHTTP1": ["BackendHTTP", "IPFSBackend", "S3Backend", "Etcd", "ClientKit", "API"],
         "NIOSSL": [
-            "Identity", "Etcd", "CairnClient", "Gateway", "PeerAPI", "HL7v2", "Devices",
+            "Identity", "Etcd", "ClientKit", "Gateway", "PeerAPI", "HL7v2", "Devices",
             "DICOMNetwork", "Setup",
         ],
         "ArgumentParser": ["CLIKit", "CairnKit", "RecordsCLI", "AdminCLI", "Features", "App"],

@@ -173,8 +173,8 @@ struct RuleSelfTests {
             let crypto: Target.Dependency = .product(name: "Crypto", package: "swift-crypto")
             shared("LedgerCore", [crypto]),
             shared(
-                "CairnClient", ["LedgerCore", crypto],
-                path: "Core/CairnClient/Proof"),
+                "ClientKit", ["LedgerCore", crypto],
+                path: "Core/ClientKit/Proof"),
             .target(
                 name: "FuzzEntries",
                 dependencies: ["LedgerCore"], path: "Entries"),
@@ -182,16 +182,16 @@ struct RuleSelfTests {
         #expect(package.targets.map(\.modules.count) == [1, 2, 1])
         #expect(
             package.targets.map(\.folder) == [
-                "Sources/Core/LedgerCore", "Sources/Core/CairnClient/Proof",
+                "Sources/Core/LedgerCore", "Sources/Core/ClientKit/Proof",
                 "Tests/Fuzzing/Entries",
             ])
         let found = package.findings(in: [
             file(
                 "Sources/Core/LedgerCore/A.swift", "import Crypto\nimport Foundation\nstruct B {}"),
             file(
-                "Sources/Core/CairnClient/Proof/C.swift",
+                "Sources/Core/ClientKit/Proof/C.swift",
                 "import Crypto\nimport X509\nlet a = Far()"),
-            file("Sources/Core/CairnClient/Far.swift", "import NIOCore\npackage struct Far {}"),
+            file("Sources/Core/ClientKit/Far.swift", "import NIOCore\npackage struct Far {}"),
             file("Tests/Fuzzing/Entries/D.swift", "import Crypto\nlet far = 1"),
         ])
         #expect(found.map(\.line) == [2, 3, 1])

@@ -1,6 +1,6 @@
 import ArgumentParser
 import CLIKit
-import CairnClient
+import ClientKit
 import FHIR
 import FeatureKit
 import LedgerCore

@@ -1,4 +1,4 @@
-package import CairnClient
+package import ClientKit
 package import FHIR
 import FoundationEssentials
 package import NodeSupport

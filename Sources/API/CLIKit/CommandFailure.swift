@@ -1,5 +1,5 @@
 import ArgumentParser
-import CairnClient
+import ClientKit
 import FHIR
 import Identity
 package import NodeSupport

@@ -1,4 +1,5 @@
 package import ArgumentParser
+package import Contracts
 package import NodeSupport
 
 /// A feature with commands.
@@ -23,7 +24,7 @@ package enum CommandAudience: String, Sendable, CaseIterable {
 package enum Installation {
     /// The software's version, defined only here. `--version`, the server's discovery documents and
     /// contract activations use it.
-    package static let release = "0.7.0"
+    package static let release = "0.8.0"
 
     #if QUICK_BUILD
         /// Whether most of the program is unoptimised, as `make run` and `make test` build it.
@@ -39,6 +40,9 @@ package enum Installation {
     /// The features of the running command. The argument parser makes commands without arguments,
     /// so `CommandRun` binds them here.
     @TaskLocal package static var current: [any Feature.Type] = []
+
+    /// The contracts of those features.
+    package static var contracts: ContractRegistry { current.contracts }
 
     /// The commands of these features, grouped for the help.
     package static func commandGroups(of features: [any Feature.Type]) -> [CommandGroup] {

@@ -1,5 +1,5 @@
 import ArgumentParser
-package import CairnClient
+package import ClientKit
 package import Identity
 package import LedgerCore
 

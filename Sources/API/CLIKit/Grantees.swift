@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import FHIR
 package import LedgerCore
 import RecordStore

@@ -1,5 +1,5 @@
 import ArgumentParser
-package import CairnClient
+package import ClientKit
 package import LedgerCore
 
 /// Finds members of the network by what a user typed.

@@ -1,5 +1,5 @@
 package import ArgumentParser
-package import CairnClient
+package import ClientKit
 import FHIR
 import FoundationEssentials
 package import Identity
@@ -78,7 +78,7 @@ package struct ServerOptions: ParsableArguments {
     ) async throws -> Result {
         let wallet = try openWallet()
         let address = try address(wallet)
-        return try await CairnHTTPClient.with(server: address, credentials: .wallet(wallet)) {
+        return try await CairnHTTPClient.with(server: address, credentials: .wallet(wallet), contracts: Installation.contracts) {
             try await body($0, wallet)
         }
     }

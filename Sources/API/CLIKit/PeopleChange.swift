@@ -1,7 +1,7 @@
 import LedgerRuntime
 import Contracts
 package import ArgumentParser
-package import CairnClient
+package import ClientKit
 package import Identity
 package import LedgerCore
 

@@ -1,4 +1,4 @@
-package import CairnClient
+package import ClientKit
 import Synchronization
 
 /// Shows how far a load has come: a bar on a terminal, a line now and then elsewhere.

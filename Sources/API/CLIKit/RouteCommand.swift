@@ -1,5 +1,5 @@
 package import ArgumentParser
-import CairnClient
+import ClientKit
 import FHIR
 
 /// A command that calls one route and prints the response.

@@ -1,5 +1,5 @@
 import ArgumentParser
-package import CairnClient
+package import ClientKit
 package import LedgerCore
 import NIOCore
 import NodeSupport
@@ -11,7 +11,7 @@ package enum SnapshotChecking {
         _ path: String, trust: ProofTrust, known: Checkpoint? = nil
     ) throws -> SnapshotVerifier.Report {
         do {
-            return try SnapshotVerifier(trust: trust, known: known)
+            return try SnapshotVerifier(trust: trust, contracts: Installation.contracts, known: known)
                 .verify(read: try SnapshotSource(path).read)
         } catch let refusal as SnapshotRefusal {
             throw CommandFailure(refusal)

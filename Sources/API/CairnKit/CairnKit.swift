@@ -6,7 +6,7 @@
 @_exported public import AccessPolicy
 @_exported public import ArgumentParser
 @_exported public import CLIKit
-@_exported public import CairnClient
+@_exported public import ClientKit
 @_exported public import ChainStore
 @_exported public import CivilTime
 @_exported public import ConsoleAssets
@@ -49,4 +49,4 @@
 // Names that two of these modules declare. A declaration here hides both.
 package typealias Digest = LedgerCore.Digest
 package typealias Environment = CLIKit.Environment
-package typealias RequestTarget = CairnClient.RequestTarget
+package typealias RequestTarget = ClientKit.RequestTarget

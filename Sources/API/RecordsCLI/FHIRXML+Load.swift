@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 package import FHIRXML
 
 extension FHIRXML: XMLConverter {

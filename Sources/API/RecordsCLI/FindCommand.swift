@@ -1,7 +1,7 @@
 import AccessAudit
 import ArgumentParser
 import CLIKit
-import CairnClient
+import ClientKit
 import FHIR
 import NodeSupport
 
@@ -27,7 +27,7 @@ struct FindCommand: AsyncParsableCommand {
         let found: PatientFinder.Found
         do {
             found = try await keepers.during {
-                try await PatientFinder(.ofNode(data), peers: keepers.peers)
+                try await PatientFinder(.ofNode(data), contracts: Installation.contracts, peers: keepers.peers)
                     .find(identifier: identifier, nowMs: WallClock.nowMs())
             }
         } catch let error as NodeError {

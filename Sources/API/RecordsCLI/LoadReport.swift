@@ -1,5 +1,5 @@
 import CLIKit
-import CairnClient
+import ClientKit
 import FHIR
 
 /// The summary of `cairn load`: resources and documents, and imported files.

@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 
 /// Cuts a file of HL7 v2 messages into requests, between messages, without holding it in memory.
 struct MessagePieces {

@@ -1,6 +1,6 @@
 import CLIKit
 import CZlib
-import CairnClient
+import ClientKit
 import FHIR
 
 /// The FHIR packages among the files of a load.

@@ -1,5 +1,5 @@
 import CLIKit
-import CairnClient
+import ClientKit
 import FHIR
 import LedgerCore
 
@@ -11,7 +11,7 @@ enum ProofChecking {
     ) throws -> (report: ProofReport, file: [UInt8]) {
         let trusted = try SnapshotChecking.trust(trust)
         let bytes = try FileWriting.read(proof, bytesMax: WireLimit.proofBytes)
-        let report = try ProofVerifier(trust: trusted, known: known, witnesses: witnesses)
+        let report = try ProofVerifier(trust: trusted, contracts: Installation.contracts, known: known, witnesses: witnesses)
             .verify(ofAnyChannel: bytes, notBeforeMs: notBeforeMs)
         guard record == nil || record == report.record else {
             throw CommandFailure(

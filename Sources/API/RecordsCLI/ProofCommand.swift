@@ -1,22 +1,22 @@
 import ArgumentParser
 import CLIKit
-import CairnClient
-import ChannelsContract
+import ClientKit
 import Contracts
 import FHIR
 import FeatureKit
 import LedgerCore
-import StandardContracts
 
 /// `cairn proof RECORD --out FILE` and `cairn proof --state KIND ID --out FILE`
 struct ProofCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+    private static var entryText: StateEntryText { StateEntryText(Installation.contracts) }
+
+    static var configuration: CommandConfiguration { CommandConfiguration(
         commandName: "proof",
         abstract:
             "Save a proof of a record or a ledger state entry for offline verification.",
         discussion: """
             With --state, the proof shows the value or absence of a state entry. KIND is one of \
-            \(StateEntryText.kinds.map(\.rawValue).joined(separator: ", ")). ID is \
+            \(entryText.kinds.map(\.rawValue).joined(separator: ", ")). ID is \
             hexadecimal, or `network` for the parameters.
 
             With --since, the proof shows that the log extends a saved checkpoint, given as a file \
@@ -31,7 +31,7 @@ struct ProofCommand: AsyncParsableCommand {
               cairn proof --state key 9c1e… --height 1200 --out then.proof
               cairn proof Patient/7f3a --since last.note --out patient.proof
               cairn verify --proof patient.proof --trust members.keys
-            """)
+            """) }
 
     @Argument(help: "Type/ID, or a record id of 32 hexadecimal digits.") var record: String?
 
@@ -95,7 +95,7 @@ struct ProofCommand: AsyncParsableCommand {
 
     /// The path of a state proof.
     private var stateTarget: String? {
-        guard state.count == 2, let kind = StateEntryText.kind(named: state[0]) else {
+        guard state.count == 2, let kind = Self.entryText.kind(named: state[0]) else {
             return nil
         }
         let isNetwork = kind == .parameters && state[1] == "network"

@@ -1,6 +1,6 @@
 import ArgumentParser
 import CLIKit
-import CairnClient
+import ClientKit
 import FoundationEssentials
 import LedgerCore
 import NodeSupport

@@ -109,7 +109,7 @@ final class BenchNetwork {
             ["--join", "\(url)#\(invitation.text)"] + (etcd?.certificateArguments ?? []))
         let deadline = ContinuousClock.now + Self.startLimit
         try await founder.withClient { client in
-            var request: CairnClient.JoinRequest?
+            var request: ClientKit.JoinRequest?
             while request == nil, node.0.isRunning, ContinuousClock.now < deadline {
                 try await Task.sleep(for: .milliseconds(Self.pollMs))
                 request = try await client.joinRequests().first {

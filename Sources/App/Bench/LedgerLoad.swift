@@ -1,5 +1,4 @@
 import CairnKit
-import StandardContracts
 
 /// Transactions that a person stamped with a P-256 key of their own.
 enum LedgerLoad {
@@ -42,7 +41,7 @@ enum LedgerLoad {
             author: author.person,
             notBeforeMs: now - Duration.minutes(1).ms, notAfterMs: now + 500_000,
             nonce: Identifier(using: &random), contract: contract.rawValue,
-            contractVersion: ContractRegistry.standard.versions(of: contract)?.upperBound
+            contractVersion: ContractRegistry.core().versions(of: contract)?.upperBound
                 ?? Contracts.version, command: command
         ).bytes
         let stamp = try EStamp(

@@ -38,7 +38,7 @@ struct ConnectorSettings {
     func enable(at node: CairnNode) throws {
         try certificates.load { [etcd = node.configuration.etcd] in
             for case let path? in [etcd.authority, etcd.certificate, etcd.key] {
-                try CertificateWatch.read(path)
+                try WatchedFiles.read(path)
             }
             try etcd.checkFiles()
         }

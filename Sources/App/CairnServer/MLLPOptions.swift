@@ -1,7 +1,6 @@
 import CairnKit
 import HL7v2
 import ServiceLifecycle
-import Setup
 
 /// Options of `cairn serve` about HL7 v2 over MLLP.
 package struct MLLPOptions: ParsableArguments, Sendable {
@@ -75,7 +74,7 @@ package struct MLLPOptions: ParsableArguments, Sendable {
             mllpResultsTo, "--mllp-results-to", mllpResultsCA, "--mllp-results-ca")
         settings.user = try mllpUser.map { try Self.person($0[...]) }
         if let mllpCert, let mllpKey {
-            let key = try CertificateWatch.read(mllpKey)
+            let key = try WatchedFiles.read(mllpKey)
             try Self.use(mllpCert, "--mllp-cert and --mllp-key") {
                 try settings.setIdentity(chain: $0, key: key)
             }
@@ -172,7 +171,7 @@ package struct MLLPOptions: ParsableArguments, Sendable {
 
     static func use(_ path: String, _ name: String, _ take: ([UInt8]) throws -> Void) throws {
         do {
-            try take(try CertificateWatch.read(path))
+            try take(try WatchedFiles.read(path))
         } catch let error as MLLPSettings.Unusable {
             throw CommandFailure.usage("\(name): \(error.reason)", hint: "check the file")
         }

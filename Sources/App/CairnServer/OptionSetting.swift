@@ -1,4 +1,5 @@
 import CairnKit
+import DICOMNetwork
 
 /// A setting of the configuration file that stands for an option of `cairn serve`.
 struct OptionSetting: Sendable {

@@ -1,5 +1,4 @@
 import CairnKit
-import Setup
 
 /// Options of `cairn serve` that name services outside of the network.
 package struct OutsideOptions: ParsableArguments, Sendable {
@@ -125,7 +124,7 @@ package struct OutsideOptions: ParsableArguments, Sendable {
                 "the timestamp authority's certificates are missing",
                 hint: "add --timestamp-certificates FILE")
         }
-        let pem = try CertificateWatch.read(path)
+        let pem = try WatchedFiles.read(path)
         guard let text = String(validating: pem, as: UTF8.self),
             let authority = try? TimestampAuthority(pem: text)
         else {

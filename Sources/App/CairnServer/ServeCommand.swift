@@ -1,10 +1,12 @@
 import Accounts
 import Backup
 package import CairnKit
+package import DICOMNetwork
 import Etcd
 import Gateway
 import Glibc
 import NIOCore
+import NodeHost
 import PublicAnchor
 import ServiceLifecycle
 import UnixSignals
@@ -178,11 +180,8 @@ package struct ServeCommand: AsyncParsableCommand {
             onReady: { [ready] in ready.port($0) })
         ready.handlers = gateway.handlers
         let peerServer = try peers.server(node, logger)
-        let client = try LeaderClients(node, hosts: peers.hosts)
-        let partners = try PartnerClients(node, urls: urls, hosts: peers.hosts)
-        let service = NodeService(
-            node: node, client: client, partners: partners,
-            peers: try PeerClients(node, listening: peers), outside: outside, logger: logger)
+        let service = try NodeService(
+            node, listening: peers, partners: urls, outside: outside, logger: logger)
         let connectors =
             try await dicom.services(imaging, node, logger) + mllp.services(hl7, node, logger)
         try await serve(service, connectors + [gateway, ready], peerServer)

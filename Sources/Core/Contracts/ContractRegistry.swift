@@ -21,12 +21,22 @@ package protocol LedgerContract: Sendable {
         _ transaction: UnverifiedTransaction, _ authority: Authority, _ context: BlockContext,
         state: inout StateOverlay
     ) throws
+
+    /// Says whose signature a command needs, since the ledger records only `policy-not-met`.
+    static func requiredRole(for command: [UInt8]) -> String?
+    /// What a user can do about a refusal; `nil` unless the reason is one of this contract's own.
+    static func hint(for reason: RefusalReason) -> String?
+    /// Describes a command that members vote on, in one line.
+    static func summary(of command: [UInt8]) -> String?
 }
 
 extension LedgerContract {
     package static var versions: ClosedRange<UInt32> { 1...1 }
     package static var admitsNodes: Bool { false }
     package static var stateKinds: [StateEntryKind] { [] }
+    package static func requiredRole(for command: [UInt8]) -> String? { nil }
+    package static func hint(for reason: RefusalReason) -> String? { nil }
+    package static func summary(of command: [UInt8]) -> String? { nil }
 }
 
 /// The contracts that a program can run. Nodes and verifiers must use the same registry.
@@ -59,7 +69,22 @@ package final class ContractRegistry: Sendable {
         stateKinds = contracts.flatMap { $0.stateKinds }
     }
 
-    subscript(name: Contracts.Name) -> (any LedgerContract.Type)? { byName[name] }
+    /// The contracts that every node runs, and those of its features.
+    package static func core(adding contracts: [any LedgerContract.Type] = []) -> ContractRegistry {
+        let core: [any LedgerContract.Type] = [
+            Erasure.self, Sharing.self, Basis.self, Emergencies.self, AccessRoots.self,
+            LedgerSettings.self,
+        ]
+        return ContractRegistry(core + contracts)
+    }
+
+    /// A registered contract; `nil` for the ledger's own and for unknown ones.
+    package subscript(name: Contracts.Name) -> (any LedgerContract.Type)? { byName[name] }
+
+    /// The hint of the contract to which a reason belongs.
+    package func hint(for reason: RefusalReason) -> String? {
+        names.lazy.compactMap { self[$0]?.hint(for: reason) }.first
+    }
 
     /// The versions of a contract that this program runs; `nil` for an unknown contract.
     package func versions(of name: Contracts.Name) -> ClosedRange<UInt32>? {

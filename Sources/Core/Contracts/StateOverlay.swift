@@ -12,7 +12,8 @@ package struct StateOverlay {
     /// What the running attempt replaced, oldest first.
     private var undo: [(key: ByteKey, before: Written?)] = []
     let memo = BlockMemo()
-    let contracts: ContractRegistry
+    /// The contracts that this program runs.
+    package let contracts: ContractRegistry
 
     /// An entry that the block wrote.
     private struct Written {
@@ -32,6 +33,11 @@ package struct StateOverlay {
         self.contracts = contracts
         self.base = base
         baseMembers = members
+    }
+
+    /// A state without entries.
+    package init(emptyWith contracts: ContractRegistry) {
+        self.init(contracts: contracts, base: { _ in nil }, members: { [] })
     }
 
     /// The fuel that programs have used in this block, by account. A refusal does not undo it.

@@ -1,4 +1,4 @@
-package import BridgesContract
+import BridgesContract
 import ChannelsContract
 package import Contracts
 import CrossBorderContract
@@ -10,35 +10,17 @@ import StudiesContract
 import SupplyChainContract
 
 extension ContractRegistry {
-    /// The contracts of this release: the one list that nodes, offline verifiers and the client
-    /// library share.
-    package static let standard = ContractRegistry([
-        Erasure.self,
-        Sharing.self,
-        Basis.self,
-        Emergencies.self,
-        AccessRoots.self,
-        LedgerSettings.self,
-        ChannelRules.self,
-        BridgeRules<StandardPorts>.self,
+    /// The contracts of this release, for verifiers that do not link the features. A node collects
+    /// the same ones from its features, and a test compares the two.
+    package static let standard = ContractRegistry.core(adding: [
         ReleaseContract.self,
+        ChannelRules.self,
+        BridgeRules.self,
         Packs.self,
         PrescriptionContract.self,
-        CrossBorderContract.self,
-        ProgramContract.self,
         ClaimsContract.self,
+        CrossBorderContract.self,
         StudyContract.self,
+        ProgramContract.self,
     ])
-}
-
-/// The contracts of this release that exchange messages with other networks.
-package enum StandardPorts: BridgePorts {
-    package static let all: [any BridgePort.Type] = [CrossBorderContract.self]
-}
-
-extension StateOverlay {
-    /// A state without entries.
-    package static var empty: StateOverlay {
-        StateOverlay(contracts: .standard, base: { _ in nil }, members: { [] })
-    }
 }

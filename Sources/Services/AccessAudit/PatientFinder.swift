@@ -1,5 +1,5 @@
 import ChainStore
-import Contracts
+package import Contracts
 import Crypto
 import Identity
 import LedgerCore
@@ -17,6 +17,7 @@ import Vault
 /// running.
 package struct PatientFinder: Sendable {
     private let directory: DataDirectory
+    private let contracts: ContractRegistry
     private let peers: FragmentPeers
 
     /// What was found.
@@ -32,8 +33,9 @@ package struct PatientFinder: Sendable {
     }
 
     /// - Parameter peers: how other members' nodes are reached.
-    package init(_ directory: DataDirectory, peers: FragmentPeers) {
+    package init(_ directory: DataDirectory, contracts: ContractRegistry, peers: FragmentPeers) {
         self.directory = directory
+        self.contracts = contracts
         self.peers = peers
     }
 
@@ -59,7 +61,7 @@ package struct PatientFinder: Sendable {
         let identity = try NodeIdentity.open(directory)
         let ledgerStore = try RocksLedgerStore(directory: directory.state, readOnly: true)
         defer { ledgerStore.close() }
-        let ledger = LedgerState(store: ledgerStore)
+        let ledger = LedgerState(store: ledgerStore, contracts: contracts)
         let ties = ProviderTies(directory, identity, ledger, peers)
         let configuration = try ties.connect(try ProvidersFile.configuration(directory))
         let root = SearchIndex.Index.rootOfOtherIndices(

@@ -1,4 +1,3 @@
-import ReleasesContract
 package import Contracts
 package import LedgerCore
 import LedgerRuntime

@@ -5,6 +5,9 @@ import Synchronization
 /// How another member's node is reached for what members share. The transport itself (TLS, HTTP) is
 /// handed in: this target knows no network.
 package struct SharingTransport: Sendable {
+    /// Largest message between nodes about shares: a batch, a segment of 8 MiB, and an intent.
+    package static let messageBytesMax = 16 << 20
+
     /// Who is at the other end.
     package var peer: @Sendable () async throws -> PeerDirectory.Node
     /// Sends this node's progress on the peer's shares, and returns the next batch.

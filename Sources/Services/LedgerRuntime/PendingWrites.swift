@@ -1,7 +1,6 @@
 import ChainStore
 package import Contracts
 package import LedgerCore
-import StandardContracts
 import Synchronization
 
 /// Record writes that wait in this node's outbox, and the state entries that they will write.
@@ -100,7 +99,7 @@ extension LedgerState {
         var values = try revokedEntries()
         for key in keys { values[key.bytes] = .some(try pendingOrApplied(key)) }
         return StateOverlay(
-            contracts: .standard, base: { [values] in try values[$0] ?? store.value(for: $0) },
+            contracts: registry, base: { [values] in try values[$0] ?? store.value(for: $0) },
             members: { try members() }
         ).decoding(with: DecodedEntries.shared)
     }

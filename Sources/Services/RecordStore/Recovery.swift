@@ -169,15 +169,16 @@ package struct Recovery {
 
 extension Recovery {
     /// Opens chain and state; an empty state of a node that began with a snapshot is built from it.
-    package init(_ configuration: NodeConfiguration, _ identity: NodeIdentity, channel: String)
-        throws
-    {
+    package init(
+        _ configuration: NodeConfiguration, _ identity: NodeIdentity, channel: String,
+        contracts: ContractRegistry
+    ) throws {
         let directory = configuration.directory
         let network = identity.genesis.digest
         stateHistoryBlocks = configuration.stateHistoryBlocks
         let store = try RocksLedgerStore(directory: directory.state)
         self.identity = identity
-        state = LedgerState(store: store)
+        state = LedgerState(store: store, contracts: contracts)
         chain = try ChainLog.open(
             directory: directory.chain, network: network, channel: channel,
             knownDurable: try store.head()?.height)

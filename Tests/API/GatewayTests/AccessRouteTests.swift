@@ -1,11 +1,13 @@
 @testable import AccessAudit
 import AccessPolicy
-import CairnClient
+import ClientKit
+import Contracts
 import FeatureKit
 import Foundation
 import Identity
 import LedgerCore
 import NodeSupport
+import StandardContracts
 import Testing
 
 /// Who read a patient's records, over HTTP.
@@ -65,7 +67,7 @@ import Testing
         let list = try await server.send("GET", "/patients/\(id)/access/list", as: .wallet(own))
         #expect(list.status == 200, "\(list.text)")
         let trust = ProofTrust.genesis(server.node.identity.genesis.bytes)
-        let proven = try AccessListVerifier(trust: trust).verify(list.body)
+        let proven = try AccessListVerifier(trust: trust, contracts: .standard).verify(list.body)
         #expect(proven.entries.count == total + 2)
     }
 

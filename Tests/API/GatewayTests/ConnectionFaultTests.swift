@@ -1,7 +1,7 @@
 import NIOSSL
 import Testing
 
-@testable import CairnClient
+@testable import ClientKit
 
 @Suite struct ConnectionFaultTests {
     /// Many members have an authority of their own, which a new machine does not know yet.

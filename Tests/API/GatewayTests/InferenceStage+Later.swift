@@ -1,5 +1,5 @@
 import ReleasesContract
-import CairnClient
+import ClientKit
 import Contracts
 import FeatureKit
 import Identity

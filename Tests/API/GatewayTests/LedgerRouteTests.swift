@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Contracts
 import FeatureKit
 import Foundation
@@ -122,7 +122,7 @@ import Testing
         let created = try await server.send(
             "POST", "/fhir/Patient", json: "{\"resourceType\":\"Patient\"}")
         let record = try #require(created.headers["cairn-record"])
-        let verifier = ProofVerifier(trust: .genesis(server.node.identity.genesis.bytes))
+        let verifier = ProofVerifier(trust: .genesis(server.node.identity.genesis.bytes), contracts: .standard)
         let base = "/api/v1/ledger/main/state-proof"
         for (path, isPresent) in [
             ("record/\(record)", true), ("record/\(String(record.reversed()))", false),
@@ -156,7 +156,7 @@ import Testing
             "POST", "/fhir/Patient", json: "{\"resourceType\":\"Patient\"}")
         let record = try #require(created.headers["cairn-record"])
         let trust = ProofTrust.genesis(server.node.identity.genesis.bytes)
-        let verifier = ProofVerifier(trust: trust, known: known)
+        let verifier = ProofVerifier(trust: trust, contracts: .standard, known: known)
         for path in [
             "/api/v1/proofs/\(record)", "/api/v1/ledger/main/state-proof/parameters/network",
         ] {

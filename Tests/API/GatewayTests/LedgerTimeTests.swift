@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import CairnServer
 import FeatureKit
 import Foundation

@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import NIOCore
 import NIOPosix
 import Testing

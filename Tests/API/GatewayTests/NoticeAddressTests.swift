@@ -6,7 +6,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import CairnClient
+@testable import ClientKit
 
 /// Notices go to addresses that people name, and so to nothing inside the operator's network.
 @Suite struct NoticeAddressTests {

@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Foundation
 @testable import HTTPKit
 import Identity

@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import FeatureKit
 import Foundation
 import Identity

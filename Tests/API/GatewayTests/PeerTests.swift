@@ -1,5 +1,5 @@
 import AsyncHTTPClient
-import CairnClient
+import ClientKit
 import Crypto
 import FeatureKit
 import Foundation

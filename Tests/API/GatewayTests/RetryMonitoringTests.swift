@@ -1,5 +1,5 @@
-import CairnClient
-@testable import CairnServer
+import ClientKit
+@testable import NodeHost
 import FeatureKit
 import Foundation
 import HTTPKit
@@ -39,7 +39,7 @@ import Testing
             // Reasons that alternate are logged once each.
             for job in ["secret-1", "secret-2", "secret-1", "secret-2"] {
                 await queue.attempt(job) { if let error = errors[job] { throw error } }
-                logger.tell()
+                logger.logChanges()
             }
             try await expectGauges(jobs: 2, failures: 4)
             let warnings = try lines()
@@ -49,7 +49,7 @@ import Testing
             #expect(!warnings.joined().contains("secret"), "\(warnings)")
 
             for job in errors.keys { await queue.attempt(job) {} }
-            for _ in 0..<2 { logger.tell() }
+            for _ in 0..<2 { logger.logChanges() }
             try await expectGauges(jobs: 0, failures: 4)
             #expect(try lines().dropFirst(2).map { $0.contains("no job fails any more") } == [true])
         }

@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Dispatch
 import Foundation
 @testable import Gateway

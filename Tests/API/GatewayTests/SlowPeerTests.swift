@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Foundation
 import Identity
 import LedgerCore

@@ -1,5 +1,5 @@
 @testable import Backup
-import CairnClient
+import ClientKit
 import Contracts
 import Etcd
 import EtcdOrdering

@@ -1,4 +1,4 @@
-@testable import CairnServer
+@testable import NodeHost
 import Compression
 import LedgerCore
 @testable import PeerAPI

@@ -39,7 +39,7 @@ import Testing
         #expect(try ledger.state(.member(home.member), as: WireMemberState.self) != nil)
         #expect(try ledger.state(.member(away.member), as: WireMemberState.self) == nil)
         #expect(try ledger.state(.node(away.node), as: WireNodeState.self) == nil)
-        var state = StateOverlay.empty
+        var state = StateOverlay(emptyWith: .standard)
         #expect(throws: Refusal(.wrongChannel)) {
             try Directory.found(ledger.genesis, channel: "nowhere", state: &state)
         }

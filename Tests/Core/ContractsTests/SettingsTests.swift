@@ -27,7 +27,7 @@ struct SettingsTests {
         let all = ContractRegistry.standard.versions
         for (contracts, isOn) in [(all, true), (all.filter { $0.contract != "settings" }, false)] {
             let stage = try Stage(contracts: contracts)
-            let found = try StateOverlay.empty.hasLeastPrivilege(
+            let found = try StateOverlay(emptyWith: .standard).hasLeastPrivilege(
                 stage.home.member, in: stage.ledger.genesis)
             #expect(found == isOn)
         }

@@ -8,7 +8,7 @@ import Testing
 @Suite struct WriteOrderTests {
     @Test func keysThatBeginAlikeAreInOrder() throws {
         var random = SeededGenerator(seed: 11)
-        var state = StateOverlay.empty
+        var state = StateOverlay(emptyWith: .standard)
         // Shorter than the part by which most are told apart.
         for key in [StateKey.roll, .contracts, .parameters, .proposalQueues] {
             state.set(key, WireRecordState())

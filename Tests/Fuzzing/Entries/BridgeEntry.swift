@@ -15,13 +15,13 @@ enum BridgeEntry {
         var bridge = WireBridgeState()
         bridge.network = proof.network
         bridge.remote = end
-        var state = StateOverlay.empty
+        var state = StateOverlay(emptyWith: .standard)
         state.set(.bridge(bridge.id), bridge)
         let context = BlockContext(network: own, channel: Execution.main, height: 1, timeMs: 1)
         func hasEffect() throws -> Bool {
             do {
                 let command = BridgeCommand.bytes(.relay(bytes.field))
-                try BridgeRules<StandardPorts>.run(command, context, &state)
+                try BridgeRules.run(command, context, &state)
                 return true
             } catch is Refusal {
                 return false

@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import LedgerCore
 
 /// A signed note; a key that signs notes; a file of such keys.

@@ -1,6 +1,8 @@
-import CairnClient
+import ClientKit
+import Contracts
 import FHIR
 import LedgerCore
+import StandardContracts
 
 /// What stands in a disclosure file between its magic line and its digest. What it shows is put
 /// together whether or not a proof stands behind it, for the verifier does so with whatever an
@@ -30,7 +32,7 @@ enum DisclosureEntry {
         if let proof = try? ProofFile.read([UInt8](disclosure.proof)),
             let trust = try? ProofTrust(file: [UInt8](proof.genesis))
         {
-            _ = try? DisclosureVerifier(trust: trust).verify(file)
+            _ = try? DisclosureVerifier(trust: trust, contracts: .standard).verify(file)
         }
         return true
     }

@@ -1,5 +1,7 @@
-import CairnClient
+import ClientKit
+import Contracts
 import LedgerCore
+import StandardContracts
 
 /// What stands in a proof file between its magic line and its digest: a fuzzer cannot guess the
 /// digest, so it is added here. What is read is then checked, by the verifier that `cairn verify`
@@ -16,7 +18,7 @@ enum ProofEntry {
             guard let proof = try? ProofFile.read(file) else { continue }
             try expectSame("proof", ProofFile.bytes(proof), file)
             if let trust = try? ProofTrust(file: [UInt8](proof.genesis)) {
-                _ = try? ProofVerifier(trust: trust).verify(file)
+                _ = try? ProofVerifier(trust: trust, contracts: .standard).verify(file)
             }
             return true
         }

@@ -1,5 +1,7 @@
-import CairnClient
+import ClientKit
+import Contracts
 import LedgerCore
+import StandardContracts
 
 /// What stands in a list of who read a patient's records, between its magic line and its digest. It
 /// is then checked as `cairn access-log check` does, against the genesis that it brings.
@@ -12,7 +14,7 @@ enum ReadsEntry {
         if let proof = try? ProofFile.read([UInt8](list.proof)),
             let trust = try? ProofTrust(file: [UInt8](proof.genesis))
         {
-            _ = try? AccessListVerifier(trust: trust).verify(file)
+            _ = try? AccessListVerifier(trust: trust, contracts: .standard).verify(file)
         }
         return true
     }

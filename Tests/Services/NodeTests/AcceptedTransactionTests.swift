@@ -12,7 +12,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// One transaction is read without the others of its block, and is what the log says.
-@Suite("One transaction of many")
+@Suite("One transaction of many", .features)
 struct AcceptedTransactionTests {
     /// A node with a block of 41 transactions, of which one was refused.
     private struct Stage {

@@ -10,7 +10,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// Receipts of reads on a disk that loses power, and on one that is full.
-@Suite("Journal of reads") struct AccessJournalTests {
+@Suite("Journal of reads", .features) struct AccessJournalTests {
     private static let network = Digest.sha256(Array("network".utf8))
     private static let key = SymmetricKey(size: .bits256)
 

@@ -1,7 +1,6 @@
 import AccessAudit
 import AccessPolicy
-import CairnClient
-import CairnServer
+import ClientKit
 import Contracts
 import FeatureKit
 import Foundation
@@ -13,6 +12,7 @@ import NodeSupport
 import Notifications
 import Proofs
 import RecordStore
+import StandardContracts
 import Testing
 
 @testable import NodeTestSupport
@@ -20,7 +20,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// Lists of reads, whole and altered.
-@Suite("Receipts of reads", .timeLimit(.minutes(5)))
+@Suite("Receipts of reads", .features, .timeLimit(.minutes(5)))
 struct AccessLogTests {
     private static func subject() -> Identifier {
         var random = SystemRandomNumberGenerator()
@@ -93,7 +93,7 @@ struct AccessLogTests {
         let unread = Self.subject()
         try await Self.read(patient, 4, at: node)
         try await Self.read(other, 2, at: node)
-        let verifier = AccessListVerifier(trust: .genesis(node.node.identity.genesis.bytes))
+        let verifier = AccessListVerifier(trust: .genesis(node.node.identity.genesis.bytes), contracts: .standard)
         let bytes = try await node.node.accessList(of: patient)
         let found = try verifier.verify(bytes)
         #expect(found.subject == patient && found.node == node.node.identity.node)
@@ -231,7 +231,7 @@ struct AccessLogTests {
             note.source = source
             try await node.access.log.keep(request, [note])
         }
-        let verifier = AccessListVerifier(trust: .genesis(node.identity.genesis.bytes))
+        let verifier = AccessListVerifier(trust: .genesis(node.identity.genesis.bytes), contracts: .standard)
         let expected: [Bool: [String?]] = [
             true: ["duty", nil, "duty", "duty"], false: [nil, nil, nil, nil],
         ]
@@ -330,7 +330,7 @@ struct AccessLogTests {
         try FileManager.default.removeItem(atPath: path + "/access/map")
         node = try await TestNode(path, configure: { $0.accessCommitMs = 20 })
         try await Self.read(patient, 2, at: node)
-        let verifier = AccessListVerifier(trust: .genesis(node.node.identity.genesis.bytes))
+        let verifier = AccessListVerifier(trust: .genesis(node.node.identity.genesis.bytes), contracts: .standard)
         let first = try verifier.verify(try await node.node.accessList(of: patient))
         try await Self.read(patient, 1, at: node)
         try await TwoNodes.eventually("the next root") { try root()?.receipts == 5 }

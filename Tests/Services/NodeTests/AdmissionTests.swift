@@ -8,7 +8,7 @@ import NodeSupport
 import Replication
 import Testing
 
-@Suite("A node that was admitted", .timeLimit(.minutes(5)))
+@Suite("A node that was admitted", .features, .timeLimit(.minutes(5)))
 struct AdmissionTests {
     /// The blocks that say so are still on their way when it starts.
     @Test func isReadyOnceItsOwnPeopleCanSignIn() async throws {

@@ -3,7 +3,7 @@
 import Testing
 
 /// When answers leave that could be others if nothing were hidden.
-@Suite struct AnswerStepTests {
+@Suite(.features) struct AnswerStepTests {
     /// Whatever took less than a step leaves together, and what took longer with a later one.
     @Test func answersLeaveAtTheNextFullStep() {
         let start = ContinuousClock.now

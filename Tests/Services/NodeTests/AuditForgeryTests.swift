@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Contracts
 import FeatureKit
 import Foundation
@@ -60,7 +60,7 @@ private struct AuditParts {
 
 /// What a malicious node could send to somebody who compares two states of its log: each is refused
 /// by its own reason.
-@Suite("Forged comparisons", .timeLimit(.minutes(5)))
+@Suite("Forged comparisons", .features, .timeLimit(.minutes(5)))
 struct AuditForgeryTests {
     private typealias Forgery = (String, AuditRefusal.Reason, (inout AuditParts) throws -> Void)
 

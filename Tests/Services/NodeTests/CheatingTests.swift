@@ -12,7 +12,7 @@ import RecordStore
 @testable import Replication
 import Testing
 
-@Suite("A node that orders and shows two histories", .timeLimit(.minutes(5)))
+@Suite("A node that orders and shows two histories", .features, .timeLimit(.minutes(5)))
 struct CheatingTests {
     private func cut(_ nodes: TwoNodes) async throws {
         nodes.link.isUp = false

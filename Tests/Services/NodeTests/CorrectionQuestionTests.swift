@@ -4,7 +4,7 @@ import LedgerCore
 import Testing
 
 /// When members ask each other for corrections.
-@Suite struct CorrectionQuestionTests {
+@Suite(.features) struct CorrectionQuestionTests {
     @Test func questionsThinOutAfterAWrite() {
         var schedule = QuestionSchedule()
         var nowMs = UInt64(1_800_000_000_000)

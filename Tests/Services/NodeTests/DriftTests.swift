@@ -12,7 +12,7 @@ import Synchronization
 import Testing
 
 /// Which times the ordering node vouches for itself, and which time a final checkpoint has.
-@Suite("Time of checkpoints", .timeLimit(.minutes(5)))
+@Suite("Time of checkpoints", .features, .timeLimit(.minutes(5)))
 struct DriftTests {
     private func write(_ node: TestNode, _ name: String) async throws {
         _ = try await node.node.records.create(

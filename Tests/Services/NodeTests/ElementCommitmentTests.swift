@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import FHIR
 import FeatureKit
 import Foundation
@@ -13,7 +13,7 @@ import struct LedgerCore.Digest
 
 /// Resources are committed to by their elements wherever the ledger takes it, all else by its
 /// bytes.
-@Suite struct ElementCommitmentTests {
+@Suite(.features) struct ElementCommitmentTests {
     /// By which scheme a write's transaction committed to it, and under which version of the
     /// contract.
     private static func commitment(_ node: TestNode, _ outcome: WriteOutcome) throws -> String {

@@ -13,7 +13,7 @@ import RecordStore
 import Replication
 import Testing
 
-@Suite("Following the node that orders", .timeLimit(.minutes(5)))
+@Suite("Following the node that orders", .features, .timeLimit(.minutes(5)))
 struct FollowingTests {
     private static let patient = TestNode.patient
 

@@ -8,7 +8,7 @@ import Synchronization
 import Testing
 
 /// What a node keeps of submissions until a block holds them.
-@Suite("What is kept of submissions", .timeLimit(.minutes(5)))
+@Suite("What is kept of submissions", .features, .timeLimit(.minutes(5)))
 struct HandedInTests {
     /// It got lost on the way, and the node that orders refuses it at the second time.
     @Test func whatNobodyOrdersIsLetGo() async throws {

@@ -1,7 +1,7 @@
 import AccessAudit
 import AccessPolicy
 import BreakGlass
-import CairnClient
+import ClientKit
 import Consent
 import Contracts
 import FHIR
@@ -17,7 +17,7 @@ import RecordStore
 import Testing
 
 /// What a node reads of others' records while it does not hear from them.
-@Suite("Copies while others are silent", .timeLimit(.minutes(5)))
+@Suite("Copies while others are silent", .features, .timeLimit(.minutes(5)))
 struct HearingTests {
     private static let name = #","name":[{"family":"Quetzal"}]"#
     private static let hourMs: Int64 = 3_600_000

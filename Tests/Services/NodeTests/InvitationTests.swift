@@ -1,4 +1,4 @@
-import CairnServer
+import Contracts
 import FeatureKit
 import Foundation
 import Identity
@@ -7,10 +7,11 @@ import LedgerRuntime
 import NodeSupport
 @testable import NodeTestSupport
 import Replication
+import StandardContracts
 import Synchronization
 import Testing
 
-@Suite("Invitations", .timeLimit(.minutes(5)))
+@Suite("Invitations", .features, .timeLimit(.minutes(5)))
 struct InvitationTests {
     private final class Clock: Sendable {
         let ms = Mutex<UInt64>(TestNode.clock())
@@ -114,7 +115,7 @@ struct InvitationTests {
             secret: Digest.sha256([3]))
         let joining = try join(folder.path + "/guest", invitation)
         let other = try Founding.found(
-            FoundingPlan(), in: DataDirectory(folder.path + "/other"), nowMs: TestNode.clock())
+            FoundingPlan(), contracts: .standard, in: DataDirectory(folder.path + "/other"), nowMs: TestNode.clock())
         let error = #expect(throws: NodeError.self) {
             try joining.finish(genesis: other.genesis.bytes)
         }

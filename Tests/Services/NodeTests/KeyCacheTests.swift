@@ -7,7 +7,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// Parsed keys are kept for as long as they are in use, and no more of them than there is room for.
-@Suite("Parsed keys")
+@Suite("Parsed keys", .features)
 struct KeyCacheTests {
     private static let capacity = 64
 

@@ -1,7 +1,8 @@
 import AccessAudit
 import Backup
 import BreakGlass
-import CairnClient
+import CLIKit
+import ClientKit
 import Contracts
 import Crypto
 import FeatureKit
@@ -14,10 +15,11 @@ import NodeSupport
 import Proofs
 import RecordStore
 import Replication
+import StandardContracts
 import Testing
 
 /// Nodes of two members get other keys while both are used.
-@Suite("Keys that others know a node by", .timeLimit(.minutes(5)))
+@Suite("Keys that others know a node by", .features, .timeLimit(.minutes(5)))
 struct KnownKeysTests {
     private static let kinds = NodeKeys.Kind.allCases.filter(\.isOnLedger)
 
@@ -32,7 +34,7 @@ struct KnownKeysTests {
         let trust = ProofTrust.genesis(node.identity.genesis.bytes)
         for record in records {
             let proof = try await node.proofs.proof(of: record, version: nil, opening: true)
-            let report = try ProofVerifier(trust: trust).verify(proof)
+            let report = try ProofVerifier(trust: trust, contracts: .standard).verify(proof)
             #expect(report.record == "\(record)")
         }
     }
@@ -43,7 +45,7 @@ struct KnownKeysTests {
         command.replaceKey.node = first.identity.node.bytes.field
         command.replaceKey.key.transport =
             try SigningKey.p256(second.identity.keys.transport).publicKey().wire
-        _ = try await EscrowStage.give(
+        _ = try await TestNode.submit(
             "members", Wire.encode(command), version: KeyRenewal.Need.version, at: first)
         let shown = try second.identity.certificates(hosts: ["localhost"], clock: TestNode.clock)
         let peer = try await first.peers.peer(certificate: shown.current.certificate, at: Date())
@@ -142,7 +144,7 @@ struct KnownKeysTests {
         command.replaceKey.node = first.identity.node.bytes.field
         command.replaceKey.key.transport = try SigningKey.p256(second.identity.keys.transport)
             .publicKey().wire
-        _ = try await EscrowStage.give(
+        _ = try await TestNode.submit(
             "members", Wire.encode(command), version: KeyRenewal.Need.version, at: first)
         let certificate = try second.identity.certificates(
             hosts: ["localhost"], clock: TestNode.clock
@@ -208,14 +210,14 @@ struct KnownKeysTests {
         let erased = try await stage.create("Patient")
         let copy = folder.path + "/copy"
         let keys = folder.path + "/keys"
-        _ = try BackupWriter(of: node.directory, to: copy, keys: keys, clock: TestNode.clock)
+        _ = try BackupWriter(of: node.directory, to: copy, keys: keys, features: Installation.current, clock: TestNode.clock)
             .run(passphrase: "backup", cost: .minimum)
         let before = node.node.identity.keys.stampKeyId
         let renewal = KeyRenewal(.stamp, in: node.directory)
         try renewal.ask()
         try await TwoNodes.eventually("it asks") { renewal.need != nil }
         let need = try #require(renewal.need)
-        _ = try await EscrowStage.give("members", need.command, version: 3, at: node.node)
+        _ = try await TestNode.submit("members", need.command, version: 3, at: node.node)
         try await TwoNodes.eventually("it has another key") {
             node.node.identity.keys.stampKeyId != before
         }
@@ -224,7 +226,7 @@ struct KnownKeysTests {
 
         func restore(_ name: String, _ keys: String) throws -> DataDirectory {
             let directory = DataDirectory("\(folder.path)/\(name)")
-            _ = try Restore(from: copy, keys: keys, to: directory).run(passphrase: "backup")
+            _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current).run(passphrase: "backup")
             return directory
         }
         let restored = try await TestNode(try restore("restored", keys).path)
@@ -236,7 +238,7 @@ struct KnownKeysTests {
         // With newer keys the ledger in there knows only the one before, and takes it.
         _ = try BackupWriter(
             of: node.directory, to: folder.path + "/newer", keys: keys + "-newer",
-            clock: TestNode.clock
+            features: Installation.current, clock: TestNode.clock
         ).run(passphrase: "backup", cost: .minimum)
         let newer = try await TestNode(try restore("older", keys + "-newer").path)
         #expect(newer.node.identity.keys.stampKeyId == before)

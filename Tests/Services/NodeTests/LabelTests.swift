@@ -13,7 +13,7 @@ import Vault
 import struct LedgerCore.Digest
 
 /// How sensitive records are, and who treats whom: what follows from it at one member.
-@Suite("Labels and treatments", .timeLimit(.minutes(5)))
+@Suite("Labels and treatments", .features, .timeLimit(.minutes(5)))
 struct LabelTests {
     /// A result of an HIV test.
     private static let hiv =

@@ -12,7 +12,7 @@ import Testing
 
 /// A node that follows and is behind: for a day, because its machine stood still, or because the
 /// clocks differ.
-@Suite("Lag of a node that follows", .timeLimit(.minutes(5)))
+@Suite("Lag of a node that follows", .features, .timeLimit(.minutes(5)))
 struct LagTests {
     private static let day: Int64 = 86_400_000
     /// Beyond the genesis' bound of a minute.

@@ -9,7 +9,7 @@ import Testing
 
 /// What the ledger tells of whose records they are, to whoever has all of it.
 /// docs/design/testing.md has the numbers.
-@Suite("Records of one patient on the ledger") struct LinkageTests {
+@Suite("Records of one patient on the ledger", .features) struct LinkageTests {
     /// Over a year of 10,000 patients: at chance, within the interval in which 95 of 100 such
     /// attacks lie. The same attack finds a pseudonym. The year is the same each time.
     @Test func writesOfOnePatientAreNotLinked() async throws {

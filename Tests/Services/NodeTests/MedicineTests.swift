@@ -11,7 +11,7 @@ import NodeSupport
 import Testing
 
 /// What pages for people say of prescriptions that name their medicine by a Medication.
-@Suite("Medicines", .timeLimit(.minutes(5)))
+@Suite("Medicines", .features, .timeLimit(.minutes(5)))
 struct MedicineTests {
     private static func prescribe(
         _ medicine: String, to patient: String, _ stage: ErasureStage

@@ -11,7 +11,7 @@ import SearchIndex
 import Testing
 
 /// Writes of records that name files.
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.features, .timeLimit(.minutes(5)))
 struct NamedFileTests {
     private static func content(_ patient: String, _ urls: [String]) -> String {
         let content = urls.map { #"{"attachment":{"url":"\#($0)"}}"# }.joined(separator: ",")

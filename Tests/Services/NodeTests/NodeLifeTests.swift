@@ -1,4 +1,3 @@
-import CairnServer
 import Contracts
 import FHIR
 import FeatureKit
@@ -12,7 +11,7 @@ import RecordStore
 import TestSupport
 import Testing
 
-@Suite("Life of a node")
+@Suite("Life of a node", .features)
 struct NodeLifeTests {
     @Test func writesAreReadBackAsSentAndSurviveARestart() async throws {
         let folder = try TestFolder()

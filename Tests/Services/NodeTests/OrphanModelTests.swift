@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 import Vault
 
-@Suite("Orphans, by a model", .timeLimit(.minutes(60)))
+@Suite("Orphans, by a model", .features, .timeLimit(.minutes(60)))
 struct OrphanModelTests {
     /// Whatever happens in whatever order: what the ledger accepted can be read, always; and of
     /// what it did not accept nothing is left once all windows have ended.

@@ -10,7 +10,7 @@ import Synchronization
 import Testing
 
 /// What a running node does with what it sealed and the ledger did not accept.
-@Suite("Orphans", .timeLimit(.minutes(5)))
+@Suite("Orphans", .features, .timeLimit(.minutes(5)))
 struct OrphanTests {
     private static let content = Array(#"{"resourceType":"Patient"}"#.utf8)
 

@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import FHIR
 import FHIRSearch
 import FeatureKit
@@ -83,7 +83,7 @@ struct OutboxStage {
         let member = nodes.node.identity.member
         let command = PeopleCommand.enrol(
             person: person, member: member, keys: [try key.publicKey()], roles: [role.rawValue])
-        _ = try await EscrowStage.give("people", command.bytes, version: 1, at: nodes.node)
+        _ = try await TestNode.submit("people", command.bytes, version: 1, at: nodes.node)
         let caller = Caller(
             person: person, member: member, roles: [role], tier: .ownKey,
             key: try key.publicKey().id, evidence: .zero)

@@ -1,8 +1,7 @@
 @testable import AdminCLI
 import Backup
 import CLIKit
-import CairnClient
-import CairnServer
+import ClientKit
 import ChainStore
 import Contracts
 import Etcd
@@ -23,7 +22,7 @@ import Testing
 import Vault
 import struct LedgerCore.Digest
 
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.features, .timeLimit(.minutes(5)))
 struct OutboxTests {
     @Test func writesOutlastAMonthOfflineAndArriveInOrder() async throws {
         try await OutboxStage.with { stage in
@@ -167,7 +166,7 @@ struct OutboxTests {
             var grant = WirePeopleCommand()
             grant.grantRole.person = stage.nodes.request().caller.person.bytes.field
             grant.grantRole.role = Role.privacyOfficer.rawValue
-            _ = try await EscrowStage.give(
+            _ = try await TestNode.submit(
                 "people", Wire.encode(grant), version: 1, at: stage.nodes.node)
             try await stage.put("a", "Erased")
             let scope = try await stage.records.erasure.scope(.subject("a")).map(\.record)
@@ -244,14 +243,14 @@ struct OutboxTests {
             try await stage.cut()
             try await stage.put("a", "Saved")
             _ = try BackupWriter(
-                of: nodes.directory, to: copy, keys: copy + ".keys", clock: { TestNode.clock() }
+                of: nodes.directory, to: copy, keys: copy + ".keys", features: Installation.current, clock: { TestNode.clock() }
             ).run(passphrase: "long", cost: .minimum)
             try await stage.put("a", "Lost")
             try await stage.reconnect()
             try await stage.cut()
             try await nodes.stopSecond()
             FileSystem.removeTree(nodes.directory.path)
-            _ = try Restore(from: copy, keys: copy + ".keys", to: nodes.directory)
+            _ = try Restore(from: copy, keys: copy + ".keys", to: nodes.directory, features: Installation.current)
                 .run(passphrase: "long")
             try await stage.start()
             #expect(stage.outbox.status.waiting == 1)
@@ -315,10 +314,8 @@ struct OutboxTests {
             #expect(final.header("Cairn-Final") == "true" && final.header("Cairn-Ledger") == nil)
             for target in targets { #expect(try await person.get(target).status == 200) }
 
-            let replica = try Installation.$current.withValue(StandardFeatures.all) {
-                try ReplicaDraft(
+            let replica = try ReplicaDraft(
                     of: network[0].directory, at: DataDirectory(folder.path + "/other"))
-            }
             var command = WireMembersCommand()
             command.addNode.node = replica.description
             try await person.stamp("members", Wire.encode(command), version: 3)

@@ -3,7 +3,7 @@ import LedgerRuntime
 @testable import NodeTestSupport
 import Testing
 
-@Suite("Copied passkeys") struct PasskeyTableTests {
+@Suite("Copied passkeys", .features) struct PasskeyTableTests {
     private static let verified: UInt8 = 0b0000_0101
     private static let movable: UInt8 = 0b0000_1000
     private static let moved: UInt8 = 0b0001_0000

@@ -7,7 +7,7 @@ import Testing
 import Vault
 
 /// Who works at members, among all who are on the ledger.
-@Suite("People in memory")
+@Suite("People in memory", .features)
 struct PeopleCacheTests {
     /// Patients may be millions: they are looked through once, and then each change says who it is.
     @Test func staffIsLookedForOnce() throws {

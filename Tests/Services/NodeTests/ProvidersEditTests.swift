@@ -4,7 +4,7 @@ import NodeSupport
 import Testing
 
 /// Changing `providers.json` as the commands do.
-@Suite("Editing providers") struct ProvidersEditTests {
+@Suite("Editing providers", .features) struct ProvidersEditTests {
     /// A node's folder, as far as the file's commands look at it.
     private struct Stage {
         let folder: TestFolder

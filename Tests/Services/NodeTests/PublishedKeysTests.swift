@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 
 /// When a node reads an application's keys again.
-@Suite struct PublishedKeysTests {
+@Suite(.features) struct PublishedKeysTests {
     /// Where they stand.
     private struct Place {
         var id = "a"

@@ -8,11 +8,12 @@ import LedgerRuntime
 @testable import NodeSupport
 @testable import NodeTestSupport
 @testable import RecordStore
+import StandardContracts
 import Testing
 import Vault
 
 /// What is read with a node's keys while the node is stopped.
-@Suite("Reads beside a node", .timeLimit(.minutes(5)))
+@Suite("Reads beside a node", .features, .timeLimit(.minutes(5)))
 struct ReadsBesideTests {
     private static let minuteMs: UInt64 = 60_000
 
@@ -35,7 +36,7 @@ struct ReadsBesideTests {
         let providers = (disks + [peer]).joined(separator: ", ")
         try Data(#"{"tokenIndex": "7", "providers": [\#(providers)]}"#.utf8)
             .write(to: URL(filePath: nodes.directory.providersFile))
-        return PatientFinder(nodes.directory, peers: FragmentPeers { _, _, _ in way })
+        return PatientFinder(nodes.directory, contracts: .standard, peers: FragmentPeers { _, _, _ in way })
     }
 
     /// Nothing is shown before its receipt is on the disk. The node takes it over, and tells the

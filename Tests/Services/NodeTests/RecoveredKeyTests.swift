@@ -11,7 +11,7 @@ import NodeSupport
 import Testing
 
 /// A key that trustees gave to somebody who had lost theirs.
-@Suite("Recovered keys at a node") struct RecoveredKeyTests {
+@Suite("Recovered keys at a node", .features) struct RecoveredKeyTests {
     @Test func nobodySignsInWithAKeyBeforeItsTime() async throws {
         let folder = try TestFolder()
         let clock = HandClock()

@@ -8,11 +8,12 @@ import LedgerCore
 import NodeSupport
 @testable import NodeTestSupport
 @testable import RecordStore
+import StandardContracts
 import Testing
 @testable import Vault
 
 /// What a start applies again of the chain.
-@Suite("Blocks applied again", .timeLimit(.minutes(5)))
+@Suite("Blocks applied again", .features, .timeLimit(.minutes(5)))
 struct RecoveryTests {
     /// Small blocks fill the store's memory late: it is written out before.
     @Test func afterAKillAreFew() async throws {
@@ -68,7 +69,7 @@ struct RecoveryTests {
                 executed, header: nil, waitForSpace: {}, applied: { tip = $0.tip })
         }
         let store = MemoryLedgerStore()
-        let state = LedgerState(store: store)
+        let state = LedgerState(store: store, contracts: .standard)
         var again = Recovery(
             identity: recovery.identity, chain: recovery.chain, state: state,
             execution: state.execution(

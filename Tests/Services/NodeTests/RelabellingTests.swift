@@ -1,5 +1,5 @@
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Consent
 import Contracts
 @testable import FeatureKit
@@ -12,7 +12,7 @@ import Vault
 @testable import VaultSharing
 
 /// What another member may not have any more after a new label.
-@Suite("Relabelling", .timeLimit(.minutes(5)))
+@Suite("Relabelling", .features, .timeLimit(.minutes(5)))
 struct RelabellingTests {
     @Test func sensitiveRecordsAndWhatIsDerivedFromThemLeaveTheOtherMember() async throws {
         let nodes = try await TwoNodes()

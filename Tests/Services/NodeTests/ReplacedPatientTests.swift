@@ -10,7 +10,7 @@ import LedgerCore
 import Testing
 
 /// Somebody who was registered twice: `Patient.link` says which of both goes on.
-@Suite("Replaced patients", .timeLimit(.minutes(5)))
+@Suite("Replaced patients", .features, .timeLimit(.minutes(5)))
 struct ReplacedPatientTests {
     private static let number = #"{"system":"urn:mrn","value":"4711"}"#
 

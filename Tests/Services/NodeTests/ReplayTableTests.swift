@@ -4,7 +4,7 @@ import NodeSupport
 @testable import NodeTestSupport
 import Testing
 
-@Suite("Signatures ahead of their time") struct ReplayTableTests {
+@Suite("Signatures ahead of their time", .features) struct ReplayTableTests {
     /// A program that proves who it is on and on keeps nobody else from signing.
     @Test func nobodyTakesAllTheRoom() throws {
         let folder = try TestFolder()

@@ -10,7 +10,7 @@ import TestSupport
 import Testing
 
 /// What the query index keeps of who may see what.
-@Suite("Rule table") struct RuleTableTests {
+@Suite("Rule table", .features) struct RuleTableTests {
     private static func identifier(_ number: UInt64) -> Identifier {
         var random = SeededGenerator(seed: number)
         return Identifier(using: &random)

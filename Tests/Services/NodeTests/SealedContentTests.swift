@@ -1,6 +1,6 @@
 import AccessAudit
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Contracts
 import Crypto
 import FHIR
@@ -14,12 +14,13 @@ import NodeSupport
 @testable import NodeTestSupport
 import Proofs
 import RecordStore
+import StandardContracts
 import Synchronization
 import Testing
 import struct LedgerCore.Digest
 
 /// What an author seals to people, a node stores, proves and serves, and cannot read.
-@Suite(.timeLimit(.minutes(5))) struct SealedContentTests {
+@Suite(.features, .timeLimit(.minutes(5))) struct SealedContentTests {
     private static let text = Array("the test was positive".utf8)
 
     private static func person(_ node: TestNode) throws -> Wallet {
@@ -92,7 +93,7 @@ import struct LedgerCore.Digest
 
         let proof = try await node.node.proofs.proof(of: row.record, version: 1, opening: true)
         let trust = ProofTrust.genesis(node.node.identity.genesis.bytes)
-        #expect(try ProofVerifier(trust: trust).verify(proof).content == sealed)
+        #expect(try ProofVerifier(trust: trust, contracts: .standard).verify(proof).content == sealed)
 
         // With every key of the node, and those of the people whose wallets lie with it.
         let own = Self.secrets(node.node.identity.keys)

@@ -1,5 +1,5 @@
 import Backup
-import CairnServer
+import CLIKit
 import Crypto
 import FeatureKit
 import Foundation
@@ -16,7 +16,7 @@ import Vault
 import struct LedgerCore.Digest
 
 /// A node replaces its own keys while it is used.
-@Suite("Keys that change under a node")
+@Suite("Keys that change under a node", .features)
 struct SecretsTests {
     /// A clock that can be moved ahead.
     private final class Ahead: Sendable {
@@ -195,11 +195,11 @@ struct SecretsTests {
         let copy = (data: folder.path + "/copy", keys: folder.path + "/copy.keys")
         _ = try BackupWriter(
             of: node.node.configuration.directory, to: copy.data, keys: copy.keys,
-            clock: TestNode.clock
+            features: Installation.current, clock: TestNode.clock
         ).run(passphrase: "backup", cost: .minimum)
         try await node.stop()
         let restored = DataDirectory(folder.path + "/restored")
-        _ = try Restore(from: copy.data, keys: copy.keys, to: restored).run(passphrase: "backup")
+        _ = try Restore(from: copy.data, keys: copy.keys, to: restored, features: Installation.current).run(passphrase: "backup")
         node = try await TestNode(restored.path)
         let id = try #require(written.row).fhirID
         _ = try await node.node.records.read(type: "Patient", id: id)

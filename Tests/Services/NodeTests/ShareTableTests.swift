@@ -5,10 +5,11 @@ import LedgerCore
 @testable import LedgerRuntime
 @testable import NodeTestSupport
 @testable import RecordStore
+import StandardContracts
 import Testing
 
 /// The shares that a node has in memory.
-@Suite("Shares in memory")
+@Suite("Shares in memory", .features)
 struct ShareTableTests {
     /// The block that has it came a moment before: its end is reported there as any other's.
     @Test func whatTheLedgerHasIsAwaitedNoMore() throws {
@@ -16,7 +17,7 @@ struct ShareTableTests {
         let member = Identifier(using: &random)
         let id = Digest.sha256([1])
         let store = MemoryLedgerStore()
-        let ledger = LedgerState(store: store)
+        let ledger = LedgerState(store: store, contracts: .standard)
         let table = try ShareTable(ledger, member: member)
         var share = WireShareState()
         share.custodian = Identifier(using: &random).bytes.field
@@ -36,7 +37,7 @@ struct ShareTableTests {
         var random = SystemRandomNumberGenerator()
         let member = Identifier(using: &random)
         let custodian = Identifier(using: &random)
-        let table = try ShareTable(LedgerState(store: MemoryLedgerStore()), member: member)
+        let table = try ShareTable(LedgerState(store: MemoryLedgerStore(), contracts: .standard), member: member)
         var share = WireShareState()
         share.custodian = custodian.bytes.field
         share.grantee = member.bytes.field

@@ -7,7 +7,7 @@ import RecordStore
 import Testing
 
 /// Writes that are ready together share one signature of the node.
-@Suite("Shared stamps", .timeLimit(.minutes(5)))
+@Suite("Shared stamps", .features, .timeLimit(.minutes(5)))
 struct SharedStampTests {
     @Test func intentsThatMeetShareASignatureAndNoOtherCanUseIt() async throws {
         let folder = try TestFolder()

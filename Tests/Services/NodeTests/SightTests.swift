@@ -13,7 +13,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// What somebody comes to know of records that the decision keeps from them.
-@Suite("Sight", .timeLimit(.minutes(5)))
+@Suite("Sight", .features, .timeLimit(.minutes(5)))
 struct SightTests {
     private static func about(_ patient: String, _ more: String = "") -> String {
         #","status":"final","code":{"text":"x"},"subject":{"reference":"Patient/\#(patient)"}"#

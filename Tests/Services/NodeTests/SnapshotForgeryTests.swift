@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import ChainStore
 import Contracts
 import FeatureKit
@@ -13,7 +13,7 @@ import Replication
 import Testing
 
 /// What a snapshot of a malicious server could look like: each is refused by its own reason.
-@Suite("Forged snapshots", .timeLimit(.minutes(5)))
+@Suite("Forged snapshots", .features, .timeLimit(.minutes(5)))
 struct SnapshotForgeryTests {
     private typealias Forge = (inout SnapshotParts) throws -> Void
 

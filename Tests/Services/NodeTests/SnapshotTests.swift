@@ -2,8 +2,7 @@ import AccessAudit
 import AccessPolicy
 import AuditReports
 import BreakGlass
-import CairnClient
-import CairnServer
+import ClientKit
 import ChainStore
 import Contracts
 import FeatureKit
@@ -16,10 +15,11 @@ import NodeSupport
 import Proofs
 import RecordStore
 import Replication
+import StandardContracts
 import Synchronization
 import Testing
 
-@Suite("Beginning with a snapshot", .timeLimit(.minutes(5)))
+@Suite("Beginning with a snapshot", .features, .timeLimit(.minutes(5)))
 struct SnapshotTests {
     @Test func aNewNodeGoesOnFromItAndProves() async throws {
         let stage = try await SnapshotStage.make()
@@ -79,7 +79,7 @@ struct SnapshotTests {
             WriteRequest(caller: running.caller))
         let row = try #require(written.row)
         let proof = try await running.node.proofs.proof(of: row.record, version: nil, opening: true)
-        let report = try ProofVerifier(trust: .genesis(stage.genesis)).verify(proof)
+        let report = try ProofVerifier(trust: .genesis(stage.genesis), contracts: .standard).verify(proof)
         #expect(report.record == "\(row.record)")
         #expect(report.steps.contains { $0.value.hasSuffix("of 3 members") }, "\(report.steps)")
     }
@@ -142,10 +142,10 @@ struct SnapshotTests {
             type: "Patient", body: TestNode.patient("Held"), node.request())
         let officer = PeopleCommand.grantRole(
             person: try node.wallet().person, role: Role.privacyOfficer.rawValue)
-        _ = try await EscrowStage.give("people", officer.bytes, version: 1, at: node.node)
+        _ = try await TestNode.submit("people", officer.bytes, version: 1, at: node.node)
         let hold = ErasureContractCommand.hold(
             records: [try #require(held.row).record], patients: false, reason: "lawsuit")
-        _ = try await EscrowStage.give("erasure", hold.bytes, version: 1, at: node.node)
+        _ = try await TestNode.submit("erasure", hold.bytes, version: 1, at: node.node)
         var version = WireContractVersion()
         version.contract = "people"
         version.version = 5
@@ -164,7 +164,7 @@ struct SnapshotTests {
         let bytes = try await SnapshotStage.export(node.node)
         try await node.stop()
         let trust = ProofTrust.genesis(node.node.identity.genesis.bytes)
-        _ = try SnapshotVerifier(trust: trust).verify(read: SnapshotParts.reader(bytes))
+        _ = try SnapshotVerifier(trust: trust, contracts: .standard).verify(read: SnapshotParts.reader(bytes))
 
         let copy = try SnapshotStage.copy(
             of: node.directory, beginningWith: bytes, at: folder.path + "/from-snapshot")
@@ -173,7 +173,7 @@ struct SnapshotTests {
         #expect(try other.reader.block(begun - 1) == nil)
         let proof = try await other.proofs.proof(ofState: StateKey.parameters.bytes)
         #expect(try ProofFile.read(proof).activations.count == 1)
-        #expect(try ProofVerifier(trust: trust).verify(proof).state?.value != nil)
+        #expect(try ProofVerifier(trust: trust, contracts: .standard).verify(proof).state?.value != nil)
         try other.close()
     }
 
@@ -205,7 +205,7 @@ struct SnapshotTests {
         #expect(light.count >= 60 && whole.count < 20)
 
         let trust = ProofTrust.genesis(node.node.identity.genesis.bytes)
-        let report = try SnapshotVerifier(trust: trust).verify(read: SnapshotParts.reader(bytes))
+        let report = try SnapshotVerifier(trust: trust, contracts: .standard).verify(read: SnapshotParts.reader(bytes))
         #expect(report.membership >= 60)
         let copy = try SnapshotStage.copy(
             of: node.directory, beginningWith: bytes, at: folder.path + "/from-snapshot")
@@ -213,7 +213,7 @@ struct SnapshotTests {
             NodeConfiguration(directory: copy), clock: { clock.now() })
         let proof = try await other.proofs.proof(ofState: StateKey.parameters.bytes)
         #expect(try ProofFile.read(proof).membership.count == report.membership)
-        #expect(try ProofVerifier(trust: trust).verify(proof).state?.value != nil)
+        #expect(try ProofVerifier(trust: trust, contracts: .standard).verify(proof).state?.value != nil)
         try other.close()
     }
 
@@ -255,7 +255,7 @@ struct SnapshotTests {
             }
             for _ in 0..<3 {
                 let bytes = try await SnapshotStage.export(node.node)
-                let manifest = try SnapshotVerifier(trust: .genesis(genesis))
+                let manifest = try SnapshotVerifier(trust: .genesis(genesis), contracts: .standard)
                     .verify(read: SnapshotParts.reader(bytes)).summary.manifest
                 begun = (bytes, manifest)
             }
@@ -286,7 +286,7 @@ struct SnapshotTests {
         // By a running clock, a seal ends a second after it began, and a write may take longer.
         let nowMs = Mutex(TestNode.clock())
         let node = try await TestNode(folder.path + "/busy", clock: { nowMs.withLock { $0 } })
-        let verifier = SnapshotVerifier(trust: .genesis(node.node.identity.genesis.bytes))
+        let verifier = SnapshotVerifier(trust: .genesis(node.node.identity.genesis.bytes), contracts: .standard)
         let bytes = try await betweenTwoSteps(node) { nowMs.withLock { $0 += 1_000 } }
         let manifest = try verifier.verify(read: SnapshotParts.reader(bytes)).summary.manifest
         try #require(manifest.rootHeight > manifest.stateHeight)

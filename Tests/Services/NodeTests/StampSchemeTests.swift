@@ -15,7 +15,7 @@ import struct LedgerCore.Digest
 
 /// Stamps of every scheme and hand-overs, through a whole node: checked over all cores before they
 /// are ordered, decided by the contracts, kept in the state.
-@Suite(.timeLimit(.minutes(5))) struct StampSchemeTests {
+@Suite(.features, .timeLimit(.minutes(5))) struct StampSchemeTests {
     /// A node, its administrator, and what stamps for them.
     private final class Desk: Sendable {
         let folder: TestFolder

@@ -15,7 +15,7 @@ import struct LedgerCore.Digest
 
 /// Stamps of another node's blocks are checked before the turn of their block: what is decided
 /// stays what is decided at its turn.
-@Suite("Stamps checked ahead", .timeLimit(.minutes(5)))
+@Suite("Stamps checked ahead", .features, .timeLimit(.minutes(5)))
 struct StampsAheadTests {
     /// Everything that can change between the check and the turn, in blocks that arrive at once.
     @Test func whatIsDecidedAtItsTurnStays() async throws {

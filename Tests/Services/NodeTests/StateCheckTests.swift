@@ -9,7 +9,7 @@ import Proofs
 import RecordStore
 import Testing
 
-@Suite("cairn verify looks at every entry of the state", .timeLimit(.minutes(5)))
+@Suite("cairn verify looks at every entry of the state", .features, .timeLimit(.minutes(5)))
 struct StateCheckTests {
     /// A stopped node's folder in which some entries have changed.
     private func stopped(_ folder: TestFolder) async throws -> DataDirectory {

@@ -9,10 +9,11 @@ import NodeSupport
 @testable import NodeTestSupport
 import Proofs
 import RecordStore
+import StandardContracts
 import TestSupport
 import Testing
 
-@Suite("Proofs of the state at older heights", .timeLimit(.minutes(5)))
+@Suite("Proofs of the state at older heights", .features, .timeLimit(.minutes(5)))
 struct StateHeightTests {
     /// A node with some records, each written after a state root that shows the one before.
     private struct Ward {
@@ -62,7 +63,7 @@ struct StateHeightTests {
             let memory = MemoryLedgerStore()
             try memory.load(rows, head: try store.head())
             let reader = LedgerReader(
-                state: LedgerState(store: memory), chain: node.node.reader.chain)
+                state: LedgerState(store: memory, contracts: .standard), chain: node.node.reader.chain)
             return (memory, StateProofMaker(reader: reader))
         }
     }

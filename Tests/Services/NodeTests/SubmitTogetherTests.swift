@@ -13,7 +13,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// Items that come in one request share a pack and a submission; each stands alone all the same.
-@Suite("Items of one request", .timeLimit(.minutes(5)))
+@Suite("Items of one request", .features, .timeLimit(.minutes(5)))
 struct SubmitTogetherTests {
     @Test func eachIsAnsweredAtItsPlaceAndNoneKeepsAnotherBack() async throws {
         let folder = try TestFolder()

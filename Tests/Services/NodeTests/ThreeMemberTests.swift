@@ -5,7 +5,7 @@ import MemberCalls
 import Testing
 
 /// Three members over HTTP and mutual TLS, in this process.
-@Suite struct ThreeMemberTests {
+@Suite(.features) struct ThreeMemberTests {
     @Test func aShareBetweenFollowersOutlastsRestartsAndDaysUntilItsErasure() async throws {
         try await TestNetwork.with(["Hospital", "Clinic", "Pharmacy"]) { network in
             let clinic = network[1]

@@ -10,7 +10,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// A holder of a token index that does not keep to what it got.
-@Suite("Holders of a token index", .timeLimit(.minutes(5)))
+@Suite("Holders of a token index", .features, .timeLimit(.minutes(5)))
 struct TokenHolderTests {
     /// Takes everything, and names more than it ever got.
     private final class Liar: Sendable {

@@ -1,4 +1,5 @@
 import AccessAudit
+import Contracts
 import Crypto
 @testable import FeatureKit
 import Foundation
@@ -9,12 +10,13 @@ import NodeSupport
 @testable import NodeTestSupport
 @testable import RecordStore
 import SampleData
+import StandardContracts
 import Testing
 import Vault
 import struct LedgerCore.Digest
 
 /// A token index at another member's host: in place of a network, a call.
-@Suite("Token index", .serialized)
+@Suite("Token index", .features, .serialized)
 struct TokenIndexTests {
     /// A node whose sixth provider is another member's host, which also holds its token index.
     private struct Stage {
@@ -78,7 +80,7 @@ struct TokenIndexTests {
         }
 
         func find(_ identifier: String) async throws -> PatientFinder.Found {
-            try await PatientFinder(DataDirectory(data), peers: peers)
+            try await PatientFinder(DataDirectory(data), contracts: .standard, peers: peers)
                 .find(identifier: identifier, nowMs: TestNode.clock())
         }
 
@@ -244,7 +246,7 @@ struct TokenIndexTests {
 
 /// What the holder of a token index can tell who knows all patients and how many records each has:
 /// docs/design/threat-model.md has the figures.
-@Suite("What a token index leaks") struct TokenLeakTests {
+@Suite("What a token index leaks", .features) struct TokenLeakTests {
     private func keys(_ seed: UInt8) throws -> TokenKeys {
         TokenKeys(
             root: SymmetricKey(data: [UInt8](repeating: seed, count: 32)),

@@ -8,7 +8,7 @@ import SearchIndex
 import Testing
 
 /// Whom records name that say who treats a patient: somebody, or all who work here.
-@Suite("Who treats") struct TreatingTests {
+@Suite("Who treats", .features) struct TreatingTests {
     private static let roles = #"[{"coding":[{"system":"urn:cairn:role","code":"nurse"}]}]"#
     private static let doctor =
         #"[{"coding":[{"system":"http://terminology.hl7.org/CodeSystem/practitioner-role","#

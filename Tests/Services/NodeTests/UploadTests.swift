@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 @testable import FeatureKit
 import Identity
 import LedgerCore
@@ -11,7 +11,7 @@ import Testing
 import Vault
 
 /// Unfinished files of a node that is started again and again.
-@Suite("Uploads over restarts", .serialized) struct UploadTests {
+@Suite("Uploads over restarts", .features, .serialized) struct UploadTests {
     private let file = (0..<200_000).map { UInt8(truncatingIfNeeded: $0 &* 13 >> 3) }
 
     private func begin(_ node: TestNode, _ stamp: StampedRequest? = nil) async throws -> Identifier

@@ -11,7 +11,7 @@ import RecordStore
 import Testing
 
 /// A node whose ledger moves to a version that its program has not.
-@Suite("Contract versions in a node", .timeLimit(.minutes(5)))
+@Suite("Contract versions in a node", .features, .timeLimit(.minutes(5)))
 struct VersionTests {
     /// Hands in a command of version 2 of members, stamped by the wallets; the first is its author.
     static func submit(

@@ -10,7 +10,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// A node as a witness of another log, and what it never cosigns.
-@Suite("Witnessing", .timeLimit(.minutes(5)))
+@Suite("Witnessing", .features, .timeLimit(.minutes(5)))
 struct WitnessTests {
     private func open(_ folder: TestFolder, _ log: ForeignLog) async throws -> TestNode {
         try await TestNode(folder.path + "/node", configure: { $0.witnessedLogs = [log.key] })

@@ -13,7 +13,7 @@ import SearchIndex
 import Testing
 
 /// Writes that meet: of the same resource at once, and under the same condition.
-@Suite("Writes that meet")
+@Suite("Writes that meet", .features)
 struct WriteConditionTests {
     private static func with(_ body: (TestNode) async throws -> Void) async throws {
         let folder = try TestFolder()

@@ -1,6 +1,6 @@
 import ArgumentParser
 import CLIKit
-import CairnClient
+import ClientKit
 import Identity
 import LedgerCore
 
@@ -30,7 +30,7 @@ struct AuditErasureCommand: AsyncParsableCommand {
 
     func run() async throws {
         let verifier = ErasureVerifier(
-            trust: try SnapshotChecking.trust(trust),
+            trust: try SnapshotChecking.trust(trust), contracts: Installation.contracts,
             authority: try timestampCertificates.map(Self.authority))
         let bytes = try FileWriting.read(certificate, bytesMax: CertificateFile.bytesMax)
         let erasure: ProvenErasure

@@ -1,5 +1,5 @@
 import CLIKit
-import CairnClient
+import ClientKit
 import FHIR
 import LedgerCore
 

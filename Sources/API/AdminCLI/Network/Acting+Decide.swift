@@ -1,5 +1,5 @@
 import CLIKit
-import CairnClient
+import ClientKit
 
 extension Acting {
     /// Connects to the node, makes a command from the state of its contracts, and acts on it.

@@ -1,5 +1,5 @@
 import CLIKit
-import CairnClient
+import ClientKit
 
 extension PeopleChange {
     /// Submits an attribute grant or revocation, using version 4, which supports authorities, if it

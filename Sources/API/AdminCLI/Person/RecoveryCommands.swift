@@ -1,7 +1,7 @@
 import CivilTime
 import ArgumentParser
 import CLIKit
-import CairnClient
+import ClientKit
 import Identity
 import LedgerCore
 

@@ -1,5 +1,5 @@
 import LedgerCore
-import CairnClient
+import ClientKit
 import ArgumentParser
 import CLIKit
 import NodeSupport

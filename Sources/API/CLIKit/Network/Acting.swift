@@ -1,6 +1,6 @@
 import CivilTime
 package import ArgumentParser
-package import CairnClient
+package import ClientKit
 package import Contracts
 import FHIR
 package import Identity

@@ -1,4 +1,4 @@
-package import CairnClient
+package import ClientKit
 import FoundationEssentials
 package import Identity
 package import LedgerCore

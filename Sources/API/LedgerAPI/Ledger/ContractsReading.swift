@@ -5,7 +5,6 @@ import HTTPKit
 import Hummingbird
 import LedgerCore
 import LedgerRuntime
-import StandardContracts
 
 /// The channel's contract versions, any pending activation, and the attribute authorities.
 extension LedgerHandler {
@@ -26,7 +25,7 @@ extension LedgerHandler {
                 )
             },
             pending: table.hasPending ? pending : nil,
-            program: ContractRegistry.standard.versions.map {
+            program: ledger.engine.state.registry.versions.map {
                 .init(name: $0.contract, newest: Int($0.version))
             },
             authorities: try ledger.engine.state.authorities().names.map {

@@ -8,7 +8,6 @@ import Identity
 import LedgerCore
 import NodeSupport
 import Proofs
-import StandardContracts
 
 /// A service that anchors the log on a public chain.
 package protocol PublicAnchorSource: Sendable {
@@ -38,10 +37,11 @@ extension LedgerHandler {
         try parameters.requireOnly(["height", "since"])
         let height = try number("height", parameters)
         let since = try number("since", parameters)
-        guard let kind = StateEntryText.kind(named: call.argument(1)) else {
+        let names = StateEntryText(node.engine.state.registry)
+        guard let kind = names.kind(named: call.argument(1)) else {
             throw NodeError(
                 .badRequest, "unknown kind of state entry",
-                hint: StateEntryText.kinds.map(\.rawValue).joined(separator: ", "))
+                hint: names.kinds.map(\.rawValue).joined(separator: ", "))
         }
         // The parameters entry has no id, but a path segment cannot be empty.
         let text = kind == .parameters && call.argument(2) == "network" ? "" : call.argument(2)

@@ -8,8 +8,8 @@ package enum InboxFeature: NodeFeature {
     package static let extensionPoints: [Any.Type] = [
         (any BackupParticipant.Type).self, (any CommandProvider.Type).self,
         (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
-        (any NoticeKindProvider.Type).self, (any StoreOwner.Type).self,
-        (any TopicProvider.Type).self,
+        (any NoticeKindProvider.Type).self, (any ServingFeature.Type).self,
+        (any StoreOwner.Type).self, (any TopicProvider.Type).self,
     ]
 
     package static let requiredServices: [any Sendable.Type] = [EmergencyPatients.self]
@@ -120,4 +120,11 @@ struct ErasurePages: RecordNoticeSource {
 /// Mail about a critical result does not wait for a block.
 extension NoticeDelivery: PendingWriteObserver {
     func notePending(_ transactions: [UnverifiedTransaction]) { note([]) }
+}
+
+extension InboxFeature: ServingFeature {
+    package static func statusCheck(_ node: CairnNode, _ logger: Logger) -> (inout ProblemLog) -> Void {
+        var mail = MailStatusLogger(logger: logger)
+        return { _ in mail.logChanges(node) }
+    }
 }

@@ -5,6 +5,7 @@ package import CairnKit
 package enum ReindexingFeature: NodeFeature {
     package static let extensionPoints: [Any.Type] = [
         (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any ServingFeature.Type).self,
     ]
 
     package static func open(_ context: NodeContext) throws {
@@ -28,4 +29,15 @@ extension ReindexingFeature: EndpointProvider {
                 form: .outcome)
         ) { Response.json(try $0.node.reindexStatus.parameters.bytes, isFHIR: true) }
     ]
+}
+
+extension ReindexingFeature: ServingFeature {
+    package static func statusCheck(_ node: CairnNode, _ logger: Logger) -> (inout ProblemLog) -> Void {
+        var status = ReindexStatusLogger(logger: logger)
+        return { problems in
+            FailureLog.attempt("reading the status of reindexing") {
+                try status.logChanges(node, &problems)
+            }
+        }
+    }
 }

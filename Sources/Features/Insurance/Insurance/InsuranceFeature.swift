@@ -1,14 +1,17 @@
 package import CairnKit
 import Erasure
+import InsuranceContract
 import Sharing
 
 /// Policies, claims and payments between providers, patients and insurers.
-package enum InsuranceFeature: NodeFeature {
+package enum InsuranceFeature: NodeFeature, ContractProvider {
     package static let extensionPoints: [Any.Type] = [
-        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
-        (any IndexContributor.Type).self, (any NodeFeature.Type).self,
-        (any PageContributor.Type).self,
+        (any CommandProvider.Type).self, (any ContractProvider.Type).self,
+        (any EndpointProvider.Type).self, (any IndexContributor.Type).self,
+        (any NodeFeature.Type).self, (any PageContributor.Type).self,
     ]
+
+    package static let contract: any LedgerContract.Type = ClaimsContract.self
 
     package static let requiredServices: [any Sendable.Type] = [
         Eraser.self, MemberCalls.self, ShareExchange.self,

@@ -1,11 +1,14 @@
+import BridgesContract
 package import CairnKit
 
 /// Bridges to other networks: messages between their contracts, and calls between their members.
-package enum BridgesFeature: NodeFeature {
+package enum BridgesFeature: NodeFeature, ContractProvider {
     package static let extensionPoints: [Any.Type] = [
-        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
-        (any NodeFeature.Type).self,
+        (any CommandProvider.Type).self, (any ContractProvider.Type).self,
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
     ]
+
+    package static let contract: any LedgerContract.Type = BridgeRules.self
 
     package static let requiredServices: [any Sendable.Type] = [MemberCalls.self]
 

@@ -1,12 +1,16 @@
 package import CairnKit
+import ChannelsContract
 
 /// Private channels: ledgers that only some members store, anchored on main.
-package enum ChannelsFeature: NodeFeature {
+package enum ChannelsFeature: NodeFeature, ContractProvider {
     package static let extensionPoints: [Any.Type] = [
-        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
-        (any NodeFeature.Type).self, (any PageContributor.Type).self,
-        (any PeerEndpointProvider.Type).self, (any StoreOwner.Type).self,
+        (any CommandProvider.Type).self, (any ContractProvider.Type).self,
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any PageContributor.Type).self, (any PeerEndpointProvider.Type).self,
+        (any StoreOwner.Type).self,
     ]
+
+    package static let contract: any LedgerContract.Type = ChannelRules.self
 
     package static func open(_ context: NodeContext) async throws {
         let proofs = ChannelProofs(main: context.ledgers.main, clock: context.clock)

@@ -6,6 +6,7 @@ package enum KeyEscrowFeature: NodeFeature {
     package static let extensionPoints: [Any.Type] = [
         (any CommandProvider.Type).self, (any NodeFeature.Type).self,
         (any PeerEndpointProvider.Type).self, (any SealingKeyUser.Type).self,
+        (any ServingFeature.Type).self,
     ]
 
     package static func open(_ context: NodeContext) {
@@ -51,5 +52,21 @@ private struct EscrowObligations: ErasureParticipant, RecordHolderSource {
     func holders(of rows: [VersionRow]) throws -> [(has: String, member: Identifier)] {
         let nodes = Set((try files.state()?.holders ?? []).compactMap { Identifier($0.node) })
         return try peers.nodes().filter { nodes.contains($0.id) }.map { ("keys", $0.member) }
+    }
+}
+
+extension KeyEscrowFeature: ServingFeature {
+    package static func willServe(_ node: CairnNode, _ logger: Logger) {
+        node.openEmergencySets(EscrowWiring.connect(node))
+    }
+
+    package static func serve(_ node: CairnNode, _ logger: Logger) async {
+        async let sets: Void = node.emergencySets.run(EscrowWiring.connect(node))
+        await node.escrowKeeper.run(EscrowWiring.connect(node)) { problem in
+            guard let problem else { return logger.notice("key escrow is up to date") }
+            logger.warning(
+                "key escrow has not reached all holders", metadata: ["why": "\(problem)"])
+        }
+        await sets
     }
 }

@@ -1,13 +1,16 @@
 import Bridges
 package import CairnKit
+import CrossBorderContract
 
 /// Lets a pharmacy dispense and bill a prescription of a bridged network.
-package enum CrossBorderFeature: NodeFeature, NoticeKindProvider {
+package enum CrossBorderFeature: NodeFeature, NoticeKindProvider, ContractProvider {
     package static let extensionPoints: [Any.Type] = [
-        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
-        (any NodeFeature.Type).self, (any NoticeKindProvider.Type).self,
-        (any PageContributor.Type).self,
+        (any CommandProvider.Type).self, (any ContractProvider.Type).self,
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any NoticeKindProvider.Type).self, (any PageContributor.Type).self,
     ]
+
+    package static let contract: any LedgerContract.Type = CrossBorderContract.self
 
     package static let requiredServices: [any Sendable.Type] = [BridgeCalls.self]
     package static let noticeKinds: [Notice.Kind] = [.visitorsPackRecalled, .recalledAbroad]

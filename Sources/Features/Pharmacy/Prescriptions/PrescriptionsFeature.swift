@@ -1,17 +1,21 @@
 package import CairnKit
 import Erasure
 import Formulary
+import PrescriptionsContract
 import Sharing
 import SupplyChain
 import Terminology
 
 /// Electronic prescriptions that any pharmacy of the network can redeem with the patient's token.
-package enum PrescriptionsFeature: NodeFeature {
+package enum PrescriptionsFeature: NodeFeature, ContractProvider {
     package static let extensionPoints: [Any.Type] = [
         (any ChartContributor.Type).self, (any CommandProvider.Type).self,
-        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
-        (any NoticeKindProvider.Type).self, (any PageContributor.Type).self,
+        (any ContractProvider.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self, (any NoticeKindProvider.Type).self,
+        (any PageContributor.Type).self,
     ]
+
+    package static let contract: any LedgerContract.Type = PrescriptionContract.self
 
     package static let requiredServices: [any Sendable.Type] = [
         Eraser.self, FormularyStore.self, MemberCalls.self, ShareExchange.self, SupplyChain.self,

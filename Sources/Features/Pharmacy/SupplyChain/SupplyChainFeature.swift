@@ -1,13 +1,17 @@
 package import CairnKit
 import EPCIS
+import SupplyChainContract
 
 /// Serialised packs of medicines, from the manufacturer to the pharmacy's counter.
-package enum SupplyChainFeature: NodeFeature {
+package enum SupplyChainFeature: NodeFeature, ContractProvider {
     package static let extensionPoints: [Any.Type] = [
-        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
-        (any NodeFeature.Type).self, (any NoticeKindProvider.Type).self,
-        (any PageContributor.Type).self, (any StoreOwner.Type).self,
+        (any CommandProvider.Type).self, (any ContractProvider.Type).self,
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any NoticeKindProvider.Type).self, (any PageContributor.Type).self,
+        (any StoreOwner.Type).self,
     ]
+
+    package static let contract: any LedgerContract.Type = Packs.self
 
     package static let requiredServices: [any Sendable.Type] = [
         EventRepository.self, ForwardedCalls.self,

@@ -6,7 +6,8 @@ package enum BreakGlassFeature: NodeFeature {
         (any BackupParticipant.Type).self, (any CommandProvider.Type).self,
         (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
         (any NoticeKindProvider.Type).self, (any PageContributor.Type).self,
-        (any SignInConfirmation.Type).self, (any StoreOwner.Type).self,
+        (any ServingFeature.Type).self, (any SignInConfirmation.Type).self,
+        (any StoreOwner.Type).self,
     ]
 
     package static func open(_ context: NodeContext) throws {
@@ -55,5 +56,14 @@ extension BreakGlassService: HealthSource {
     package var healthWarnings: [String] {
         // Where that one is, is no stranger's business.
         problem == nil ? [] : ["a break-glass journal cannot be opened; see the node's log"]
+    }
+}
+
+extension BreakGlassFeature: ServingFeature {
+    package static func willServe(_ node: CairnNode, _ logger: Logger) {
+        guard let problem = node.access.emergencies.problem else { return }
+        logger.error(
+            "a break-glass journal is unavailable; using another one",
+            metadata: ["why": "\(problem)"])
     }
 }

@@ -7,7 +7,7 @@ package enum ErasureFeature: NodeFeature {
         (any BackupParticipant.Type).self, (any CommandProvider.Type).self,
         (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
         (any NoticeKindProvider.Type).self, (any PageContributor.Type).self,
-        (any StoreOwner.Type).self,
+        (any ServingFeature.Type).self, (any StoreOwner.Type).self,
     ]
 
     package static let requiredServices: [any Sendable.Type] = [
@@ -74,5 +74,11 @@ private struct ErasureValidator: IntentValidator {
 
     func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?) async throws {
         try await ErasureRules(records).requireAllowed(intent, isCosigned: stamps.count > 1, reader)
+    }
+}
+
+extension ErasureFeature: ServingFeature {
+    package static func statusCheck(_ node: CairnNode, _ logger: Logger) -> (inout ProblemLog) -> Void {
+        { $0.report("an erasure is pending", node.eraser.problem) }
     }
 }

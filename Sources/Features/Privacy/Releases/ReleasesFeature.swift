@@ -1,12 +1,15 @@
 package import CairnKit
+import ReleasesContract
 
 /// Files that a member hands out once several people have approved.
-package enum ReleasesFeature: NodeFeature {
+package enum ReleasesFeature: NodeFeature, ContractProvider {
     package static let extensionPoints: [Any.Type] = [
-        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
-        (any NodeFeature.Type).self, (any NoticeKindProvider.Type).self,
-        (any PageContributor.Type).self,
+        (any CommandProvider.Type).self, (any ContractProvider.Type).self,
+        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any NoticeKindProvider.Type).self, (any PageContributor.Type).self,
     ]
+
+    package static let contract: any LedgerContract.Type = ReleaseContract.self
 
     package static func open(_ context: NodeContext) {
         context.services.add(

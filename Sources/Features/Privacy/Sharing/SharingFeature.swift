@@ -6,7 +6,8 @@ package enum SharingFeature: NodeFeature, StoreOwner {
     package static let extensionPoints: [Any.Type] = [
         (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
         (any IndexContributor.Type).self, (any NodeFeature.Type).self,
-        (any PeerEndpointProvider.Type).self, (any StoreOwner.Type).self,
+        (any PeerEndpointProvider.Type).self, (any ServingFeature.Type).self,
+        (any StoreOwner.Type).self,
     ]
     package static let stores = [StolenKeys.declaration]
 
@@ -84,5 +85,11 @@ extension ShareExchange: RecordHolderSource {
             members.insert(grantee)
         }
         return members.sorted().map { ("copies", $0) }
+    }
+}
+
+extension SharingFeature: ServingFeature {
+    package static func statusCheck(_ node: CairnNode, _ logger: Logger) -> (inout ProblemLog) -> Void {
+        { $0.report("record sharing is delayed", node.sharing.problem) }
     }
 }

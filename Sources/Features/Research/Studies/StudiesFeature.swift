@@ -1,13 +1,17 @@
 import AuditReports
 package import CairnKit
+import StudiesContract
 
 /// Studies that members approve, and patients' choices about research.
-package enum StudiesFeature: NodeFeature, StoreOwner, BackupParticipant {
+package enum StudiesFeature: NodeFeature, StoreOwner, BackupParticipant, ContractProvider {
     package static let extensionPoints: [Any.Type] = [
         (any BackupParticipant.Type).self, (any CommandProvider.Type).self,
-        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
-        (any PageContributor.Type).self, (any StoreOwner.Type).self,
+        (any ContractProvider.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self, (any PageContributor.Type).self,
+        (any StoreOwner.Type).self,
     ]
+
+    package static let contract: any LedgerContract.Type = StudyContract.self
 
     package static let stores = [UseFiles.declaration]
     /// Until they are migrated, and so that an old backup is restored.

@@ -39,7 +39,8 @@ package final class ChannelLedger: Sendable {
             try FileSystem.syncParent(of: folder)
         }
         let identity = context.identity
-        let recovery = try Recovery(configuration, identity, channel: name)
+        let contracts = context.ledgers.main.engine.state.registry
+        let recovery = try Recovery(configuration, identity, channel: name, contracts: contracts)
         let (tip, headerBytes, _) = try await recovery.applyChain(founding: founding)
         let ledger = try ChannelLedger(
             configuration, identity, LedgerReader(state: recovery.state, chain: recovery.chain),

@@ -3,24 +3,26 @@ package import Contracts
 import KeyValue
 package import LedgerCore
 import NodeSupport
-import StandardContracts
 
 /// The applied state of a channel, as everything above the store reads it.
 package struct LedgerState: Sendable {
     package let store: any LedgerStore
+    /// The contracts that this program runs.
+    package let registry: ContractRegistry
     private let keys: KeyCache
     let people = PeopleCache()
     package let provisional = ProvisionalShares()
 
-    package init(store: any LedgerStore, keys: KeyCache = KeyCache()) {
+    package init(store: any LedgerStore, contracts: ContractRegistry, keys: KeyCache = KeyCache()) {
         self.store = store
+        registry = contracts
         self.keys = keys
     }
 
     /// The applied entries, as contracts read them.
     package var overlay: StateOverlay {
         StateOverlay(
-            contracts: .standard, base: { try store.value(for: $0) }, members: { try members() }
+            contracts: registry, base: { try store.value(for: $0) }, members: { try members() }
         ).decoding(with: DecodedEntries.shared)
     }
 
@@ -226,7 +228,7 @@ package struct LedgerState: Sendable {
         sealed: ((BegunSeal) throws -> SealedState)? = nil
     ) -> Execution {
         var execution = Execution(
-            contracts: .standard, network: network, channel: channel, ordering: ordering,
+            contracts: registry, network: network, channel: channel, ordering: ordering,
             entry: { try store.value(for: $0) }, page: { try store.stateNode($0) },
             isAccepted: isAccepted, members: { try members() },
             lookUp: { entries, ids in

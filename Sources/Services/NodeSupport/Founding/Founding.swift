@@ -4,7 +4,6 @@ import Crypto
 import FoundationEssentials
 package import Identity
 package import LedgerCore
-import StandardContracts
 
 /// The settings with which the first start founds a network.
 package struct FoundingPlan: Sendable {
@@ -24,8 +23,8 @@ package struct FoundingPlan: Sendable {
     package var etcd: [String] = []
     /// How many members make a checkpoint final.
     package var quorum = WireFinalityQuorum.majority
-    /// The contracts that it starts with. Tests of upgrades begin with an earlier release's.
-    package var contracts = ContractRegistry.standard.versions
+    /// Contracts that start below their newest version, for tests of upgrades.
+    package var earlierVersions: [Contracts.Name: UInt32] = [:]
 
     package init(
         network: String = "Cairn", member: String = "Founding member", passphrase: String? = nil,
@@ -48,7 +47,8 @@ package enum Founding {
     /// Founds a network in `directory`. The genesis file is written last: while it is missing,
     /// nothing was founded, and the next start begins anew.
     package static func found(
-        _ plan: FoundingPlan, in directory: DataDirectory, nowMs: UInt64
+        _ plan: FoundingPlan, contracts: ContractRegistry, in directory: DataDirectory,
+        nowMs: UInt64
     ) throws -> NodeIdentity {
         try directory.create()
         let founder = try NewMember(
@@ -64,7 +64,11 @@ package enum Founding {
         body.members = [founder.admit.member]
         body.nodes = founder.admit.nodes
         body.people = founder.admit.people
-        body.contracts = plan.contracts
+        body.contracts = contracts.versions.map { newest in
+            var row = newest
+            row.version = plan.earlierVersions[.init(rawValue: row.contract)] ?? row.version
+            return row
+        }
         let genesis = try Genesis(
             body: body, founders: [.ed25519(founder.keys.stamp), founder.walletKey.signingKey])
         try founder.write(to: directory, network: genesis.digest, passphrase: plan.passphrase)

@@ -1,3 +1,4 @@
+import Contracts
 import Identity
 import LedgerCore
 package import LedgerRuntime
@@ -13,6 +14,7 @@ import VaultSharing
 /// channel.
 package struct DataVerifier: Sendable {
     private let contributors: [any IndexContributor.Type]
+    private let contracts: ContractRegistry
     private let directory: DataDirectory
     private let peers: FragmentPeers?
     private let checkStores: @Sendable (NodeIdentity) -> [VerificationReport.Finding]
@@ -23,6 +25,7 @@ package struct DataVerifier: Sendable {
         checkStores: @escaping @Sendable (NodeIdentity) -> [VerificationReport.Finding]
     ) {
         contributors = features.all((any IndexContributor.Type).self)
+        contracts = features.contracts
         self.directory = directory
         self.peers = peers
         self.checkStores = checkStores
@@ -47,7 +50,7 @@ package struct DataVerifier: Sendable {
         }
         guard let identity = try openIdentity(&report) else { return report }
         report.network = identity.genesis.digest.description
-        var replay = Replay(identity: identity, directory: directory)
+        var replay = Replay(identity: identity, directory: directory, contracts: contracts)
         try await replay.run(&report)
         AccessCheck(directory: directory, identity: identity, state: replay.state).run(&report)
         await checkVault(identity, replay, &report)

@@ -1,5 +1,4 @@
 import ChainStore
-import ChannelsContract
 import Contracts
 import LedgerCore
 import LedgerRuntime
@@ -12,6 +11,7 @@ import Replication
 struct Replay {
     let identity: NodeIdentity
     let directory: DataDirectory
+    let contracts: ContractRegistry
     let channel: String
     /// What a private channel's block 0 is made from.
     private let founding: WireChannelFounding?
@@ -23,17 +23,18 @@ struct Replay {
     private(set) var finalCheckpoint: FinalCheckpointCheck?
 
     init(
-        identity: NodeIdentity, directory: DataDirectory, channel: String = NodeIdentity.channel,
-        founding: WireChannelFounding? = nil
+        identity: NodeIdentity, directory: DataDirectory, contracts: ContractRegistry,
+ channel: String = NodeIdentity.channel,        founding: WireChannelFounding? = nil
     ) {
         self.identity = identity
         self.directory = directory
+        self.contracts = contracts
         self.channel = channel
         self.founding = founding
     }
 
     /// The replayed state.
-    var state: LedgerState { LedgerState(store: memory) }
+    var state: LedgerState { LedgerState(store: memory, contracts: contracts) }
 
     private var execution: Execution {
         state.execution(network: identity.genesis.digest, channel: channel)

@@ -1,4 +1,5 @@
 import ChainStore
+package import Contracts
 import Identity
 package import LedgerRuntime
 package import NodeSupport
@@ -7,6 +8,7 @@ import Vault
 /// Rebuilds a stopped node's lost catalogue from the fragments.
 package struct LostCatalogue: Sendable {
     private let directory: DataDirectory
+    private let contracts: ContractRegistry
     private let peers: FragmentPeers
 
     /// The result of a rebuild.
@@ -20,8 +22,9 @@ package struct LostCatalogue: Sendable {
     }
 
     /// - Parameter peers: the transport to peer storage backends.
-    package init(_ directory: DataDirectory, peers: FragmentPeers) {
+    package init(_ directory: DataDirectory, contracts: ContractRegistry, peers: FragmentPeers) {
         self.directory = directory
+        self.contracts = contracts
         self.peers = peers
     }
 
@@ -50,7 +53,7 @@ package struct LostCatalogue: Sendable {
         let identity = try NodeIdentity.open(directory)
         let state = try RocksLedgerStore(directory: directory.state, readOnly: true)
         defer { state.close() }
-        let ties = ProviderTies(directory, identity, LedgerState(store: state), peers)
+        let ties = ProviderTies(directory, identity, LedgerState(store: state, contracts: contracts), peers)
         do {
             let outcome = try await CatalogueRebuild.run(
                 try ties.connect(try ProvidersFile.configuration(directory)),

@@ -1,6 +1,8 @@
-import CairnClient
+import ClientKit
+import Contracts
 import Foundation
 import LedgerCore
+import StandardContracts
 import Synchronization
 
 /// Two clients for each member, which write without end and record what they are told.
@@ -244,7 +246,7 @@ extension MemberNode {
             return answer.status == 200 ? (true, "") : (false, "\(answer)\n\(log.suffix(3_000))")
         }
         let proof = try ProofFile.read(file)
-        _ = try ProofVerifier(trust: .genesis([UInt8](proof.genesis))).verify(file)
+        _ = try ProofVerifier(trust: .genesis([UInt8](proof.genesis)), contracts: .standard).verify(file)
         let header = try Header(bytes: [UInt8](proof.seal.header))
         return WriteHistory.Position(
             height: Int(header.height),

@@ -1,11 +1,12 @@
 @testable import Abroad
 import FHIR
 import FHIROperations
+@testable import ChannelTestSupport
 @testable import NodeTestSupport
 import Testing
 
 /// Ada of Northside and Lakeview visits Miramar. The steps share two networks.
-@Suite struct AbroadTests {
+@Suite(.features) struct AbroadTests {
     @Test func aPassCarriesAProvenSummaryUntilItEnds() async throws {
         try await TestNetwork.bridged(["Northside", "Lakeview"], ["Miramar", "Olivo"]) {
             home, abroad in

@@ -1,5 +1,5 @@
 @testable import Abroad
-import CairnClient
+import ClientKit
 import CairnKit
 import Contracts
 import FHIR

@@ -2,7 +2,8 @@
 import AccessPolicy
 import Backup
 import BridgesContract
-import CairnClient
+import CLIKit
+import ClientKit
 import Consent
 import Contracts
 import Erasure
@@ -13,6 +14,7 @@ import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+@testable import ChannelTestSupport
 @testable import NodeTestSupport
 import RecordStore
 import Testing
@@ -108,14 +110,14 @@ extension Trip {
         let withdrawn = try await visit(by: cem)
         let forgotten = try await visit(by: cem)
         _ = try BackupWriter(
-            of: clinic.directory, to: path, keys: path + ".keys", clock: { clinic.clock.now() }
+            of: clinic.directory, to: path, keys: path + ".keys", features: Installation.current, clock: { clinic.clock.now() }
         ).run(passphrase: "long", cost: .minimum)
         try await summary(forgotten, with: "Lakeview")
         let officer = try await clinic.enrol(.privacyOfficer)
         #expect(try await officer.send("DELETE", "\(passes)/\(withdrawn.pass)").status == 200)
         try await home.stop(clinic)
         try FileManager.default.removeItem(atPath: clinic.directory.path)
-        _ = try Restore(from: path, keys: path + ".keys", to: clinic.directory).run(
+        _ = try Restore(from: path, keys: path + ".keys", to: clinic.directory, features: Installation.current).run(
             passphrase: "long")
         try await home.start(clinic)
         try await home.eventually("the clinic takes new passes") {

@@ -1,7 +1,7 @@
 @testable import Abroad
 import AccessPolicy
 import BridgesContract
-import CairnClient
+import ClientKit
 import ChannelsContract
 import Consent
 import Contracts

@@ -5,7 +5,7 @@ import Testing
 @testable import NodeTestSupport
 
 /// What the banner, the vital signs and the table of results say.
-@Suite struct ChartReadingTests {
+@Suite(.features) struct ChartReadingTests {
     @Test func theChartSaysWhatIsKnownAndNoMore() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let doctor = try await network[0].enrol(.practitioner)

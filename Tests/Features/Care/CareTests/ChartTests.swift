@@ -11,7 +11,7 @@ import Testing
 @testable import NodeTestSupport
 
 /// The forms of one member.
-@Suite struct ChartTests {
+@Suite(.features) struct ChartTests {
     @Test func aVisitFromRegistrationToItsEnd() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let site = network[0]

@@ -6,7 +6,7 @@ import Testing
 @testable import NodeTestSupport
 
 /// One patient's medicines at two members.
-@Suite struct MedicationListTests {
+@Suite(.features) struct MedicationListTests {
     private let chart = "/care/patients/ada"
 
     @Test func theListIsKeptTrue() async throws {

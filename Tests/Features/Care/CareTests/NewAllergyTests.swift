@@ -3,7 +3,7 @@ import Testing
 
 @testable import NodeTestSupport
 
-@Suite struct NewAllergyTests {
+@Suite(.features) struct NewAllergyTests {
     @Test func anAllergyIsSavedAndCheckedAgainstCurrentMedicines() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let site = network[0]

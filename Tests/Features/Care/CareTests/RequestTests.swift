@@ -7,7 +7,7 @@ import Testing
 @testable import NodeTestSupport
 
 /// Referrals and opinions between two members.
-@Suite struct RequestTests {
+@Suite(.features) struct RequestTests {
     @Test func specialistsAnswerAndAReferredPatientIsRegistered() async throws {
         try await TestNetwork.with(["Hospital", "Clinic"]) { network in
             let hospital = network[0]

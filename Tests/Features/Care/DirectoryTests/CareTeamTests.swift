@@ -1,6 +1,6 @@
 import AccessAudit
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Consent
 import Contracts
 import Directory
@@ -16,7 +16,7 @@ import RecordStore
 import Testing
 
 /// Care teams whom patients name, what stands above patients' words, and the directory.
-@Suite("Care teams, duties and the directory", .timeLimit(.minutes(5)))
+@Suite("Care teams, duties and the directory", .features, .timeLimit(.minutes(5)))
 struct CareTeamTests {
     /// The step that lets somebody read a record for the public's health; `nil` where none does.
     private static func step(

@@ -9,7 +9,7 @@ import Vault
 import struct LedgerCore.Digest
 
 /// Since when entries of the directory say what they say.
-@Suite("Times of the directory") struct EntryTimesTests {
+@Suite("Times of the directory", .features) struct EntryTimesTests {
     /// Also after a restart, and with a clock that was set back.
     @Test func changesComeAfterEveryAnswerBeforeThem() throws {
         let folder = try TestFolder()

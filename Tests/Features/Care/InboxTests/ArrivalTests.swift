@@ -1,6 +1,6 @@
 import AccessAudit
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Contracts
 import FeatureKit
 import Identity
@@ -14,7 +14,7 @@ import Testing
 @testable import RecordStore
 
 /// What people hear of that came for them from another member.
-@Suite("Arrivals", .timeLimit(.minutes(5)))
+@Suite("Arrivals", .features, .timeLimit(.minutes(5)))
 struct ArrivalTests {
     private static func arrived(_ notices: [Notice]) -> [String] {
         notices.filter { $0.kind == .arrived }.map(\.about)

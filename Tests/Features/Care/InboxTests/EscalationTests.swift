@@ -1,6 +1,6 @@
 import AccessAudit
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Contracts
 import FeatureKit
 import Identity
@@ -17,7 +17,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// Emergencies that nobody reviews.
-@Suite("Escalation", .timeLimit(.minutes(5)))
+@Suite("Escalation", .features, .timeLimit(.minutes(5)))
 struct EscalationTests {
     private static let dayMs: Int64 = 86_400_000
 

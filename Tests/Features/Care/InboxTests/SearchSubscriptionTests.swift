@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Contracts
 import FHIR
 import FeatureKit
@@ -13,7 +13,7 @@ import Testing
 @testable import NodeTestSupport
 
 /// Subscriptions by criteria and by a site's topics, from the request to a receiver's socket.
-@Suite(.timeLimit(.minutes(5))) struct SearchSubscriptionTests {
+@Suite(.features, .timeLimit(.minutes(5))) struct SearchSubscriptionTests {
     @Test func matchesReachTheirReceiver() async throws {
         let receiver = try NoticeReceiver()
         defer { receiver.stop() }

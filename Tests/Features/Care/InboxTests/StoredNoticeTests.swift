@@ -1,7 +1,7 @@
 import AccessAudit
 import AccessPolicy
 import Backup
-import CairnServer
+import CLIKit
 import Contracts
 import FeatureKit
 import Foundation
@@ -41,7 +41,7 @@ extension SubscriptionTests {
         let path = "\(test.directory.path)/subscriptions/\(ids[0])"
         let good = try FileSystem.read(path, limitBytes: 1_000)
         try FileSystem.write(good.dropLast() + [~good[good.count - 1]], to: path, mode: 0o600)
-        let report = try await DataVerifier(test.directory, features: StandardFeatures.all).run()
+        let report = try await DataVerifier(test.directory, features: Installation.current).run()
         #expect(report.findings.filter { $0.severity == .damage }.map(\.place) == [path])
 
         test = try await TestNode(folder.path)
@@ -98,10 +98,10 @@ extension SubscriptionTests {
         }
         let copy = folder.path + "/copy"
         let keys = folder.path + "/keys"
-        _ = try BackupWriter(of: test.directory, to: copy, keys: keys, clock: { TestNode.clock() })
+        _ = try BackupWriter(of: test.directory, to: copy, keys: keys, features: Installation.current, clock: { TestNode.clock() })
             .run(passphrase: "long", cost: .minimum)
         let directory = DataDirectory(folder.path + "/restored")
-        _ = try Restore(from: copy, keys: keys, to: directory).run(passphrase: "long")
+        _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current).run(passphrase: "long")
 
         let mails = Mutex(Set<String>())
         var outside = Line().transport
@@ -137,7 +137,7 @@ extension SubscriptionTests {
         let keys = folder.path + "/keys"
         func backUp(to name: String) throws {
             _ = try BackupWriter(
-                of: test.directory, to: folder.path + name, keys: keys, clock: { TestNode.clock() }
+                of: test.directory, to: folder.path + name, keys: keys, features: Installation.current, clock: { TestNode.clock() }
             ).run(passphrase: "long", cost: .minimum)
         }
         try backUp(to: "/old")
@@ -148,7 +148,7 @@ extension SubscriptionTests {
         try await test.stop()
 
         let directory = DataDirectory(folder.path + "/restored")
-        _ = try Restore(from: old, keys: keys, to: directory).run(passphrase: "long")
+        _ = try Restore(from: old, keys: keys, to: directory, features: Installation.current).run(passphrase: "long")
         test = try await TestNode(directory.path)
         #expect(test.node.subscriptions.ids == others.sorted())
         #expect(

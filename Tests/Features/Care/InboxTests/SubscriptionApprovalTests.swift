@@ -4,7 +4,7 @@ import Receivers
 import TestSupport
 import Testing
 
-@Suite struct SubscriptionApprovalTests {
+@Suite(.features) struct SubscriptionApprovalTests {
     @Test func aSubscriptionToEverybodyWaitsAndHearsOfErasure() async throws {
         let receiver = try NoticeReceiver()
         defer { receiver.stop() }

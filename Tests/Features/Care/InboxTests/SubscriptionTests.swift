@@ -1,6 +1,7 @@
 import AccessAudit
 import AccessPolicy
 import Backup
+import CLIKit
 import Contracts
 import FHIR
 import FeatureKit
@@ -19,7 +20,7 @@ import struct LedgerCore.Digest
 @testable import Notifications
 
 /// What a person is told of outside of the node, over its end and beyond the loss of their key.
-@Suite("Subscriptions", .timeLimit(.minutes(5)))
+@Suite("Subscriptions", .features, .timeLimit(.minutes(5)))
 struct SubscriptionTests {
     /// The way to the person's server, which can be cut.
     final class Line: Sendable {
@@ -303,7 +304,7 @@ struct SubscriptionTests {
         try await TwoNodes.eventually("she was told") {
             test.node.subscriptions.all(of: ada.person).first?.kept.confirmed == 1
         }
-        _ = try BackupWriter(of: test.directory, to: copy, keys: keys, clock: { TestNode.clock() })
+        _ = try BackupWriter(of: test.directory, to: copy, keys: keys, features: Installation.current, clock: { TestNode.clock() })
             .run(passphrase: "long", cost: .minimum)
         try await Self.write(2, at: hospital)
         try await TwoNodes.eventually("she is told again") { line.events == [1, 2] }
@@ -311,7 +312,7 @@ struct SubscriptionTests {
         #expect(line.greetings == 1)
 
         let directory = DataDirectory(folder.path + "/restored")
-        _ = try Restore(from: copy, keys: keys, to: directory).run(passphrase: "long")
+        _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current).run(passphrase: "long")
         for number in 2...3 {
             test = try await TestNode(directory.path, outside: line.transport)
             hospital = try SharingParty(test.node, test.caller)

@@ -1,5 +1,5 @@
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Contracts
 import FeatureKit
 import Foundation
@@ -15,7 +15,7 @@ import Testing
 @testable import Orders
 
 /// Order, result and acknowledgement, over HTTP.
-@Suite struct OrderWorkflowTests {
+@Suite(.features) struct OrderWorkflowTests {
     private let markup = OrderStage.markup
 
     @Test func aResultFromAnotherMemberIsAcknowledgedByName() async throws {

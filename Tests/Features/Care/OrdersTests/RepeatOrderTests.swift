@@ -4,7 +4,7 @@ import LedgerCore
 import Testing
 
 /// The check for needless repeats, in the order form and as a CDS Hooks service.
-@Suite struct RepeatOrderTests {
+@Suite(.features) struct RepeatOrderTests {
     private static let service = "/cds-services/repeat-orders"
 
     private static func loinc(_ code: String) -> String {

@@ -1,6 +1,7 @@
 import AccessAudit
 import AccessPolicy
-import CairnClient
+import CLIKit
+import ClientKit
 import Contracts
 import FHIR
 import FeatureKit
@@ -15,7 +16,7 @@ import Testing
 @testable import NodeTestSupport
 @testable import PatientHome
 
-@Suite struct PatientHomeTests {
+@Suite(.features) struct PatientHomeTests {
     @Test func aPatientReadsAndWritesAndAGuardianSeesLess() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let stage = try await HomeStage(network[0])
@@ -281,7 +282,7 @@ private struct HomeStage {
         let start = NoticePlace(height: 0, receipts: 0, seenMs: 0)
         let stream = try await access.news(after: start, for: listener).news.map(\.notice.about)
         #expect(!stream.isEmpty && !note.records.contains { stream.contains("\($0)") })
-        let verifier = AccessListVerifier(trust: .genesis(hospital.node.identity.genesis.bytes))
+        let verifier = AccessListVerifier(trust: .genesis(hospital.node.identity.genesis.bytes), contracts: Installation.contracts)
         let list = try await ada.get(log + "/list").bytes
         _ = try verifier.verify(list)
         #expect(note.records.contains { list.contains($0.bytes) })

@@ -1,6 +1,6 @@
 import AccessAudit
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Consent
 import Contracts
 import FHIR
@@ -63,7 +63,7 @@ extension Speaking {
     }
 }
 
-@Suite("Patient links")
+@Suite("Patient links", .features)
 struct LinkTests {
     @Test func aCopyIsLinkedUntilStaffSayOtherwise() async throws {
         let nodes = try await TwoNodes()

@@ -4,7 +4,7 @@ import Testing
 
 @testable import NodeTestSupport
 
-@Suite(.timeLimit(.minutes(5))) struct QuestionnaireTests {
+@Suite(.features, .timeLimit(.minutes(5))) struct QuestionnaireTests {
     @Test func formsAreFilledInAndExtracted() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let stage = try await FormStage(network[0])

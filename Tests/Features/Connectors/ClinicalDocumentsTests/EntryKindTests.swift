@@ -3,7 +3,7 @@ import FHIR
 @testable import NodeTestSupport
 import Testing
 
-@Suite struct EntryKindTests {
+@Suite(.features) struct EntryKindTests {
     private func values(_ entry: String, _ type: String, _ path: String) throws -> [String] {
         let section = type.hasPrefix("Device") ? "46264-8" : "10160-0"
         return try ClinicalDocument(Sample.summary(1, [section: [entry]])).mapped()

@@ -5,7 +5,7 @@ import LedgerCore
 import Testing
 
 /// What later documents do to the entries of earlier ones.
-@Suite struct HistoryTests {
+@Suite(.features) struct HistoryTests {
     /// The record of one new patient.
     private final class Chart {
         let doctor: TestPerson

@@ -34,7 +34,7 @@ extension TestPerson {
     }
 }
 
-@Suite struct ImportTests {
+@Suite(.features) struct ImportTests {
     /// A search in the patient's records, a path, and its values in what is found.
     private typealias Check = (query: String, path: String, values: [String])
 

@@ -4,7 +4,7 @@ import Foundation
 @testable import NodeTestSupport
 import Testing
 
-@Suite struct MappingTests {
+@Suite(.features) struct MappingTests {
     private func map(_ entry: String, text: String = "") throws -> (JSONView?, note: String) {
         let document = try ClinicalDocument(Sample.cda(entry, text: text))
         return (try document.mapped().first, document.notes.joined())

@@ -5,7 +5,7 @@ import Foundation
 import Testing
 
 /// Ways of writing an entry that would give a clinically wrong record if they were overlooked.
-@Suite struct MeaningTests {
+@Suite(.features) struct MeaningTests {
     private func map(_ entry: String, section: String = "", text: String = "") throws -> (
         JSONView?, note: String
     ) {

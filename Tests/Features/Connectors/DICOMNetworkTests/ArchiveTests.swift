@@ -12,7 +12,7 @@ import RecordStore
 import Testing
 
 /// Storage, query and retrieval, with DCMTK's tools and with pynetdicom.
-@Suite(.serialized) struct ArchiveTests {
+@Suite(.features, .serialized) struct ArchiveTests {
     private let study = "0008,0052=STUDY StudyInstanceUID=2.25.1"
 
     @Test func imagesAreStoredFoundRetrievedHiddenAndErased() async throws {

@@ -1,5 +1,5 @@
 import ArgumentParser
-@testable import CairnServer
+import CLIKit
 @testable import DICOMNetwork
 import Foundation
 @testable import Imaging
@@ -43,9 +43,9 @@ struct DICOMStage {
     }
 
     static func settings(_ json: String) throws -> DICOMSettings {
-        let file = try ServeConfiguration(
+        let file = try ConfigSection(
             json: Array(#"{"dicom":{\#(json)}}"#.utf8), path: "cairn.json")
-        return try #require(try DICOMOptions.parse([]).plan(file.file)).settings
+        return try #require(try DICOMOptions.parse([]).plan(file)).settings
     }
 
     static func with(

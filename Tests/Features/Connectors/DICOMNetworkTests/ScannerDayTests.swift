@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 /// The parts of Tests/Interop/scanner.py, with what the hospital does between them.
-@Suite(DICOMStage.pynetdicom) struct ScannerDayTests {
+@Suite(.features, DICOMStage.pynetdicom) struct ScannerDayTests {
     private let ada = "PID|1||A1^^^HIS^MR||Reed^Ada||19900102|F\n"
     private let alpha = "PID|1||T9^^^HIS^MR||Trauma^Alpha||19800203|F\n"
 

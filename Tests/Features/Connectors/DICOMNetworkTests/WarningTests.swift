@@ -7,7 +7,7 @@ import Testing
 import Vault
 
 /// Faults that leave the listener running.
-@Suite struct WarningTests {
+@Suite(.features) struct WarningTests {
     @Test func aUserWhoIsNotEnrolledIsReported() async throws {
         try await DICOMStage.with({ $0.peers["CT1"]?.user = .random() }) { stage in
             #expect(

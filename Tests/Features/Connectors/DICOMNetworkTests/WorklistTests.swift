@@ -7,7 +7,7 @@ import LedgerCore
 import Testing
 
 /// From an order to the scanner, and back.
-@Suite struct WorklistTests {
+@Suite(.features) struct WorklistTests {
     private static let step = "(0040,0100)[0]."
     private static let scheduled = """
         ,"intent":"order","subject":{"reference":"Patient/bo"},"code":{"text":"Knee"},

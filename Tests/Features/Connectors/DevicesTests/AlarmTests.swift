@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Contracts
 import Devices
 import FHIR
@@ -10,7 +10,7 @@ import RecordStore
 import Testing
 
 /// Alarms arrive although something else goes wrong. The steps share one node.
-@Suite struct AlarmTests {
+@Suite(.features) struct AlarmTests {
     private static let policy = """
         {"rules":[{"name":"pulse","action":"summarise","below":40,"above":130},
          {"name":"spo2","below":90}]}

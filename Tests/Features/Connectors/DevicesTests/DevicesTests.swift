@@ -7,7 +7,7 @@ import LedgerCore
 import Testing
 
 /// The steps share one node.
-@Suite struct DevicesTests {
+@Suite(.features) struct DevicesTests {
     private static let policy = """
         {"default":"drop","rules":[{"name":"body-weight","action":"store"},
          {"name":"spo2","below":90},

@@ -11,7 +11,7 @@ import RecordStore
 import Testing
 
 /// A node behind Mosquitto, with `mosquitto_pub` as the device.
-@Suite struct MQTTTests {
+@Suite(.features) struct MQTTTests {
     private static let broker = "/usr/sbin/mosquitto"
     private static let canRun =
         FileManager.default.fileExists(atPath: broker)

@@ -11,7 +11,7 @@ import Testing
 import Threads
 
 /// A client in Python, with lxml and the email package, exchanges documents with a node.
-@Suite struct DocumentExchangeTests {
+@Suite(.features) struct DocumentExchangeTests {
     private static let isCI = ProcessInfo.processInfo.environment["CI"]?.isEmpty == false
     private static let hasClient = FileManager.default.fileExists(
         atPath: "/usr/lib/python3/dist-packages/lxml")

@@ -1,5 +1,5 @@
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Contracts
 import FHIR
 import FeatureKit
@@ -9,7 +9,7 @@ import RecordStore
 import Testing
 
 /// Where messages leave the truth open, staff are asked, and otherwise they are not.
-@Suite struct FeedConflictTests {
+@Suite(.features) struct FeedConflictTests {
     @Test func noConflictIsSilent() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let feed = Sender(network[0].administrator)

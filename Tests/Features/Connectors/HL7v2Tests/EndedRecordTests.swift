@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Contracts
 import FHIR
 import LedgerCore
@@ -6,7 +6,7 @@ import LedgerCore
 import Testing
 
 /// What is over neither comes back nor looks current, and staff hear of what is left to them.
-@Suite struct EndedRecordTests {
+@Suite(.features) struct EndedRecordTests {
     @Test func whatIsOverStaysOver() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let chart = Chart(network.members[0].administrator)

@@ -11,7 +11,7 @@ import SearchIndex
 import Testing
 
 /// What a hospital's systems send in the course of a stay, on one node.
-@Suite struct HL7FeedTests {
+@Suite(.features) struct HL7FeedTests {
     @Test func messagesBecomeRecordsAndLaterOnesChangeThem() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let member = network.members[0]

@@ -5,7 +5,7 @@ import LedgerCore
 import RecordStore
 import Testing
 
-@Suite struct InterfaceAccessTests {
+@Suite(.features) struct InterfaceAccessTests {
     @Test func aReceiverGetsOnlyExportsAndHearsOfErasure() async throws {
         try await TestNetwork.with(["Hospital", "Laboratory"]) { network in
             let hospital = network[0]

@@ -6,7 +6,7 @@ import Testing
 
 @testable import NodeTestSupport
 
-@Suite struct MessageLogTests {
+@Suite(.features) struct MessageLogTests {
     private let filter =
         "$this.is(Patient) or result.resolve().interpretation.coding.code contains 'HH'"
 

@@ -8,7 +8,7 @@ import SearchIndex
 import Testing
 
 /// Nothing clinical vanishes, whatever the message's type or character set.
-@Suite struct HL7MessageTypeTests {
+@Suite(.features) struct HL7MessageTypeTests {
     private static let dose = "RXA|0|1|202603010800|202603010800|W^Warfarin|5|mg"
     private static let values: [(String, String)] = [
         (

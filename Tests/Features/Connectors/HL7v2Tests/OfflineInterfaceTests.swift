@@ -3,7 +3,7 @@ import HL7v2
 @testable import NodeTestSupport
 import Testing
 
-@Suite struct OfflineInterfaceTests {
+@Suite(.features) struct OfflineInterfaceTests {
     @Test(arguments: ["lab", MLLPSettings.implicitName])
     func aSystemOnSiteGetsEachChangeOnce(name: String) async throws {
         try await TestNetwork.with(["Laboratory"]) { other in

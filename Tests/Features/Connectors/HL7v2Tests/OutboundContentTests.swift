@@ -5,7 +5,7 @@ import Testing
 
 @testable import NodeTestSupport
 
-@Suite struct OutboundContentTests {
+@Suite(.features) struct OutboundContentTests {
     private let subject = #","subject":{"reference":"Patient/p"}"#
 
     @Test func recordsFromFHIRGoOutWholeOrAreParked() async throws {

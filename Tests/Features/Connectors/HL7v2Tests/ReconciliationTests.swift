@@ -3,7 +3,7 @@ import FHIR
 import Testing
 
 /// The rules of docs/guides/reconciliation.md. Each case has a patient of its own.
-@Suite struct ReconciliationTests {
+@Suite(.features) struct ReconciliationTests {
     @Test func laterMessagesLeaveTheRecordRight() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let ward = Ward(network.members[0].administrator)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import NodeTestSupport
 
-@Suite struct RelayedCorrectionTests {
+@Suite(.features) struct RelayedCorrectionTests {
     private func correct(_ query: String, _ doctor: TestPerson, _ members: String)
         async throws
     {

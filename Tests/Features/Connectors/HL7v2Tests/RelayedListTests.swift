@@ -5,7 +5,7 @@ import Testing
 @testable import NodeTestSupport
 
 /// Written messages among the originals of a feed that is months behind.
-@Suite struct RelayedListTests {
+@Suite(.features) struct RelayedListTests {
     private func send(_ short: String, at hour: Int, _ relay: Relay) async throws {
         try await relay.feed.send(
             Shorthand.text(short, id: "\(hour)").replacing(

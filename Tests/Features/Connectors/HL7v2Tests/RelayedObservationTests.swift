@@ -5,7 +5,7 @@ import Testing
 
 @testable import NodeTestSupport
 
-@Suite struct RelayedObservationTests {
+@Suite(.features) struct RelayedObservationTests {
     @Test func thoseOutsideAReportFollowTheirCorrections() async throws {
         try await Relay.with { relay in
             let carriers = [

@@ -7,7 +7,7 @@ import LedgerCore
 import Testing
 
 /// A laboratory's node sends its results to a clinic's, by TLS with a certificate on each side.
-@Suite struct HL7ResultSenderTests {
+@Suite(.features) struct HL7ResultSenderTests {
     private struct KeyPair {
         let certificate: [UInt8]
         let key: [UInt8]

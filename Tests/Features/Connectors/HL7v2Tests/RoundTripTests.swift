@@ -9,7 +9,7 @@ import Testing
 
 @testable import NodeTestSupport
 
-@Suite struct RoundTripTests {
+@Suite(.features) struct RoundTripTests {
     @Test(arguments: [false, true]) func bothNodesEndWithTheSameContent(asOriginals: Bool)
         async throws
     {

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 /// The sample messages of Microsoft's FHIR Converter, in the order of their names.
-@Suite struct HL7SampleFileTests {
+@Suite(.features) struct HL7SampleFileTests {
     /// For each file the patient's number, a search among their records, and a value found.
     private static let expected:
         [String: (number: String, query: String, path: String, value: String)] = [

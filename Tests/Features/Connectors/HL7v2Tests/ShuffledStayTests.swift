@@ -6,7 +6,7 @@ import LedgerCore
 import TestSupport
 import Testing
 
-@Suite struct ShuffledStayTests {
+@Suite(.features) struct ShuffledStayTests {
     @Test func aStayEndsTheSameInAnyOrder() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let doctor = network.members[0].administrator

@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Contracts
 import FHIR
 import FeatureKit
@@ -13,7 +13,7 @@ import SearchIndex
 import Testing
 
 /// Instances that are acknowledged, and not yet listed in their ImagingStudy.
-@Suite struct AddendumTests {
+@Suite(.features) struct AddendumTests {
     private static let listed = InstanceStore.instancesWithAddenda.lowerBound
 
     /// A study with three such instances. No merge runs until `hold` is ended.

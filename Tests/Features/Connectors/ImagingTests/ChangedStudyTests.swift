@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Contracts
 import FHIR
 import FeatureKit
@@ -11,7 +11,7 @@ import RecordStore
 import Testing
 
 /// What later files and merges do to a study.
-@Suite(Tools.dicom) struct ChangedStudyTests {
+@Suite(.features, Tools.dicom) struct ChangedStudyTests {
     private static func adas(_ study: Int, slices: Int = 2) -> SampleCT {
         SampleCT(study: "2.25.\(study)", slices: slices, patient: "A1", name: "Lovelace^Ada")
     }

@@ -16,7 +16,7 @@ import SearchIndex
 import Testing
 
 /// A generated series, from STOW-RS to its erasure. The steps share one network.
-@Suite(Tools.dicom) struct ImagingTests {
+@Suite(.features, Tools.dicom) struct ImagingTests {
     private static let mrn = #",{"system":"urn:mrn","value":"A1"}"#
     private let ct: SampleCT = {
         var ct = SampleCT(study: "2.25.1", slices: 12, patient: "A1", name: "Lovelace^Ada")

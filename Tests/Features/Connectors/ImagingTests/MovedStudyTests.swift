@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Contracts
 import FHIR
 import FHIRAPI
@@ -15,7 +15,7 @@ import TestSupport
 import Testing
 
 /// Studies that were filed under Ada, and are Ben's.
-@Suite struct MovedStudyTests {
+@Suite(.features) struct MovedStudyTests {
     private static let secrets = ["Lovelace", "A-470011", "18151210", "ACC-7", "Patient/ada"]
 
     private static func series(_ study: String, slices: Int) -> SampleCT {

@@ -8,7 +8,7 @@ import NodeSupport
 @testable import NodeTestSupport
 import Testing
 
-@Suite struct ParserTests {
+@Suite(.features) struct ParserTests {
     private func file(_ attributes: [(DICOMTag, ValueRepresentation, String)] = []) -> [UInt8] {
         var writer = DICOMWriter()
         for (tag, type, text) in attributes { writer.set(tag, type, text) }

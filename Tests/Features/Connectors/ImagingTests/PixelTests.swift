@@ -4,7 +4,7 @@
 import Testing
 
 /// Pixels agree with the attributes that describe them.
-@Suite(Tools.dicom) struct PixelTests {
+@Suite(.features, Tools.dicom) struct PixelTests {
     private static func image(_ study: Int, _ more: [(DICOMTag, ValueRepresentation, String)])
         -> SampleCT
     {

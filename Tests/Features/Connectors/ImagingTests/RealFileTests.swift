@@ -10,7 +10,7 @@ import Testing
 import Threads
 
 /// Files that modalities and other programs wrote.
-@Suite(Tools.dicom) struct RealFileTests {
+@Suite(.features, Tools.dicom) struct RealFileTests {
     private static let multipart = #"multipart/related; type="application/dicom""#
     private static let refused = [
         "no_meta": "prefix DICM", "MR_truncated": "(7FE0,0010) is truncated",

@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 /// Reading in ranges gives what reading the whole gives.
-@Suite struct StreamingTests {
+@Suite(.features) struct StreamingTests {
     @Test(arguments: [false, true]) func anOutlineStandsForItsFile(isCompressed: Bool) async throws
     {
         var plain = SampleCT(study: "2.25.1", slices: 1, size: 64).file(1)

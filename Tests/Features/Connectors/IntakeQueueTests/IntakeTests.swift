@@ -1,5 +1,5 @@
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Contracts
 import FHIR
 import FHIRAPI
@@ -67,7 +67,7 @@ private struct Confidential: Importer {
 }
 
 /// The steps share one node, and use the CSV importer.
-@Suite struct IntakeTests {
+@Suite(.features) struct IntakeTests {
     private static let ada = "A-1,\"Okafor, Ada\",1980-02-14"
 
     private func register(

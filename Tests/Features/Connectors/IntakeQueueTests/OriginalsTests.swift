@@ -10,7 +10,7 @@ import RecordStore
 import Testing
 
 /// Imported records are moved, erased and labelled. The steps share one network.
-@Suite struct OriginalsTests {
+@Suite(.features) struct OriginalsTests {
     @Test func originalsAndLabelsFollowTheirRecords() async throws {
         try await TestNetwork.with(["Hospital", "Clinic"]) { network in
             let stage = try await Misfiling(network[0])

@@ -38,7 +38,7 @@ extension JSONView {
 }
 
 /// The steps share one node.
-@Suite struct SignalsTests {
+@Suite(.features) struct SignalsTests {
     private static let ecg = SampleEDF(
         channels: [
             .init(label: "Resp", rateHz: 1, samples: Array(0..<20)),

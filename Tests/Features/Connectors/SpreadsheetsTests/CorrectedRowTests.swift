@@ -2,7 +2,7 @@ import FHIR
 @testable import NodeTestSupport
 import Testing
 
-@Suite struct CorrectedRowTests {
+@Suite(.features) struct CorrectedRowTests {
     /// Rows of time, value, status and further cells; the results in the end; the rows that wait.
     private static let cases: [(rows: [String], results: [String], queued: Int)] = [
         (["06:00,38,", "07:00,95,F", ",140,final"], ["140 final", "38 final", "95 final"], 0),

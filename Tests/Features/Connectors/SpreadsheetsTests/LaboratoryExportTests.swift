@@ -5,7 +5,7 @@ import LedgerCore
 import SpreadsheetsParser
 import Testing
 
-@Suite struct LaboratoryExportTests {
+@Suite(.features) struct LaboratoryExportTests {
     private func read(_ file: String) -> String {
         do throws(RegisterError) {
             var register = try Register(unchecked: Array(file.utf8), RegisterOptions())

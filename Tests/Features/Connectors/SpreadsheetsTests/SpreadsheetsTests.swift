@@ -3,7 +3,7 @@ import FHIRAPI
 @testable import NodeTestSupport
 import Testing
 
-@Suite struct SpreadsheetsTests {
+@Suite(.features) struct SpreadsheetsTests {
     private let patients = """
         mrn,name,dob,sex,phone,city,ward
         1,"Müller, Jürgen Karl",1961-04-23,m,555 0101,Köln,B

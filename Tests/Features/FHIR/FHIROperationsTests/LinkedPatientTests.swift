@@ -1,5 +1,5 @@
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Consent
 import Contracts
 import FHIR
@@ -13,7 +13,7 @@ import RecordStore
 import Testing
 
 /// What searches, operations and the console show of a person with several Patients.
-@Suite("Linked patients")
+@Suite("Linked patients", .features)
 struct LinkedPatientTests {
     private static let members = ["Hospital", "Clinic"]
     private static let penicillin = #","code":{"text":"Penicillin <b>"}"#

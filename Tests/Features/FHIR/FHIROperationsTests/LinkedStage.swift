@@ -1,5 +1,5 @@
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Consent
 import FHIR
 import FHIRAPI

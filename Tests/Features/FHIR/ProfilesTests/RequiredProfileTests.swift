@@ -1,5 +1,4 @@
 import CLIKit
-import CairnServer
 import Contracts
 import Etcd
 import EtcdOrdering
@@ -20,7 +19,7 @@ import Vault
 @testable import NodeTestSupport
 @testable import Profiles
 
-@Suite struct RequiredProfileTests {
+@Suite(.features) struct RequiredProfileTests {
     private static let profile = differential(
         "p", "Patient", elements: "{path:'Patient.gender',min:1}")
     private static let bad = "{resourceType:'Patient',id:'a'}"
@@ -108,9 +107,7 @@ import Vault
         }
         var configuration = member.node.configuration
         configuration.directory = DataDirectory(member.directory.path + "-replica")
-        let draft = try Installation.$current.withValue(StandardFeatures.all) {
-            try ReplicaDraft(of: member.directory, at: configuration.directory)
-        }
+        let draft = try ReplicaDraft(of: member.directory, at: configuration.directory)
         var command = WireMembersCommand()
         command.addNode.node = draft.description
         try await member.administrator.stamp("members", Wire.encode(command), version: 3)

@@ -7,7 +7,7 @@ import Testing
 @testable import NodeTestSupport
 @testable import Terminology
 
-@Suite struct DiagnosisCodingTests {
+@Suite(.features) struct DiagnosisCodingTests {
     private static let form = "/care/patients/p/problem"
     private static let cm = TermSystem.icd10CM.rawValue
 

@@ -7,7 +7,7 @@ import Testing
 @testable import NodeTestSupport
 @testable import Terminology
 
-@Suite struct ReleaseImportTests {
+@Suite(.features) struct ReleaseImportTests {
     @Test func releasesAreImportedSearchedAndReplaced() async throws {
         let files = try Downloads()
         defer { files.remove() }

@@ -7,7 +7,7 @@ import Testing
 @testable import NodeTestSupport
 @testable import Views
 
-@Suite struct ResourceFileTests {
+@Suite(.features) struct ResourceFileTests {
     /// The keys of Observations and their subjects. Values above `limit` are not parsed whole.
     private func run(_ content: String, limit: Int = 400) throws -> String {
         let folder = try TestFolder()

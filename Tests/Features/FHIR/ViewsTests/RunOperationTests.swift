@@ -6,7 +6,7 @@ import Testing
 
 @testable import NodeTestSupport
 
-@Suite struct RunOperationTests {
+@Suite(.features) struct RunOperationTests {
     private static let route = "/fhir/ViewDefinition/$run"
     private static let ids = view("Observation", "getResourceKey()")
 

@@ -22,8 +22,7 @@ struct CaseFileMigrationTests {
 
     @Test func anEarlierFileLosesItsRecordsAndStillShows() async throws {
         func asReleased(_ configuration: inout NodeConfiguration) {
-            for (place, row) in configuration.founding.contracts.enumerated()
-            where row.contract == "records" { configuration.founding.contracts[place].version = 3 }
+            configuration.founding.earlierVersions[.records] = 3
         }
         try await Stage.with(["City Hospital", "Meridian"], configure: asReleased) { stage in
             let network = stage.network

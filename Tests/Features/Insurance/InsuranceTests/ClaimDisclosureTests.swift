@@ -1,6 +1,6 @@
 import AccessAudit
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Consent
 import Contracts
 import Erasure

@@ -14,7 +14,7 @@ struct ClaimsContractTests {
         let members = (1...3).compactMap { Identifier([UInt8](repeating: $0, count: 16)) }
         let claims = (11...16).compactMap { Identifier([UInt8](repeating: $0, count: 16)) }
         let services = (0..<5).map { Digest.sha256([$0]).bytes.field }
-        var state = StateOverlay.empty
+        var state = StateOverlay(emptyWith: .standard)
         /// By claim: the approvals that were given, and those that were paid and confirmed.
         var approved: [Identifier: [Data]] = [:]
         var paid: [Identifier: [Data]] = [:]

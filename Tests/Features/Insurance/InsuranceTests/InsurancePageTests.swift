@@ -80,7 +80,7 @@ extension TestPerson {
     }
 }
 
-@Suite struct InsurancePageTests {
+@Suite(.features) struct InsurancePageTests {
     @Test func aVisitIsBilledCorrectedAppealedPaidAndDisputed() async throws {
         try await TestNetwork.with(["Hospital", "Meridian"]) { network in
             let console = try await Console(network)

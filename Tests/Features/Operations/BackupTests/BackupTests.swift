@@ -1,5 +1,6 @@
 @testable import Backup
-import CairnClient
+import CLIKit
+import ClientKit
 @testable import FeatureKit
 import Foundation
 import Identity
@@ -15,20 +16,20 @@ import Vault
 @testable import VaultSharing
 
 /// What a backup does not pass over in silence, and what a node knows after a restore.
-@Suite("Backups that are whole", .timeLimit(.minutes(5)))
+@Suite("Backups that are whole", .features, .timeLimit(.minutes(5)))
 struct BackupTests {
     private static let passphrase = "a long passphrase"
 
     private func backup(_ node: TestNode, _ folder: TestFolder) throws {
         _ = try BackupWriter(
             of: node.directory, to: folder.path + "/copy", keys: folder.path + "/keys",
-            clock: { TestNode.clock() }
+            features: Installation.current, clock: { TestNode.clock() }
         ).run(passphrase: Self.passphrase, cost: .minimum)
     }
 
     private func restore(_ folder: TestFolder, to name: String) throws -> DataDirectory {
         let directory = DataDirectory(folder.path + "/" + name)
-        _ = try Restore(from: folder.path + "/copy", keys: folder.path + "/keys", to: directory)
+        _ = try Restore(from: folder.path + "/copy", keys: folder.path + "/keys", to: directory, features: Installation.current)
             .run(passphrase: Self.passphrase)
         return directory
     }
@@ -141,7 +142,7 @@ struct BackupTests {
         let grant = try keystore.makeGrant()
         let next = BackupWriter(
             of: node.directory, to: folder.path + "/copy", keys: folder.path + "/keys",
-            clock: { TestNode.clock() })
+            features: Installation.current, clock: { TestNode.clock() })
         let keys = try next.keystoreGeneration()
         var rows = 0
         try next.forEachKeyRow(under: keys) { _, _ in
@@ -163,7 +164,7 @@ struct BackupTests {
         let error = #expect(throws: NodeError.self) {
             try BackupWriter(
                 of: node.directory, to: folder.path + "/copy", keys: node.directory.nodeKeys,
-                clock: { TestNode.clock() }
+                features: Installation.current, clock: { TestNode.clock() }
             ).run(passphrase: Self.passphrase, cost: .minimum)
         }
         #expect(error?.code == .conflict)
@@ -233,7 +234,7 @@ struct BackupTests {
         // The keys alone are newer.
         _ = try BackupWriter(
             of: node.directory, to: folder.path + "/newer", keys: folder.path + "/keys",
-            clock: { TestNode.clock() }
+            features: Installation.current, clock: { TestNode.clock() }
         ).run(passphrase: Self.passphrase, cost: .minimum)
         try await node.stop()
 
@@ -369,7 +370,7 @@ struct BackupTests {
         let id = try await write(node, "Kept")
         _ = try BackupWriter(
             of: DataDirectory(folder.path + "/./node"), to: folder.path + "/copy",
-            keys: folder.path + "/keys", clock: { TestNode.clock() }
+            keys: folder.path + "/keys", features: Installation.current, clock: { TestNode.clock() }
         ).run(passphrase: Self.passphrase, cost: .minimum)
         try await node.stop()
         try FileManager.default.removeItem(atPath: data)

@@ -4,7 +4,7 @@ import Foundation
 @testable import NodeTestSupport
 import Testing
 
-@Suite struct ColdLogTests {
+@Suite(.features) struct ColdLogTests {
     @Test(arguments: ["chain", "access/log"]) func oldSegmentsMoveAndStayReadable(name: String)
         throws
     {

@@ -1,7 +1,7 @@
 import AccessAudit
 @testable import Backup
-import CairnServer
 @testable import FeatureKit
+import CLIKit
 import Foundation
 import Identity
 import KeyValue
@@ -15,7 +15,7 @@ import Testing
 import Vault
 
 /// What a declared store gets without its feature doing anything for it.
-@Suite struct FeatureStoreTests {
+@Suite(.features) struct FeatureStoreTests {
     private enum Notes: NodeFeature, StoreOwner {
         static let extensionPoints: [Any.Type] = [
             (any NodeFeature.Type).self, (any StoreOwner.Type).self,
@@ -37,7 +37,7 @@ import Vault
         }
     }
 
-    private static let features = StandardFeatures.all + [Notes.self]
+    private static var features: [any Feature.Type] { Installation.current + [Notes.self] }
     private let folder: TestFolder
     private let directory: DataDirectory
     private let first = Identifier.random()
@@ -57,7 +57,7 @@ import Vault
         let error = await #expect(throws: NodeError.self) {
             try await CairnNode.open(
                 NodeConfiguration(directory: directory),
-                features: StandardFeatures.all + [Reader.self], clock: { TestNode.clock() })
+                features: Installation.current + [Reader.self], clock: { TestNode.clock() })
         }
         #expect(error?.message == "Reader needs Opened, which no feature opens")
     }

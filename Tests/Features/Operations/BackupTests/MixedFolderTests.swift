@@ -1,4 +1,5 @@
 import Backup
+import CLIKit
 import FeatureKit
 import Foundation
 import Glibc
@@ -10,7 +11,7 @@ import RecordStore
 import Testing
 
 /// Parts of a node's folder that are missing, older than the others, or another user's.
-@Suite("A folder put together by hand", .timeLimit(.minutes(5)))
+@Suite("A folder put together by hand", .features, .timeLimit(.minutes(5)))
 struct MixedFolderTests {
     private func write(_ node: TestNode) async throws {
         _ = try await node.node.records.create(
@@ -59,7 +60,7 @@ struct MixedFolderTests {
         chown(node.directory.path, user, user)
         let copy = folder.path + "/copy"
         _ = try BackupWriter(
-            of: node.directory, to: copy, keys: folder.path + "/keys", clock: { TestNode.clock() }
+            of: node.directory, to: copy, keys: folder.path + "/keys", features: Installation.current, clock: { TestNode.clock() }
         ).run(passphrase: "long", cost: .minimum)
         // With `--escrow` a backup writes there as well, and the node has to read it.
         _ = try EscrowFiles(node.directory).plan(["a", "b", "c"], threshold: 2, nowMs: 1)

@@ -1,4 +1,5 @@
 @testable import Backup
+import CLIKit
 import Contracts
 import Etcd
 import EtcdOrdering
@@ -9,6 +10,7 @@ import LedgerCore
 import LedgerRuntime
 import LocalEtcd
 import NodeSupport
+@testable import ChannelTestSupport
 @testable import NodeTestSupport
 import Proofs
 import Replication
@@ -17,7 +19,7 @@ import TestSupport
 import Testing
 
 /// The clinic follows `main` and orders the channel, so only the channel itself can stop a fork.
-@Suite("A restored node forks no private channel", .timeLimit(.minutes(5)))
+@Suite("A restored node forks no private channel", .features, .timeLimit(.minutes(5)))
 struct RestoredChannelTests {
     private static let marker = Array("a price that only the members know".utf8)
 
@@ -161,7 +163,7 @@ struct RestoredChannelTests {
     private func backUp(_ member: TestMember, as name: String) throws {
         let path = "\(member.directory.path)-\(name)"
         _ = try BackupWriter(
-            of: member.directory, to: path, keys: path + ".keys", clock: { member.clock.now() }
+            of: member.directory, to: path, keys: path + ".keys", features: Installation.current, clock: { member.clock.now() }
         )
         .run(passphrase: "long", cost: .minimum)
     }
@@ -169,7 +171,7 @@ struct RestoredChannelTests {
     private func restore(_ member: TestMember, from name: String) throws {
         let path = "\(member.directory.path)-\(name)"
         try FileManager.default.removeItem(atPath: member.directory.path)
-        _ = try Restore(from: path, keys: path + ".keys", to: member.directory).run(
+        _ = try Restore(from: path, keys: path + ".keys", to: member.directory, features: Installation.current).run(
             passphrase: "long")
     }
 }

@@ -1,5 +1,6 @@
 import Backup
-import CairnClient
+import CLIKit
+import ClientKit
 import FeatureKit
 import Foundation
 import Identity
@@ -14,7 +15,7 @@ import Testing
 
 /// A member's node comes back from a backup that is older than its last writes: the others hold the
 /// ledger, and nobody those records.
-@Suite("A restored node that follows", .timeLimit(.minutes(5)))
+@Suite("A restored node that follows", .features, .timeLimit(.minutes(5)))
 struct RestoredFollowerTests {
     @Test func itGoesOnWithoutWhatWasWrittenSince() async throws {
         let nodes = try await TwoNodes()
@@ -35,7 +36,7 @@ struct RestoredFollowerTests {
         let changed = try await patient("Before")
         let copy = nodes.folder.path + "/copy"
         let keys = nodes.folder.path + "/keys"
-        _ = try BackupWriter(of: nodes.directory, to: copy, keys: keys, clock: { TestNode.clock() })
+        _ = try BackupWriter(of: nodes.directory, to: copy, keys: keys, features: Installation.current, clock: { TestNode.clock() })
             .run(passphrase: "long", cost: .minimum)
         let lost = try await patient("Lost")
         try await update(changed, "After")
@@ -43,7 +44,7 @@ struct RestoredFollowerTests {
         try await nodes.stopSecond()
 
         let directory = DataDirectory(nodes.folder.path + "/restored")
-        _ = try Restore(from: copy, keys: keys, to: directory).run(passphrase: "long")
+        _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current).run(passphrase: "long")
         let restored = try await TwoNodes.open(directory, nodes.link, nodes.clocks)
         nodes.second.withLock { $0 = restored }
         try await TwoNodes.eventually("it has caught up") { restored.node.sealedRecords == nil }
@@ -65,10 +66,10 @@ struct RestoredFollowerTests {
         #expect(try await nodes.node.records.read(type: "Patient", id: changed).row.version == 3)
         try await nodes.stop()
         // A backup of it says so, too.
-        _ = try BackupWriter(of: directory, to: copy, keys: keys, clock: { TestNode.clock() })
+        _ = try BackupWriter(of: directory, to: copy, keys: keys, features: Installation.current, clock: { TestNode.clock() })
             .run(passphrase: "long", cost: .minimum)
         let again = DataDirectory(nodes.folder.path + "/again")
-        _ = try Restore(from: copy, keys: keys, to: again).run(passphrase: "long")
+        _ = try Restore(from: copy, keys: keys, to: again, features: Installation.current).run(passphrase: "long")
         #expect(
             FileManager.default.contentsEqual(atPath: again.lost, andPath: directory.lost))
         let report = try await DataVerifier(directory).run()
@@ -116,7 +117,7 @@ struct RestoredFollowerTests {
         let patient = try await clinic.create("Patient")
         let copy = nodes.folder.path + "/copy"
         let keys = nodes.folder.path + "/keys"
-        _ = try BackupWriter(of: nodes.directory, to: copy, keys: keys, clock: { TestNode.clock() })
+        _ = try BackupWriter(of: nodes.directory, to: copy, keys: keys, features: Installation.current, clock: { TestNode.clock() })
             .run(passphrase: "long", cost: .minimum)
         var grant = WirePeopleCommand()
         grant.grantRole.person = clinic.wallet.person.bytes.field
@@ -131,7 +132,7 @@ struct RestoredFollowerTests {
         try? FileManager.default.removeItem(atPath: copy + "/erased")
 
         let directory = DataDirectory(nodes.folder.path + "/restored")
-        _ = try Restore(from: copy, keys: keys, to: directory).run(passphrase: "long")
+        _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current).run(passphrase: "long")
         let restored = try await TwoNodes.open(directory, nodes.link, nodes.clocks)
         nodes.second.withLock { $0 = restored }
         try await TwoNodes.eventually("it has caught up") { restored.node.sealedRecords == nil }

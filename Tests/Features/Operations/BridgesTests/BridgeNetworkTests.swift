@@ -7,10 +7,11 @@ import Foundation
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+@testable import ChannelTestSupport
 @testable import NodeTestSupport
 import Testing
 
-@Suite("Nodes of two networks keep a bridge")
+@Suite("Nodes of two networks keep a bridge", .features)
 struct BridgeNetworkTests {
     private struct Greeter: BridgeCallHandler {
         func answer(_ call: BridgeCall) throws -> (any Encodable)? {

@@ -1,14 +1,14 @@
 @testable import BridgesContract
 import ChannelsContract
 @testable import Contracts
+import CrossBorderContract
 import Crypto
 @testable import LedgerCore
 import struct LedgerCore.Digest
 
 /// A contract that logs what it is handed, and refuses the payload `[0]` after logging it.
-enum Echo: BridgePort, BridgePorts {
+enum Echo: BridgePort {
     static let name = Contracts.Name(rawValue: "echo")
-    static let all: [any BridgePort.Type] = [Echo.self]
     static let log = StateKey(contract: name, [])
 
     static func apply(
@@ -36,7 +36,7 @@ enum Echo: BridgePort, BridgePorts {
 /// A copy is a fork.
 struct BridgedState {
     let id: Digest
-    var state = StateOverlay(contracts: ContractRegistry([]), base: { _ in nil }, members: { [] })
+    var state = StateOverlay(contracts: ContractRegistry([Echo.self, CrossBorderContract.self]), base: { _ in nil }, members: { [] })
     var timeMs: UInt64 = 1_000
     private var leaves = [Digest.zero]
     private var members = [UInt8]()
@@ -126,7 +126,7 @@ struct BridgedState {
     }
 
     mutating func vote(_ command: [UInt8]) throws {
-        try BridgeRules<Echo>.decide(command, context, &state)
+        try BridgeRules.decide(command, context, &state)
     }
 
     @discardableResult
@@ -141,7 +141,7 @@ struct BridgedState {
         let bytes = BridgeCommand.bytes(command)
         let context = context
         do {
-            try state.attempt { try BridgeRules<Echo>.run(bytes, context, &$0) }
+            try state.attempt { try BridgeRules.run(bytes, context, &$0) }
             return nil
         } catch let refusal as Refusal {
             return refusal.reason

@@ -175,7 +175,7 @@ private struct World {
 
     private mutating func bridge(_ command: WireBridgesCommand.OneOf_Command, at side: Int) throws {
         try attempt(side) {
-            try BridgeRules<StandardPorts>.run(BridgeCommand.bytes(command), $0, &$1)
+            try BridgeRules.run(BridgeCommand.bytes(command), $0, &$1)
         }
     }
 

@@ -7,7 +7,7 @@ import LedgerRuntime
 @testable import NodeTestSupport
 import Testing
 
-@Suite("Private channels, as main records them")
+@Suite("Private channels, as main records them", .features)
 struct AgreementTests {
     @Test func everyChangeNeedsEveryMember() async throws {
         try await TestNetwork.with(["Maker", "Pharmacy", "Rival"]) { network in

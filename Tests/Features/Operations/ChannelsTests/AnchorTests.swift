@@ -62,7 +62,7 @@ private struct History {
     }
 }
 
-@Suite("Anchors")
+@Suite("Anchors", .features)
 struct AnchorTests {
     @Test func notEvenAllMembersCanRewriteAnAnchoredHistory() async throws {
         try await TestNetwork.with(["Maker", "Pharmacy", "Rival"]) { network in

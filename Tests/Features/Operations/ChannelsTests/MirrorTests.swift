@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Channels
 import ChannelsContract
 import Contracts
@@ -7,6 +7,7 @@ import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+@testable import ChannelTestSupport
 @testable import NodeTestSupport
 import Testing
 
@@ -15,7 +16,7 @@ extension TestMember {
     var channelProofs: ChannelProofs { node.services[ChannelProofs.self] }
 }
 
-@Suite("A private channel follows main")
+@Suite("A private channel follows main", .features)
 struct MirrorTests {
     @Test func peopleKeysAndMembersArriveByProof() async throws {
         try await TestNetwork.with(["Maker", "Pharmacy", "Wholesaler"]) { network in

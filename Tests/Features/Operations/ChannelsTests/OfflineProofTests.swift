@@ -1,4 +1,5 @@
-import CairnClient
+import CLIKit
+import ClientKit
 import Channels
 import ChannelsContract
 import Contracts
@@ -11,7 +12,7 @@ import NodeSupport
 import Proofs
 import Testing
 
-@Suite("Verifying a private channel offline")
+@Suite("Verifying a private channel offline", .features)
 struct OfflineProofTests {
     @Test func mainVouchesForProofsAndFolders() async throws {
         try await TestNetwork.with(["Maker"]) { network in
@@ -34,7 +35,7 @@ struct OfflineProofTests {
         let path = "/api/v1/ledger/trade/state-proof/person/"
         #expect(try await admin.get(path + "\(maker.id)").status == 404)
         let file = try await admin.get(path + "\(admin.id)").bytes
-        let verifier = ProofVerifier(trust: .genesis(maker.node.identity.genesis.bytes))
+        let verifier = ProofVerifier(trust: .genesis(maker.node.identity.genesis.bytes), contracts: Installation.contracts)
         let report = try verifier.verify(ofAnyChannel: file)
         #expect(report.channel == "trade" && report.state?.key == StateKey.person(admin.id).bytes)
         // Erasure certificates and access lists must not rest on a channel's word.
@@ -56,7 +57,7 @@ struct OfflineProofTests {
             #expect(no?.reason == reason)
         }
         #expect(throws: ProofRefusal.self) {
-            try ProofVerifier(trust: .genesis([1])).verify(ofAnyChannel: file)
+            try ProofVerifier(trust: .genesis([1]), contracts: Installation.contracts).verify(ofAnyChannel: file)
         }
     }
 

@@ -14,7 +14,7 @@ import Testing
 @testable import Vault
 
 /// What three members keep of a fourth one's patients, for the day on which its node is away.
-@Suite("Emergency sets", .timeLimit(.minutes(5)))
+@Suite("Emergency sets", .features, .timeLimit(.minutes(5)))
 struct EmergencySetTests {
     private static func patient(_ number: String, at stage: EscrowStage) async throws -> String {
         let body = #"{"resourceType":"Patient","identifier":[{"value":"\#(number)"}]}"#

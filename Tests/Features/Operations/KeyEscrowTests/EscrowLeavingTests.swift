@@ -1,5 +1,5 @@
 import Backup
-import CairnClient
+import ClientKit
 import FeatureKit
 @testable import KeyEscrow
 import LedgerCore
@@ -8,7 +8,7 @@ import NodeSupport
 import Testing
 
 /// Members that keep another one's keys leave the network over the years.
-@Suite("Holders that leave", .timeLimit(.minutes(5)))
+@Suite("Holders that leave", .features, .timeLimit(.minutes(5)))
 struct EscrowLeavingTests {
     /// It counts as one that gives nothing back, and does not keep the escrow from ending.
     @Test func whoeverLeftHoldsNothingUp() async throws {
@@ -16,7 +16,7 @@ struct EscrowLeavingTests {
         try await stage.set()
         stage.goesAway(2)
         let leaving = stage.holder(2)
-        _ = try await EscrowStage.give(
+        _ = try await TestNode.submit(
             "members", Act.strike(leaving.identity.member), version: 3, at: leaving)
         try await TwoNodes.eventually("the owner knows") {
             try stage.files.state()?.settled == 2

@@ -1,5 +1,4 @@
 @testable import Backup
-import CairnServer
 import Crypto
 import FeatureKit
 import Foundation

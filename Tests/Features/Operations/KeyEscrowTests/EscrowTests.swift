@@ -1,5 +1,5 @@
 @testable import Backup
-import CairnServer
+import CLIKit
 import Crypto
 import FeatureKit
 import Foundation
@@ -17,7 +17,7 @@ import Vault
 import struct LedgerCore.Digest
 
 /// A member's keys with three others: who gets them back, and what never comes back with them.
-@Suite("Escrow", .timeLimit(.minutes(5)))
+@Suite("Escrow", .features, .timeLimit(.minutes(5)))
 struct EscrowTests {
     /// Makes a backup on a thread of its own: it waits for the node without suspending.
     private func backup(_ stage: EscrowStage, to target: String) async throws {
@@ -27,7 +27,7 @@ struct EscrowTests {
                 done.resume(
                     with: Result {
                         _ = try BackupWriter(
-                            of: directory, to: target, keys: "", clock: { TestNode.clock() }
+                            of: directory, to: target, keys: "", features: Installation.current, clock: { TestNode.clock() }
                         ).runEscrowed()
                     })
             }
@@ -75,7 +75,7 @@ struct EscrowTests {
         }
         let directory = DataDirectory(stage.nodes.folder.path + "/restored")
         _ = try recovery.restore(
-            found, from: copy, keys: keys, to: directory, features: StandardFeatures.all)
+            found, from: copy, keys: keys, to: directory, features: Installation.current)
 
         let restored = try await TwoNodes.open(directory, stage.nodes.link, stage.nodes.clocks)
         try await TwoNodes.eventually("it knows what was erased") {
@@ -324,11 +324,11 @@ struct EscrowTests {
         let key = try OfflineKey.generate()
         let copy = folder.path + "/copy"
         let keys = folder.path + "/keys"
-        _ = try BackupWriter(of: node.directory, to: copy, keys: keys, clock: { TestNode.clock() })
+        _ = try BackupWriter(of: node.directory, to: copy, keys: keys, features: Installation.current, clock: { TestNode.clock() })
             .run(offline: key.publicKey)
         try await node.stop()
         let directory = DataDirectory(folder.path + "/restored")
-        let restore = Restore(from: copy, keys: keys, to: directory)
+        let restore = Restore(from: copy, keys: keys, to: directory, features: Installation.current)
         let other = try OfflineKey.generate()
         #expect(throws: NodeError.self) { try restore.run(offline: other) }
         #expect(throws: NodeError.self) { try restore.run(passphrase: "") }

@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import LedgerCore
 @testable import NetworkStatus
 import NodeSupport

@@ -1,4 +1,3 @@
-import CairnServer
 import ChainStore
 import Contracts
 import FHIR
@@ -12,7 +11,7 @@ import NodeSupport
 import RecordStore
 import Testing
 
-@Suite("Usage per member and month", .timeLimit(.minutes(5)))
+@Suite("Usage per member and month", .features, .timeLimit(.minutes(5)))
 struct UsageTests {
     private static func report(
         _ node: CairnNode, from: String? = nil, to: String? = nil, atMost: Duration = .seconds(60)

@@ -1,5 +1,5 @@
 import Vault
-import CairnClient
+import ClientKit
 import Erasure
 import FHIR
 import FeatureKit
@@ -12,7 +12,7 @@ import OfflineWrites
 import RecordStore
 import Testing
 
-@Suite("The privacy officer's decisions on held writes")
+@Suite("The privacy officer's decisions on held writes", .features)
 struct HeldWritePageTests {
     @Test func anErasureIsNotReportedBeforeTheDecision() async throws {
         try await OfflineSite.with { site in

@@ -8,7 +8,7 @@ import RecordStore
 @testable import Sharing
 import Testing
 
-@Suite("A clinic's day without the network")
+@Suite("A clinic's day without the network", .features)
 struct OfflineDayTests {
     private static let token = "/api/v1/prescriptions/token"
 

@@ -1,4 +1,3 @@
-import CairnServer
 import FHIR
 import FeatureKit
 import Foundation
@@ -11,7 +10,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@Suite("Subscriptions during an outage")
+@Suite("Subscriptions during an outage", .features)
 struct OfflineNoticeTests {
     @Test func eachVersionIsReportedOnceAndInOrder() async throws {
         let receiver = try NoticeReceiver()

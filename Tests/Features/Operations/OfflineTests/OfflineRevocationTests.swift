@@ -1,17 +1,18 @@
-import CairnClient
+import ClientKit
 import Contracts
 import FeatureKit
 import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+@testable import ChannelTestSupport
 @testable import NodeTestSupport
 import OfflineWrites
 import RecordStore
 import TestSupport
 import Testing
 
-@Suite("Access revoked offline")
+@Suite("Access revoked offline", .features)
 struct OfflineRevocationTests {
     private static let chart = "/fhir/Patient/ada"
 

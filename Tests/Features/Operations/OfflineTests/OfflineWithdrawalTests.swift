@@ -1,5 +1,5 @@
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Consent
 import Contracts
 import FeatureKit
@@ -9,7 +9,7 @@ import NodeSupport
 @testable import NodeTestSupport
 import Testing
 
-@Suite("A consent withdrawn offline")
+@Suite("A consent withdrawn offline", .features)
 struct OfflineWithdrawalTests {
     private func end(_ id: Digest) -> [UInt8] {
         ConsentContractCommand.end(id, reason: "withdrawn").bytes

@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import FHIR
 import FeatureKit
 import Foundation
@@ -10,7 +10,7 @@ import NodeSupport
 @testable import Sharing
 import Testing
 
-@Suite("Shares over a link that keeps breaking")
+@Suite("Shares over a link that keeps breaking", .features)
 struct ResumedShareTests {
     private static let bytesPerCut = 150_000
 

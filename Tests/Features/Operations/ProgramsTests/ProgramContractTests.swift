@@ -8,7 +8,7 @@ import Testing
 
 @Suite("The programs contract keeps its limits")
 final class ProgramContractTests {
-    private var state = StateOverlay.empty
+    private var state = StateOverlay(emptyWith: .standard)
 
     private func attempt(_ body: (inout StateOverlay) throws -> Void) throws -> RefusalReason? {
         do { try state.attempt(body) } catch let refusal as Refusal { return refusal.reason }
@@ -86,7 +86,7 @@ final class ProgramContractTests {
             try store.commit(commit)
         }
         try transfer()
-        let balances = try ProgramRunner.readConsistently(store) { state in
+        let balances = try ProgramRunner.readConsistently(store, Installation.contracts) { state in
             let first = try state.value(from)
             try transfer()
             return [first, try state.value(to)]

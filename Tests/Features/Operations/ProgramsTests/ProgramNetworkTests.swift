@@ -1,4 +1,5 @@
-import CairnClient
+import CLIKit
+import ClientKit
 import ChildProcess
 import Contracts
 import FeatureKit
@@ -7,6 +8,7 @@ import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+@testable import ChannelTestSupport
 @testable import NodeTestSupport
 @testable import Programs
 @testable import ProgramsContract
@@ -15,7 +17,7 @@ import RecordStore
 import Synchronization
 import Testing
 
-@Suite("Programs in a network")
+@Suite("Programs in a network", .features)
 struct ProgramNetworkTests {
     @Test func faultsAreRefusedAlikeAndTheNetworkGoesOn() async throws {
         try await TestNetwork.with(["A", "B", "C"]) { network in
@@ -35,7 +37,7 @@ struct ProgramNetworkTests {
                 #expect(events.map { [UInt8]($0.data) } == [[1]])
             }
             let snapshot = try await SnapshotStage.export(network[0].node)
-            _ = try SnapshotVerifier(trust: .genesis(network[0].node.identity.genesis.bytes))
+            _ = try SnapshotVerifier(trust: .genesis(network[0].node.identity.genesis.bytes), contracts: Installation.contracts)
                 .verify(read: SnapshotParts.reader(snapshot))
             try await aNodeWithoutWasmtimeHaltsAfterTheVote(network)
             try await aChannelHasItsOwnVotesAndState(network)

@@ -13,7 +13,7 @@ import Testing
 @testable import PublicAnchor
 @testable import RecordsCLI
 
-@Suite(TestChain.isInstalled) struct AnchoringTests {
+@Suite(.features, TestChain.isInstalled) struct AnchoringTests {
     @Test func anchorsSurviveFaultsAndVerifyProofs() async throws {
         try await TestChain.with { chain in
             try await TestNetwork.with(["North"]) { network in

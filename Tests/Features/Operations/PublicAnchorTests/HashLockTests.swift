@@ -15,7 +15,7 @@ import Testing
 @testable import NodeTestSupport
 @testable import PublicAnchor
 
-@Suite(TestChain.isInstalled) struct HashLockTests {
+@Suite(.features, TestChain.isInstalled) struct HashLockTests {
     @Test func locksArePaidOnceOrRefunded() async throws {
         try await TestChain.with { chain in
             try await TestNetwork.with(["Hospital", "Meridian"]) { network in

@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import FHIR
 import FeatureKit
 import Foundation

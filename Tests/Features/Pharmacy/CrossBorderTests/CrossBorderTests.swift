@@ -6,6 +6,7 @@ import FeatureKit
 import Foundation
 import LedgerCore
 import LedgerRuntime
+@testable import ChannelTestSupport
 @testable import NodeTestSupport
 import TestSupport
 import Testing

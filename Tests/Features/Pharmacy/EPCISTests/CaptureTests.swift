@@ -8,7 +8,7 @@ import Testing
 @testable import EPCIS
 @testable import NodeTestSupport
 
-@Suite struct CaptureTests {
+@Suite(.features) struct CaptureTests {
     private static let valid = event("a", observing(1))
 
     @Test(arguments: [

@@ -4,7 +4,7 @@ import Testing
 @testable import EPCIS
 @testable import NodeTestSupport
 
-@Suite struct EventQueryTests {
+@Suite(.features) struct EventQueryTests {
     private static let item = "urn:epc:id:sgtin:0614141.107346"
 
     private static let events = [

@@ -5,7 +5,7 @@ import Testing
 @testable import NodeTestSupport
 
 /// GS1's example documents, through a client in Python that validates with GS1's schema.
-@Suite struct PublishedDocumentTests {
+@Suite(.features) struct PublishedDocumentTests {
     /// The environment of schemathesis has a validator, jsonschema_rs.
     private static let python: String? = {
         let script = VerifierPython.repository.appending(path: "Scripts/check-openapi.sh").path

@@ -19,7 +19,7 @@ import TestSupport
 import Testing
 
 /// The check over stored records, with a site's own files, and CDS Hooks in both directions.
-@Suite struct SiteCheckTests {
+@Suite(.features) struct SiteCheckTests {
     /// What CDS Hooks requires of a client's JWT.
     private struct Claims: JWTPayload {
         let iss, aud, jti: String

@@ -11,7 +11,7 @@ import Testing
 @testable import NodeTestSupport
 @testable import Prescriptions
 
-@Suite struct JointCommitTests {
+@Suite(.features) struct JointCommitTests {
     @Test func aFillAndItsRecordAreAcceptedOrRefusedTogether() async throws {
         try await PrescriptionStage.with([]) { stage in
             let node = stage.net[0].node

@@ -19,7 +19,7 @@ struct PrescriptionContractTests {
     private struct Model {
         let key = Curve25519.Signing.PrivateKey()
         let members = (1...3).map(identifier)
-        var state = StateOverlay.empty
+        var state = StateOverlay(emptyWith: .standard)
         var terms: WirePrescriptionTerms?
         var isCancelled = false
         var fills: [Fill] = []

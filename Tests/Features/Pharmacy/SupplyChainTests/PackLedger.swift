@@ -13,7 +13,7 @@ struct PackLedger {
     static let members = (0..<3).map { PackToken.hash("member", "\($0)") }
 
     var name = "main"
-    var state = StateOverlay.empty
+    var state = StateOverlay(emptyWith: .standard)
     /// 15 January 2027.
     var nowMs: UInt64 = Duration.days(20_833).ms
     private var steps = 0

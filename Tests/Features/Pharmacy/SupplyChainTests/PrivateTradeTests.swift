@@ -8,6 +8,7 @@ import LedgerCore
 import LedgerRuntime
 import LocalEtcd
 import NodeSupport
+@testable import ChannelTestSupport
 @testable import NodeTestSupport
 import SupplyChainContract
 import SwiftProtobuf
@@ -15,7 +16,7 @@ import TestSupport
 import Testing
 
 /// A maker and a pharmacy trade on a channel, over HTTP, beside a rival who is not in it.
-@Suite struct PrivateTradeTests {
+@Suite(.features) struct PrivateTradeTests {
     @Test func packsAreTradedPrivatelyAndSurviveAnExit() async throws {
         try await TestNetwork.$connectsFollowers.withValue(false) {
             try await TestNetwork.with(Self.names) { net in

@@ -14,7 +14,7 @@ import SwiftProtobuf
 import Testing
 
 /// Packs on their way through three members, over HTTP.
-@Suite struct SupplyChainTests {
+@Suite(.features) struct SupplyChainTests {
     private static let gtin = PackLedger.gtin
     private static let box = "095212340000000013"
     private static let pallet = "095212340000000020"

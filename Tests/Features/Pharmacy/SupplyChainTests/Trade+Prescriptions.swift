@@ -6,6 +6,7 @@ import Foundation
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+@testable import ChannelTestSupport
 @testable import NodeTestSupport
 @testable import Prescriptions
 import SupplyChainContract

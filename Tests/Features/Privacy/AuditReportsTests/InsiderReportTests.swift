@@ -1,7 +1,7 @@
 import AccessAudit
 import AccessPolicy
 import AuditReports
-import CairnClient
+import ClientKit
 import Consent
 import Contracts
 import FHIR
@@ -15,7 +15,7 @@ import RecordStore
 import Testing
 
 /// Who reads too much among those who read for their work.
-@Suite("Insider report", .timeLimit(.minutes(5))) struct InsiderReportTests {
+@Suite("Insider report", .features, .timeLimit(.minutes(5))) struct InsiderReportTests {
     /// Visits say who treats whom; records say who lives where and works here.
     @Test func snoopersAreFoundAndOthersAreNot() async throws {
         let folder = try TestFolder()

@@ -9,7 +9,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// What is noted of emergencies while disks fill up.
-@Suite("Journal of emergencies") struct EmergencyJournalTests {
+@Suite("Journal of emergencies", .features) struct EmergencyJournalTests {
     private let root = SymmetricKey(size: .bits256)
 
     private func open(_ disks: [SimulatedDisk]) throws -> EmergencyJournal {

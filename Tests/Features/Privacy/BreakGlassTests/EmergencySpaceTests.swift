@@ -8,7 +8,7 @@ import NodeSupport
 import Testing
 
 /// Emergencies at a node whose disk is nearly full.
-@Suite("Emergencies without space", .timeLimit(.minutes(5)))
+@Suite("Emergencies without space", .features, .timeLimit(.minutes(5)))
 struct EmergencySpaceTests {
     @Test func anotherMembersRecordsOpenWhereNothingIsWrittenAnyMore() async throws {
         let nodes = try await TwoNodes()

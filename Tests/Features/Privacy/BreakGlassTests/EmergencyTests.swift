@@ -23,7 +23,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// Records that are opened in emergencies, at their own member and at another.
-@Suite("Emergencies", .timeLimit(.minutes(5)))
+@Suite("Emergencies", .features, .timeLimit(.minutes(5)))
 struct EmergencyTests {
     static let dayMs: Int64 = 86_400_000
 

@@ -1,5 +1,5 @@
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Consent
 import Contracts
 import FHIR
@@ -12,7 +12,7 @@ import RecordStore
 import Testing
 
 /// Consents that name records by their visit and by who wrote them.
-@Suite("Visits and authors in consents", .timeLimit(.minutes(5)))
+@Suite("Visits and authors in consents", .features, .timeLimit(.minutes(5)))
 struct ConsentContextTests {
     /// Stamps what a FHIR Consent says whose provision has this.
     private static func say(_ provision: String, _ role: Role, _ patient: Speaking) async throws {

@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 /// Consents as FHIR has them.
-@Suite("FHIR Consents")
+@Suite("FHIR Consents", .features)
 struct ConsentDocumentTests {
     private static func read(_ text: String) throws -> (draft: ConsentDraft, subject: String) {
         try ConsentDocument.read(JSONDocument(parsing: Array(text.utf8)).root)

@@ -7,7 +7,7 @@ import NodeSupport
 import Testing
 
 /// What a FHIR Consent says of who signed it, where and when.
-@Suite("Statements of FHIR Consents")
+@Suite("Statements of FHIR Consents", .features)
 struct ConsentStatementTests {
     private static func read(_ statements: String) throws -> ConsentDraft {
         try ConsentDocument.read(

@@ -1,5 +1,5 @@
 import AccessAudit
-import CairnClient
+import ClientKit
 import Consent
 import Contracts
 import FHIR
@@ -20,7 +20,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// What patients permit and forbid, and who may say it for them.
-@Suite("Consents", .timeLimit(.minutes(5)))
+@Suite("Consents", .features, .timeLimit(.minutes(5)))
 struct ConsentTests {
     private static func about(_ patient: String, _ day: String) -> String {
         #","status":"final","code":{"text":"x"},"subject":{"reference":"Patient/\#(patient)"}"#
@@ -49,7 +49,7 @@ struct ConsentTests {
         let bytes = try await sender.node.share(Wire.encode(progress), with: peer)
         return try Wire.decode(
             WireShareBatch.self, from: bytes, what: "batch",
-            limitBytes: ShareSender.messageBytesMax
+            limitBytes: SharingTransport.messageBytesMax
         ).versions.count
     }
 

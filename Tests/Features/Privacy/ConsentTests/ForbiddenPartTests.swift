@@ -1,6 +1,6 @@
 import AccessAudit
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Consent
 import Contracts
 import FeatureKit
@@ -12,7 +12,7 @@ import LedgerRuntime
 import Testing
 
 /// What a patient forbids another member, where that is a part of what it has.
-@Suite("Objections to a part", .timeLimit(.minutes(5)))
+@Suite("Objections to a part", .features, .timeLimit(.minutes(5)))
 struct ForbiddenPartTests {
     private static func add(
         _ code: String, of year: String, at party: SharingParty

@@ -1,7 +1,7 @@
 import ReleasesContract
 import AccessAudit
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Contracts
 import FeatureKit
 import Identity
@@ -20,7 +20,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// What a guardian sees and decides about, where their RelatedPerson says that it is not all.
-@Suite("A guardian's scope", .timeLimit(.minutes(5)))
+@Suite("A guardian's scope", .features, .timeLimit(.minutes(5)))
 struct GuardianScopeTests {
     /// A patient with two conditions, of which one is none of the mother's.
     private struct Stage {

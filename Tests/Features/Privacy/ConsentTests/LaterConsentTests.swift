@@ -1,6 +1,7 @@
 @testable import AccessPolicy
 import Backup
-import CairnClient
+import CLIKit
+import ClientKit
 @testable import Consent
 import Contracts
 @testable import FeatureKit
@@ -19,7 +20,7 @@ import Vault
 import struct LedgerCore.Digest
 
 /// What a patient says once another member has copies of their records.
-@Suite("Words after copies", .timeLimit(.minutes(5)))
+@Suite("Words after copies", .features, .timeLimit(.minutes(5)))
 struct LaterConsentTests {
     static func give(_ draft: ConsentDraft, _ patient: Speaking) async throws -> Digest {
         let prepared = try await patient.party.node.access.consents.prepare(
@@ -106,7 +107,7 @@ struct LaterConsentTests {
         let answer = try await sender.node.share(Wire.encode(progress), with: peer)
         return try !Wire.decode(
             WireShareBatch.self, from: answer, what: "batch",
-            limitBytes: ShareSender.messageBytesMax
+            limitBytes: SharingTransport.messageBytesMax
         ).share.isEmpty
     }
 
@@ -260,7 +261,7 @@ struct LaterConsentTests {
         try await Self.wait("the doctor reads", for: [doctor], [copy], areRead: true)
         let data = nodes.folder.path + "/copy"
         let keys = nodes.folder.path + "/keys"
-        _ = try BackupWriter(of: nodes.directory, to: data, keys: keys, clock: { TestNode.clock() })
+        _ = try BackupWriter(of: nodes.directory, to: data, keys: keys, features: Installation.current, clock: { TestNode.clock() })
             .run(passphrase: "long", cost: .minimum)
         var objection = ConsentDraft()
         objection.forbids = true
@@ -271,7 +272,7 @@ struct LaterConsentTests {
         try await nodes.stopSecond()
 
         let directory = DataDirectory(nodes.folder.path + "/restored")
-        _ = try Restore(from: data, keys: keys, to: directory).run(passphrase: "long")
+        _ = try Restore(from: data, keys: keys, to: directory, features: Installation.current).run(passphrase: "long")
         nodes.link.passes = 0
         let restored = try await TwoNodes.open(directory, nodes.link, nodes.clocks)
         nodes.second.withLock { $0 = restored }

@@ -1,5 +1,5 @@
 import Backup
-import CairnClient
+import ClientKit
 import Erasure
 import FHIR
 import FeatureKit

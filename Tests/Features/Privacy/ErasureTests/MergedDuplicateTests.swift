@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import FeatureKit
 import LedgerCore
 @testable import NodeTestSupport
@@ -6,7 +6,7 @@ import RecordStore
 import Testing
 
 /// What the console's approval of an erasure does about the patient's other registrations.
-@Suite struct MergedDuplicateTests {
+@Suite(.features) struct MergedDuplicateTests {
     private static func merged(_ name: String, into survivor: String) -> String {
         #","name":[{"family":"\#(name)"}],"#
             + #""link":[{"type":"replaced-by","other":{"reference":"Patient/\#(survivor)"}}]"#

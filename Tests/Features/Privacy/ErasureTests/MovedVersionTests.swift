@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import FeatureKit
 import LedgerCore
 @testable import NodeTestSupport

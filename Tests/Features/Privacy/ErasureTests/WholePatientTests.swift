@@ -1,5 +1,6 @@
 import ArgumentParser
-import CairnClient
+import CLIKit
+import ClientKit
 import FeatureKit
 import Foundation
 import Identity
@@ -102,7 +103,7 @@ struct WholePatientTests {
             "\(id)", "--out", folder.path + "/cert", "--server", stage.hospital.url, "--wallet",
             stage.hospital.directory.administratorWallet,
         ]).run()
-        let verifier = ErasureVerifier(trust: .genesis(stage.hospital.node.identity.genesis.bytes))
+        let verifier = ErasureVerifier(trust: .genesis(stage.hospital.node.identity.genesis.bytes), contracts: Installation.contracts)
         var destroyed: [String: Int] = [:]
         for receipt in outcome.receipts {
             let suffix = receipt.erasure == "\(id)" ? "" : ".\(receipt.erasure.prefix(8))"

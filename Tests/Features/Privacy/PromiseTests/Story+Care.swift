@@ -1,7 +1,7 @@
 import ReleasesContract
 import AccessAudit
 import AccessPolicy
-import CairnClient
+import ClientKit
 import ChainStore
 import Contracts
 import FHIR

@@ -2,6 +2,7 @@
 import BridgesContract
 import CairnKit
 import Foundation
+@testable import ChannelTestSupport
 @testable import NodeTestSupport
 import TestSupport
 import Testing

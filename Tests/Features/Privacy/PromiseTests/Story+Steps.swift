@@ -5,8 +5,7 @@ import Vault
 import FHIRAPI
 @testable import AdminCLI
 import Backup
-import CairnClient
-import CairnServer
+import ClientKit
 import CLIKit
 import Consent
 import Contracts
@@ -81,9 +80,7 @@ extension Story {
         let first = hospital.node
         var configuration = first.configuration
         configuration.directory = DataDirectory(folder + "/replica")
-        let draft = try Installation.$current.withValue(StandardFeatures.all) {
-            try ReplicaDraft(of: hospital.directory, at: configuration.directory)
-        }
+        let draft = try ReplicaDraft(of: hospital.directory, at: configuration.directory)
         var command = WireMembersCommand()
         command.addNode.node = draft.description
         try await hospital.administrator.stamp("members", Wire.encode(command), version: 3)
@@ -142,8 +139,7 @@ extension Story {
             }
             _ = try Restore(
                 from: "\(folder)/\(place)-old", keys: "\(folder)/\(place).keys",
-                to: member.directory
-            ).run(passphrase: "passphrase")
+                to: member.directory, features: Installation.current).run(passphrase: "passphrase")
             try await member.start()
             try await network.eventually("the \(place) serves records again") {
                 member.node.sealedRecords == nil && member.node.records.hearing.silence == nil
@@ -157,7 +153,7 @@ extension Story {
     private func backUp(_ place: Place, to target: String) throws {
         _ = try BackupWriter(
             of: self[place].directory, to: target, keys: target + ".keys",
-            clock: { [network] in network.nowMs }
+            features: Installation.current, clock: { [network] in network.nowMs }
         ).run(passphrase: "passphrase", cost: .minimum)
     }
 }

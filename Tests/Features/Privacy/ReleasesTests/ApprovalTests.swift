@@ -17,7 +17,7 @@ import Testing
 @testable import NodeTestSupport
 
 /// Acts that need stamps of two members' people, over both members' nodes.
-@Suite("Approvals over two nodes", .timeLimit(.minutes(5)))
+@Suite("Approvals over two nodes", .features, .timeLimit(.minutes(5)))
 struct ApprovalTests {
     /// Someone with a key, and the node through which they act.
     private struct Actor {

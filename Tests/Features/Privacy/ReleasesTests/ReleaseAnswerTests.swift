@@ -1,5 +1,5 @@
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Contracts
 import FeatureKit
 import Identity
@@ -19,7 +19,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// What happens to a file between the question and the last answer, and where an answer is lost.
-@Suite("Answers about releases", .timeLimit(.minutes(5)))
+@Suite("Answers about releases", .features, .timeLimit(.minutes(5)))
 struct ReleaseAnswerTests {
     /// A policy that asks so many administrators.
     private static func administrators(_ count: Int) -> [UInt8] {

@@ -1,6 +1,6 @@
 import ReleasesContract
 import AccessAudit
-import CairnClient
+import ClientKit
 import Consent
 import Contracts
 import FeatureKit
@@ -20,7 +20,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// Files that several people must agree to hand out.
-@Suite("Releases", .timeLimit(.minutes(5)))
+@Suite("Releases", .features, .timeLimit(.minutes(5)))
 struct ReleaseTests {
     /// Asks for a record as the member's administrator, or as another one's.
     static func ask(

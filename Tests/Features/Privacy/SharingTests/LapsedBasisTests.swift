@@ -1,5 +1,5 @@
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Consent
 import Contracts
 import FHIR
@@ -12,7 +12,7 @@ import struct LedgerCore.Digest
 
 /// What permitted something once, will, or permits something else: at a member whose staff see
 /// nobody without a basis.
-@Suite("Lapsed bases", .timeLimit(.minutes(5)))
+@Suite("Lapsed bases", .features, .timeLimit(.minutes(5)))
 struct LapsedBasisTests {
     private static let hourMs: UInt64 = 3_600_000
 

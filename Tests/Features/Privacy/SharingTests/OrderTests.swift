@@ -12,7 +12,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// Orders to another member, and what comes back.
-@Suite("Orders", .timeLimit(.minutes(5)))
+@Suite("Orders", .features, .timeLimit(.minutes(5)))
 struct OrderTests {
     @Test func aResultReachesWhoOrderedItAndNotTheirColleague() async throws {
         let nodes = try await TwoNodes()

@@ -11,7 +11,7 @@ import Proofs
 import TestSupport
 import Testing
 
-@Suite("Whose record it is does not depend on what arrives first")
+@Suite("Whose record it is does not depend on what arrives first", .features)
 struct PatientOrderTests {
     private static func weight(_ kg: Int, of patient: String, id: String = "") -> [UInt8] {
         let own = id.isEmpty ? "" : #""id":"\#(id)","#

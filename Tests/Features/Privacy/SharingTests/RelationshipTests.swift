@@ -2,7 +2,8 @@ import AccessAudit
 @testable import AccessPolicy
 import AuditReports
 import Backup
-import CairnClient
+import CLIKit
+import ClientKit
 import Consent
 import Contracts
 import FHIR
@@ -21,7 +22,7 @@ import Vault
 import struct LedgerCore.Digest
 
 /// Whom records name who treat a patient at another member.
-@Suite("Relationships with other members", .timeLimit(.minutes(5)))
+@Suite("Relationships with other members", .features, .timeLimit(.minutes(5)))
 struct RelationshipTests {
     private static let hourMs: Int64 = 3_600_000
     private static let hiv = #"{"coding":[{"system":"http://loinc.org","code":"7917-8"}]}"#
@@ -202,7 +203,7 @@ struct RelationshipTests {
         let share = try #require(try stage.opened().first)
         let data = nodes.folder.path + "/copy"
         let keys = nodes.folder.path + "/keys"
-        _ = try BackupWriter(of: nodes.directory, to: data, keys: keys, clock: { TestNode.clock() })
+        _ = try BackupWriter(of: nodes.directory, to: data, keys: keys, features: Installation.current, clock: { TestNode.clock() })
             .run(passphrase: "long", cost: .minimum)
         var objection = ConsentDraft()
         objection.forbids = true
@@ -214,7 +215,7 @@ struct RelationshipTests {
         try await nodes.stopSecond()
 
         let directory = DataDirectory(nodes.folder.path + "/restored")
-        _ = try Restore(from: data, keys: keys, to: directory).run(passphrase: "long")
+        _ = try Restore(from: data, keys: keys, to: directory, features: Installation.current).run(passphrase: "long")
         let restored = try await TwoNodes.open(directory, nodes.link, nodes.clocks)
         nodes.second.withLock { $0 = restored }
         try await TwoNodes.eventually("it has caught up") {

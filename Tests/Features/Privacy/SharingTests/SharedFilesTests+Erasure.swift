@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Contracts
 @testable import Erasure
 @testable import FeatureKit

@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Contracts
 @testable import Erasure
 @testable import FeatureKit
@@ -16,7 +16,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// Files that come with the records that name them.
-@Suite("Shared files", .timeLimit(.minutes(5)))
+@Suite("Shared files", .features, .timeLimit(.minutes(5)))
 struct SharedFilesTests {
     /// Creates a file, or replaces the one with that id.
     static func write(

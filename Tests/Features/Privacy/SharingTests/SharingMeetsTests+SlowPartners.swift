@@ -1,6 +1,6 @@
 @testable import AccessPolicy
 @testable import Backup
-import CairnClient
+import ClientKit
 import Contracts
 @testable import Erasure
 import FHIR

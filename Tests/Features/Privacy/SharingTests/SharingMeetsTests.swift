@@ -1,6 +1,6 @@
 @testable import AccessPolicy
 @testable import Backup
-import CairnClient
+import ClientKit
 import Contracts
 @testable import Erasure
 import FHIR
@@ -22,7 +22,7 @@ import struct LedgerCore.Digest
 
 /// Copies of others' records where they meet what else a node does: erasures, escrow, restores,
 /// proofs, and partners that do not answer.
-@Suite("Sharing beside the rest", .timeLimit(.minutes(5)))
+@Suite("Sharing beside the rest", .features, .timeLimit(.minutes(5)))
 struct SharingMeetsTests {
     static func about(_ patient: Identifier) -> String {
         #","status":"final","code":{"text":"x"},"subject":{"reference":"Patient/\#(patient)"}"#
@@ -178,7 +178,7 @@ struct SharingMeetsTests {
         let progress = try Wire.decode(
             WireShareProgressList.self,
             from: try await clinic.node.takeShared(Wire.encode(batch), from: peer),
-            what: "progress", limitBytes: ShareSender.messageBytesMax)
+            what: "progress", limitBytes: SharingTransport.messageBytesMax)
         let known = [try #require(try clinic.node.eraser.receipts.read(share))]
         #expect(progress.receipts == known)
         #expect(try clinic.node.eraser.receipts.read(erasure) != nil)

@@ -8,7 +8,7 @@ import RecordStore
 import Testing
 
 /// What a network asks for before staff share a patient's records with another member.
-@Suite("The network's sharing model", .timeLimit(.minutes(5)))
+@Suite("The network's sharing model", .features, .timeLimit(.minutes(5)))
 struct SharingModelTests {
     private static let shared: [PolicyEnvironment.Model: [String]] = [
         .optIn: [], .optOut: ["treated", "other"], .relationship: ["treated"],

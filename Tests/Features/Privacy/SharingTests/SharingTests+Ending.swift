@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Contracts
 import Crypto
 import Erasure

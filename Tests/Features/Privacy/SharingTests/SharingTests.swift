@@ -1,4 +1,5 @@
-import CairnClient
+import CLIKit
+import ClientKit
 import Contracts
 import Crypto
 import Erasure
@@ -18,7 +19,7 @@ import Vault
 import struct LedgerCore.Digest
 
 /// Records of one member, read at another.
-@Suite("Sharing", .timeLimit(.minutes(5)))
+@Suite("Sharing", .features, .timeLimit(.minutes(5)))
 struct SharingTests {
     static let name = #","name":[{"family":"Quetzal"}]"#
 
@@ -95,7 +96,7 @@ struct SharingTests {
             let bytes = try await hospital.node.share(Wire.encode(progress), with: peer)
             return try Wire.decode(
                 WireShareBatch.self, from: bytes, what: "batch",
-                limitBytes: ShareSender.messageBytesMax)
+                limitBytes: SharingTransport.messageBytesMax)
         }
         let first = try await batch()
         let finding = try await hospital.create("Observation", Self.about("\(patient)"))
@@ -145,7 +146,7 @@ struct SharingTests {
         let answer = try await hospital.node.share(Wire.encode(progress), with: peers[1])
         var batch = try Wire.decode(
             WireShareBatch.self, from: answer, what: "batch",
-            limitBytes: ShareSender.messageBytesMax)
+            limitBytes: SharingTransport.messageBytesMax)
         batch.locator = Data(count: 2 << 20)
         _ = try? await clinic.node.takeShared(Wire.encode(batch), from: peers[0])
 
@@ -291,10 +292,10 @@ struct SharingTests {
         _ = try await hospital.stamp("erasure", decision.bytes)
         let trust = ProofTrust.genesis(hospital.node.identity.genesis.bytes)
         let certificate = try await hospital.node.certificates.certificate(id)
-        let proven = try await ErasureVerifier(trust: trust).verify(certificate)
+        let proven = try await ErasureVerifier(trust: trust, contracts: Installation.contracts).verify(certificate)
         #expect(proven.holders.map(\.member) == [hospital.member])
         let snapshot = try await SnapshotStage.export(hospital.node)
-        _ = try SnapshotVerifier(trust: trust).verify(read: SnapshotParts.reader(snapshot))
+        _ = try SnapshotVerifier(trust: trust, contracts: Installation.contracts).verify(read: SnapshotParts.reader(snapshot))
     }
 
     /// An erasure reaches the copies, and its certificate has both members' receipts.
@@ -323,7 +324,7 @@ struct SharingTests {
         let certificate = try await hospital.node.certificates.certificate(id)
         let proven = try await ErasureVerifier(
             trust: .genesis(hospital.node.identity.genesis.bytes)
-        ).verify(certificate)
+        , contracts: Installation.contracts).verify(certificate)
         #expect(
             proven.holders.map(\.member) == [hospital.member, clinic.member].sorted())
         #expect(proven.holders.allSatisfy { $0.receipt.versions.count == 1 })

@@ -1,4 +1,5 @@
-import CairnClient
+import CLIKit
+import ClientKit
 import Consent
 import Contracts
 import Dispatch
@@ -24,7 +25,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// Reads of copies, as the member that keeps the records hears of them.
-@Suite("Reads that are told", .timeLimit(.minutes(5)))
+@Suite("Reads that are told", .features, .timeLimit(.minutes(5)))
 struct ToldReadTests {
     /// Somebody there opens the patient.
     private static func read(_ patient: Identifier, at party: SharingParty) async throws {
@@ -243,7 +244,7 @@ struct ToldReadTests {
         let shown = list.entries.map { !$0.receipt.isEmpty }
         #expect(shown.count == 5_121 && shown[0] && !shown[1] && shown[5_120])
         let trust = ProofTrust.genesis(node.identity.genesis.bytes)
-        _ = try AccessListVerifier(trust: trust).verify(AccessListFile.bytes(list))
+        _ = try AccessListVerifier(trust: trust, contracts: Installation.contracts).verify(AccessListFile.bytes(list))
         try await test.stop()
     }
 

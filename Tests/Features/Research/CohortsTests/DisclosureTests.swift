@@ -10,7 +10,7 @@ import Testing
 
 /// Each attack runs with its protection off and on. One member adds the least noise, so it is the
 /// attacker's best case. A run fails by chance less than once in 100,000.
-@Suite struct DisclosureTests {
+@Suite(.features) struct DisclosureTests {
     private let diabetes = "Condition?code=44054006"
 
     /// The attacker wants to know which patients have diabetes.

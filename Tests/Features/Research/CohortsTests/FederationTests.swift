@@ -11,7 +11,7 @@ import StudiesContract
 import Testing
 
 /// Three members. The steps share one network, since starting it costs more than they do.
-@Suite struct FederationTests {
+@Suite(.features) struct FederationTests {
     private let diabetes = "Condition?code=44054006"
 
     @Test func withoutNoiseResultsEqualBruteForce() async throws {

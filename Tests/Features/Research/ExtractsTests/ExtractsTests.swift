@@ -15,7 +15,7 @@ import SwiftProtobuf
 import Testing
 
 /// A researcher at one member, and patients at two. The steps share one network.
-@Suite struct ExtractsTests {
+@Suite(.features) struct ExtractsTests {
     @Test func aResearcherGetsDeidentifiedTables() async throws {
         try await TestNetwork.with(["Institute", "Hospital"]) { network in
             let study = try await ExtractStudy(network)

@@ -1,5 +1,5 @@
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Cohorts
 import Consent
 import Contracts
@@ -72,7 +72,7 @@ extension JSONView {
 }
 
 /// The steps share one network, since starting it costs more than they do.
-@Suite(.needsBcftools) struct GenomeNetworkTests {
+@Suite(.features, .needsBcftools) struct GenomeNetworkTests {
     private let people = (0..<16).map(Carrier.init)
     private let snp = "assemblyId=GRCh38&referenceName=7&start=99&referenceBases=A&alternateBases=G"
 

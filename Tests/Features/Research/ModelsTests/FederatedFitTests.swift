@@ -9,7 +9,7 @@ import Studies
 import Testing
 
 /// Three members. The steps share one network, since starting it costs more than they do.
-@Suite struct FederatedFitTests {
+@Suite(.features) struct FederatedFitTests {
     static let diabetes = "Diabetes=Condition?code=44054006"
     private let risk = FitRequest(outcome: diabetes, covariates: ["age,gender", "8480-6"])
 

@@ -1,7 +1,8 @@
 import AccessAudit
 import Backup
 @testable import BreakGlass
-import CairnClient
+import CLIKit
+import ClientKit
 import Contracts
 @testable import Corrections
 import FeatureKit
@@ -19,7 +20,7 @@ import SearchIndex
 import Testing
 
 /// What holds for every feature's values about patients, from the files of 0.5.0 on.
-@Suite struct PatientRecordTests {
+@Suite(.features) struct PatientRecordTests {
     private static let folders = [
         "peer-profiles", "peer-messages", "trial-invitations", "corrections", "access-requests",
         "review-notes",
@@ -72,7 +73,7 @@ import Testing
         #expect(try await DataVerifier(stage.node.directory).run().findings.isEmpty)
 
         let restored = DataDirectory(folder.path + "/restored")
-        _ = try Restore(from: folder.path + "/old", keys: folder.path + "/keys", to: restored)
+        _ = try Restore(from: folder.path + "/old", keys: folder.path + "/keys", to: restored, features: Installation.current)
             .run(passphrase: "long")
         stage = try await ErasureStage(restored.path)
         #expect(try values(of: [ann, bob], stage) == [0, Self.valuesEach - 3])
@@ -192,16 +193,14 @@ import Testing
     private func backUp(_ stage: ErasureStage, _ name: String) throws {
         _ = try BackupWriter(
             of: stage.node.directory, to: "\(folder.path)/\(name)", keys: folder.path + "/keys",
-            clock: { TestNode.clock() }
+            features: Installation.current, clock: { TestNode.clock() }
         ).run(passphrase: "long", cost: .minimum)
     }
 
     /// Founds a network as an earlier release did.
     private func found(recordsVersion: UInt32) throws {
         var plan = FoundingPlan()
-        for place in plan.contracts.indices where plan.contracts[place].contract == "records" {
-            plan.contracts[place].version = recordsVersion
-        }
-        _ = try Founding.found(plan, in: DataDirectory(path), nowMs: TestNode.clock())
+        plan.earlierVersions[.records] = recordsVersion
+        _ = try Founding.found(plan, contracts: Installation.contracts, in: DataDirectory(path), nowMs: TestNode.clock())
     }
 }

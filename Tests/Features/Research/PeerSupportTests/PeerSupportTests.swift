@@ -1,6 +1,6 @@
 import AccessAudit
 import AccessPolicy
-import CairnClient
+import ClientKit
 import FHIR
 import FHIRAPI
 import FeatureKit
@@ -14,7 +14,7 @@ import Testing
 import Vault
 
 /// Patients at two members. The steps share one network.
-@Suite struct PeerSupportTests {
+@Suite(.features) struct PeerSupportTests {
     @Test func patientsFindAndWriteToEachOtherUnderPseudonyms() async throws {
         try await TestNetwork.with(["Northside", "Southside"]) { network in
             var stage = try await PeerStage(network)

@@ -1,6 +1,6 @@
 import AccessAudit
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Consent
 @testable import Corrections
 import FeatureKit
@@ -15,7 +15,7 @@ import RecordStore
 import Testing
 
 /// Access and correction requests cross between members as shares. The steps share one network.
-@Suite struct RequestShareTests {
+@Suite(.features) struct RequestShareTests {
     @Test func requestsAreSharedLoggedAndErasedAtBothMembers() async throws {
         try await TestNetwork.with(["Clinic", "Hospital"]) { network in
             let stage = try await RequestStage(network)

@@ -1,4 +1,4 @@
-import CairnClient
+import ClientKit
 import Contracts
 import FHIR
 import FeatureKit
@@ -10,12 +10,11 @@ import NodeSupport
 import RecordStore
 import Testing
 
-@Suite struct RemainderTests {
+@Suite(.features) struct RemainderTests {
     /// On the contracts of release 0.5.0 a node cannot erase a record by itself.
     @Test func aReportThatOutlastsItsSourceIsNamedUntilActivationErasesIt() async throws {
         let asReleased = { (configuration: inout NodeConfiguration) in
-            for (place, row) in configuration.founding.contracts.enumerated()
-            where row.contract == "records" { configuration.founding.contracts[place].version = 3 }
+            configuration.founding.earlierVersions[.records] = 3
         }
         try await TestNetwork.with(["Office"], configure: asReleased) { network in
             let member = network[0]

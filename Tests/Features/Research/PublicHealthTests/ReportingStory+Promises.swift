@@ -1,8 +1,8 @@
 import AccessAudit
 import AccessPolicy
 import Backup
-import CairnClient
-import CairnServer
+import CLIKit
+import ClientKit
 import Contracts
 import Erasure
 import FHIR
@@ -98,7 +98,7 @@ extension ReportingStory {
     private func backUp(to folder: String) throws {
         _ = try BackupWriter(
             of: office.directory, to: folder, keys: folder + ".keys",
-            features: StandardFeatures.all, clock: { [network] in network.nowMs }
+            features: Installation.current, clock: { [network] in network.nowMs }
         ).run(passphrase: "passphrase", cost: .minimum)
     }
 
@@ -177,7 +177,7 @@ extension ReportingStory {
         try FileManager.default.removeItem(atPath: office.directory.path)
         _ = try Restore(
             from: backup, keys: backup + "-new.keys", to: office.directory,
-            features: StandardFeatures.all
+            features: Installation.current
         ).run(passphrase: "passphrase")
         #expect(FileSystem.exists(legacyFolder))
         try await network.start(office)

@@ -1,6 +1,6 @@
 import AccessAudit
 import AccessPolicy
-import CairnClient
+import ClientKit
 import FHIR
 import FHIRAPI
 import FeatureKit
@@ -14,7 +14,7 @@ import RecordStore
 import Testing
 
 /// Two members and an authority. The steps share one network, since starting it costs most.
-@Suite struct ReportingTests {
+@Suite(.features) struct ReportingTests {
     @Test func casesAndCountsReachTheAuthority() async throws {
         try await TestNetwork.with(["Hospital", "Clinic", "Office"]) { network in
             let story = try await ReportingStory(network)

@@ -24,7 +24,7 @@ struct StudyContractTests {
 
     private struct Ledger {
         let members = (1...3).map { id($0, 0) }
-        var state = StateOverlay.empty
+        var state = StateOverlay(emptyWith: .standard)
         var nowMs: UInt64 = 1
         var studies: [Identifier] = []
 

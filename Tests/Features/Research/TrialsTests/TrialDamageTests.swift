@@ -5,7 +5,7 @@ import NodeSupport
 import StudiesContract
 import Testing
 
-@Suite struct TrialDamageTests {
+@Suite(.features) struct TrialDamageTests {
     @Test func aDamagedTrialIsNotTakenForAnUnpublishedOne() async throws {
         try await TestNetwork.with(["Institute"]) { network in
             let researcher = try await network[0].enrol(.researcher, .practitioner)

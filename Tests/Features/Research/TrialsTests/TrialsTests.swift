@@ -1,5 +1,5 @@
 import AccessPolicy
-import CairnClient
+import ClientKit
 import Consent
 import Contracts
 import FHIR
@@ -14,7 +14,7 @@ import StudiesContract
 import Testing
 
 /// A hospital and a research institute. The steps share one network.
-@Suite struct TrialsTests {
+@Suite(.features) struct TrialsTests {
     @Test func aTrialGoesFromPublicationToWithdrawal() async throws {
         try await TestNetwork.with(["Hospital", "Institute"]) { network in
             let stage = try await TrialStage(network)

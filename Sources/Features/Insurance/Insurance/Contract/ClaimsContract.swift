@@ -32,6 +32,10 @@ package enum ClaimsContract: LedgerContract {
         try NodeRecords.areActive(state)
     }
 
+    package static func requiredRole(for command: [UInt8]) -> String? {
+        "this requires the patient or guardian role"
+    }
+
     package static func apply(
         _ transaction: UnverifiedTransaction, _ authority: Authority, _ context: BlockContext,
         state: inout StateOverlay

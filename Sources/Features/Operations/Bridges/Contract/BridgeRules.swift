@@ -3,18 +3,20 @@ package import Contracts
 package import LedgerCore
 import SwiftProtobuf
 
-/// The contracts that use bridges. They import this module, so it cannot list them itself.
-package protocol BridgePorts: Sendable {
-    /// In any order.
-    static var all: [any BridgePort.Type] { get }
-}
-
 /// Bridges to other networks (docs/design/bridges.md).
-package enum BridgeRules<Ports: BridgePorts>: GovernedContract {
+package enum BridgeRules: GovernedContract {
     package static var name: Contracts.Name { .bridges }
     package static var admitsNodes: Bool { true }
     /// With the removed ones; a look-up by name reads them all.
     private static var bridgesMax: Int { 256 }
+
+    package static func summary(of command: [UInt8]) -> String? { BridgeCommand.summary(command) }
+
+    package static func hint(for reason: RefusalReason) -> String? {
+        let own: [RefusalReason] = [.unknownBridge, .bridgeClosed, .bridgeFrozen, .bridgeFull]
+        guard own.contains(reason) else { return nil }
+        return "`cairn bridge list` shows each bridge's status and pending messages"
+    }
 
     package static func apply(
         _ transaction: UnverifiedTransaction, _ authority: Authority, _ context: BlockContext,
@@ -43,7 +45,7 @@ package enum BridgeRules<Ports: BridgePorts>: GovernedContract {
     package static func run(
         _ command: [UInt8], _ context: BlockContext, _ state: inout StateOverlay
     ) throws {
-        let delivery = Delivery(ports: Ports.all, context: context)
+        let delivery = Delivery(context: context)
         let hasChanged: Bool
         switch WireBridgesCommand(command: command)?.command {
         case .relay(let bytes):

@@ -6,7 +6,6 @@ import SwiftProtobuf
 
 /// Hands messages and their outcomes to contracts. Each step returns whether it changed anything.
 struct Delivery {
-    let ports: [any BridgePort.Type]
     let context: BlockContext
 
     /// How long after a deadline a bridge that either side closed still waits for the receipt.
@@ -103,7 +102,7 @@ struct Delivery {
     private func port(_ name: Contracts.Name, _ state: StateOverlay) throws -> any BridgePort.Type {
         let rows = try ContractVersions.table(state).contracts
         guard let row = rows.first(where: { $0.name == name.rawValue }),
-            let port = ports.first(where: { $0.name == name }), row.newest >= port.portVersion
+            let port = state.contracts[name] as? any BridgePort.Type, row.newest >= port.portVersion
         else { throw Refusal(.unknownContract) }
         guard !row.paused else { throw Refusal(.contractPaused) }
         return port

@@ -2,7 +2,6 @@ import BridgesContract
 import CairnKit
 import Channels
 import ChannelsContract
-import StandardContracts
 
 /// Proves this ledger's entries to a bridged network, and submits that network's proofs.
 struct BridgeLedger: Sendable {
@@ -47,7 +46,7 @@ struct BridgeLedger: Sendable {
             timeMs: max(clock(), tip.timeMs))
         var state = state
         do {
-            try BridgeRules<StandardPorts>.run(command, context, &state)
+            try BridgeRules.run(command, context, &state)
             return nil
         } catch let refusal as Refusal {
             return refusal.reason

@@ -48,23 +48,3 @@ extension StateOverlay {
         return try ProvenEntries(proof.entries, root: root, height: anchor.height)
     }
 }
-
-extension WireChannelProof {
-    /// The first line of its file.
-    package static let magic = Array("cairn-channel-proof-1\n".utf8)
-
-    /// The proof as a file.
-    package var file: [UInt8] {
-        let body = Self.magic + Wire.encode(self)
-        return body + Digest.sha256(body).bytes
-    }
-
-    /// Reads a file; `nil` if any byte is altered.
-    package init?(file: [UInt8]) {
-        let body = Array(file.dropFirst(Self.magic.count).dropLast(Digest.size))
-        let proof = try? Wire.decode(
-            Self.self, from: body, what: "proof", limitBytes: WireLimit.proofBytes)
-        guard let proof, proof.file == file, !proof.entry.hasSeal else { return nil }
-        self = proof
-    }
-}

@@ -20,6 +20,15 @@ package enum ChannelRules: LedgerContract {
         Name.isValid(text) && text != Execution.main
     }
 
+    package static func requiredRole(for command: [UInt8]) -> String? {
+        "this requires the administrator role at a member of the channel"
+    }
+
+    package static func hint(for reason: RefusalReason) -> String? {
+        guard [.unknownChannel, .channelClosed, .termsDiffer].contains(reason) else { return nil }
+        return "`cairn channel list` shows each channel's status, members and challenge period"
+    }
+
     package static func apply(
         _ transaction: UnverifiedTransaction, _ authority: Authority, _ context: BlockContext,
         state: inout StateOverlay

@@ -1,4 +1,4 @@
-package import Contracts
+import Contracts
 import LedgerCore
 import SwiftProtobuf
 
@@ -9,7 +9,7 @@ enum Founding {
         _ main: inout StateOverlay
     ) throws {
         let none = ContractRegistry([])
-        var state = StateOverlay(contracts: none, base: { _ in nil }, members: { [] })
+        var state = StateOverlay(emptyWith: none)
         state.set(.salt, encoded: Digest.zero.bytes)
         var client = WireLightClientState()
         client.validators = try main.validators()
@@ -41,16 +41,5 @@ enum Founding {
                 members: { [] }))
         let log = block.tip.log
         Anchors.record(block.header, size: log.size, root: log.root, context, &main)
-    }
-}
-
-extension WireChannelFounding {
-    /// The channel's block 0.
-    package func block(_ execution: Execution) throws -> ExecutedBlock {
-        try execution.first(timeMs: timeMs) { state in
-            for (key, value) in zip(keys, values) {
-                state.set(StateKey(bytes: [UInt8](key)), encoded: [UInt8](value))
-            }
-        }
     }
 }

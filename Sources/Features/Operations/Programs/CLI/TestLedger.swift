@@ -1,6 +1,5 @@
 import CairnKit
 import ProgramsContract
-import StandardContracts
 import SwiftProtobuf
 
 /// A ledger state in memory with one program, on which the `programs` contract runs test steps.
@@ -11,7 +10,7 @@ struct TestLedger {
         var failures: [String] = []
     }
 
-    private var state = StateOverlay(contracts: .standard, base: { _ in nil }, members: { [] })
+    private var state = StateOverlay(emptyWith: Installation.contracts)
     /// 1 January 2030, until a step sets another.
     private var timeMs: UInt64 = 1_893_456_000_000
 

@@ -9,6 +9,12 @@ import Wasm
 package enum ProgramContract: GovernedContract {
     package static let name = Contracts.Name.programs
 
+    package static func summary(of command: [UInt8]) -> String? {
+        ProgramCommand(bytes: command)?.summary
+    }
+
+    package static func hint(for reason: RefusalReason) -> String? { reason.programExplanation }
+
     package static func apply(
         _ transaction: UnverifiedTransaction, _ authority: Authority, _ context: BlockContext,
         state: inout StateOverlay

@@ -1,6 +1,5 @@
 import CairnKit
 import ProgramsContract
-import StandardContracts
 
 /// Compiles and queries programs outside blocks, so that the ledger need not wait for it.
 final class ProgramRunner: BackgroundWorker, ChannelWorker {
@@ -56,7 +55,7 @@ final class ProgramRunner: BackgroundWorker, ChannelWorker {
     {
         try await compile(name, in: state)
         return try await perform(on: .queries) {
-            try Self.readConsistently(state.store) { try $0.queryProgram(name, call) }
+            try Self.readConsistently(state.store, state.registry) { try $0.queryProgram(name, call) }
         }
     }
 
@@ -66,7 +65,7 @@ final class ProgramRunner: BackgroundWorker, ChannelWorker {
     {
         try await compile(name, in: state)
         return try await perform(on: .queries) {
-            try Self.readConsistently(state.store) { overlay in
+            try Self.readConsistently(state.store, state.registry) { overlay in
                 var scratch = overlay
                 do { try ProgramContract.call(name, call, in: .zero, &scratch) } catch let refusal
                     as Refusal
@@ -87,7 +86,7 @@ final class ProgramRunner: BackgroundWorker, ChannelWorker {
     /// Repeats `body` until all that it has read is the state after one and the same block.
     /// Until then it may see parts of two states, on which it MUST NOT trap.
     static func readConsistently<Value>(
-        _ store: any LedgerStore, _ body: (StateOverlay) throws -> Value
+        _ store: any LedgerStore, _ contracts: ContractRegistry, _ body: (StateOverlay) throws -> Value
     ) throws -> Value {
         var seen: [[UInt8]: [UInt8]?] = [:]
         func read(_ key: [UInt8]) throws -> [UInt8]? {
@@ -98,7 +97,7 @@ final class ProgramRunner: BackgroundWorker, ChannelWorker {
         }
         for _ in 0..<attemptsMax {
             let count = seen.count
-            let result = try body(StateOverlay(contracts: .standard, base: read, members: { [] }))
+            let result = try body(StateOverlay(contracts: contracts, base: read, members: { [] }))
             if seen.count == count { return result }
             let keys = Array(seen.keys)
             let current = Dictionary(uniqueKeysWithValues: zip(keys, try store.values(for: keys)))

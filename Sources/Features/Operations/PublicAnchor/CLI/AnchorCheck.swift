@@ -1,5 +1,4 @@
 import CairnKit
-import StandardContracts
 
 extension PublicAnchorFeature: PublicAnchorVerifier {
     package static func check(

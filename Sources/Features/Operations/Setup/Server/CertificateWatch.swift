@@ -17,10 +17,6 @@ package final class CertificateWatch: BackgroundWorker, HealthSource {
         init(_ value: Value) { self.value = Mutex(value) }
     }
 
-    @TaskLocal private static var filesRead: Box<[String: Digest?]>?
-
-    /// A system's whole bundle of authorities.
-    private static let bytesMax = 1 << 20
     private static let pause = Duration.seconds(1)
     private static let notice = Duration.days(30)
     /// More certificates than a chain has make a bundle, in which some root is always expiring.
@@ -33,22 +29,15 @@ package final class CertificateWatch: BackgroundWorker, HealthSource {
     /// Watches nothing yet.
     package init(clock: @escaping @Sendable () -> UInt64) { self.clock = clock }
 
-    /// Reads a file, which is watched if that happens within `load`.
-    @discardableResult package static func read(_ path: String) throws -> [UInt8] {
-        let bytes = try FileWriting.read(path, bytesMax: bytesMax)
-        filesRead?.value.withLock { $0[path] = Digest.sha256(bytes) }
-        return Array(ByteOrderMark.dropped(bytes))
-    }
-
-    /// Makes a value now, and again when a file that `make` has `read` changes.
+    /// Makes a value now, and again when a file that `make` has read through `WatchedFiles` changes.
     ///
     /// - Returns: gives the last value that could be made.
     @discardableResult package func load<Value: Sendable>(
         _ make: @escaping @Sendable () throws -> Value
     ) throws -> @Sendable () -> Value {
-        let files = Box<[String: Digest?]>([:])
-        let box = Box(try Self.$filesRead.withValue(files, operation: make))
-        let group = Group(seen: files.value.withLock { $0 }) {
+        let (first, files) = try WatchedFiles.recording(make)
+        let box = Box(first)
+        let group = Group(seen: files) {
             let value = try make()
             box.value.withLock { $0 = value }
         }
@@ -61,7 +50,7 @@ package final class CertificateWatch: BackgroundWorker, HealthSource {
     package func enable(at node: CairnNode) throws {
         for source in node.services.all((any CertificateFileSource).self) {
             try load { [paths = source.certificateFiles] in
-                for path in paths { try Self.read(path) }
+                for path in paths { try WatchedFiles.read(path) }
             }
         }
         node.services.add(self, as: (any BackgroundWorker).self, (any HealthSource).self)
@@ -80,7 +69,7 @@ package final class CertificateWatch: BackgroundWorker, HealthSource {
         var next = group
         for path in group.seen.keys {
             do {
-                next.seen[path] = Digest.sha256(try FileWriting.read(path, bytesMax: Self.bytesMax))
+                next.seen[path] = Digest.sha256(try FileWriting.read(path, bytesMax: WatchedFiles.bytesMax))
             } catch { next.seen[path] = .some(nil) }
         }
         next.isLoaded = next.seen == group.seen
@@ -96,7 +85,7 @@ package final class CertificateWatch: BackgroundWorker, HealthSource {
     private func noteExpiries(of group: Group) {
         for path in group.seen.keys {
             // Keys and passwords hold no certificate.
-            let all = (try? NIOSSLCertificate.fromPEMBytes(Self.read(path))) ?? []
+            let all = (try? NIOSSLCertificate.fromPEMBytes(WatchedFiles.read(path))) ?? []
             let ends = all.map { UInt64(clamping: $0.notValidAfter) * 1_000 }
             expiries.withLock { $0[path] = ends.count > Self.chainMax ? ends.max() : ends.min() }
         }

@@ -90,7 +90,7 @@ final class MemberRoutes: Sendable {
     private func post(_ body: [UInt8], to node: Identifier, _ path: String) async throws -> [UInt8]
     {
         let start = ContinuousClock.now
-        let limit = ShareSender.messageBytesMax
+        let limit = SharingTransport.messageBytesMax
         do {
             return try await peers.post(node, path, body, answerBytesMax: limit)
         } catch is NodeError where ContinuousClock.now < start + MemberRoutes.retryWithin {

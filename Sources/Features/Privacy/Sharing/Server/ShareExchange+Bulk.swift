@@ -45,7 +45,7 @@ extension ShareExchange {
         else { throw NodeError(.forbidden, "a grantee asked for another member's node") }
         var list = try Wire.decode(
             WireShareProgressList.self, from: [UInt8](progress.list), what: "progress",
-            limitBytes: ShareSender.messageBytesMax)
+            limitBytes: SharingTransport.messageBytesMax)
         list.nameOnce()
         var messages = [Data]()
         var sent = Set<Data>()

@@ -62,8 +62,6 @@ package final class ShareSender: Sendable {
     /// Versions of one batch, and after how many bytes of them it ends.
     static let versionsMax = 128
     static let bytesMax = 4 << 20
-    /// Largest message between nodes about shares: a batch, a segment of 8 MiB, and an intent.
-    package static let messageBytesMax = 16 << 20
 
     init(_ context: NodeContext, receipts: OthersReceipts, reads: AuditEventForwarder) {
         records = context.records
@@ -91,7 +89,7 @@ package final class ShareSender: Sendable {
     func answer(_ progress: [UInt8], to peer: PeerDirectory.Node) async throws -> WireShareBatch {
         var progress = try Wire.decode(
             WireShareProgressList.self, from: progress, what: "progress",
-            limitBytes: ShareSender.messageBytesMax)
+            limitBytes: SharingTransport.messageBytesMax)
         progress.nameOnce()
         // One that does not hold keeps back neither a share nor an emergency.
         for receipt in progress.receipts {

@@ -1,8 +1,8 @@
 @testable import AdminCLI
 import CLIKit
-import CairnServer
 import ChannelsContract
 import Contracts
+@testable import ChannelTestSupport
 @testable import Etcd
 @testable import EtcdOrdering
 import FeatureKit
@@ -16,7 +16,7 @@ import NodeSupport
 import Replication
 import Testing
 
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.features, .timeLimit(.minutes(5)))
 struct EtcdChannelTests {
     @Test func aValueOpensOnlyWithItsKeyAndAtItsPlace() throws {
         let cipher = LogCipher(secret: Digest.zero.bytes)
@@ -96,9 +96,7 @@ struct EtcdChannelTests {
     private func failOver(_ member: TestMember) async throws {
         var configuration = member.node.configuration
         configuration.directory = DataDirectory(member.directory.path + "-replica")
-        let draft = try Installation.$current.withValue(StandardFeatures.all) {
-            try ReplicaDraft(of: member.directory, at: configuration.directory)
-        }
+        let draft = try ReplicaDraft(of: member.directory, at: configuration.directory)
         var command = WireMembersCommand()
         command.addNode.node = draft.description
         try await member.administrator.stamp("members", Wire.encode(command), version: 3)

@@ -12,12 +12,13 @@ import LedgerRuntime
 import NIOCore
 import NIOHTTP1
 import NodeSupport
+@testable import ChannelTestSupport
 @testable import NodeTestSupport
 import Replication
 import Testing
 
 /// A channel that a follower of `main` orders, and that the network's founder is not in at first.
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.features, .timeLimit(.minutes(5)))
 struct LocalChannelTests {
     @Test func onlyMembersStoreAndReachAChannel() async throws {
         try await TestNetwork.with(["Rival", "Maker", "Pharmacy"]) { network in

@@ -129,7 +129,7 @@ struct VoteHandler: RouteHandler {
             let isEtcd = if case .useEtcd = command?.command { true } else { false }
             open.append(
                 OpenProposal(
-                    id: id, act: try await named(ActWords.text(intent)),
+                    id: id, act: try await named(ActWords.text(intent, contracts: state.registry)),
                     proposer: try await title(of: proposal.proposer),
                     progress: try await progress(of: proposal),
                     isAwaited: try state.awaits(caller.person, proposal, atMs: nowMs),

@@ -1,7 +1,6 @@
 package import CairnKit
 import ChannelsContract
 import EPCIS
-import StandardContracts
 package import SupplyChainContract
 import SwiftProtobuf
 
@@ -33,7 +32,7 @@ extension SupplyChain {
         let main = records.state
         let own = ledger.engine.state
         return StateOverlay(
-            contracts: .standard,
+            contracts: main.registry,
             base: { bytes in
                 let key = StateKey(bytes: bytes)
                 if StateKey.registrationPrefixes.contains(where: { bytes.starts(with: $0) }) {

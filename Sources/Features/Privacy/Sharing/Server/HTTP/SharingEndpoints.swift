@@ -40,7 +40,7 @@ extension SharingFeature: PeerEndpointProvider {
         -> Response?
     {
         let node = responder.node
-        let limit = ShareSender.messageBytesMax
+        let limit = SharingTransport.messageBytesMax
         // The other node says how far it has come, and gets what comes next.
         if call.posts(to: "shares") {
             return try await responder.exchange(call, limitBytes: limit, node.share)

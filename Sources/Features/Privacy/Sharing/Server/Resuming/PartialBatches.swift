@@ -46,7 +46,7 @@ final class PartialBatches: Sendable {
             }
             let fits =
                 own.count <= 2 * SharePart.blobsMax
-                && own.values.reduce(0) { $0 + $1.count } <= ShareSender.messageBytesMax
+                && own.values.reduce(0) { $0 + $1.count } <= SharingTransport.messageBytesMax
             if !part.isLast, fits { all.insert((share, own), at: 0) }
             partials[custodian] = Array(all.prefix(Self.sharesMax))
             return known
@@ -58,7 +58,7 @@ final class PartialBatches: Sendable {
             isWhole = isWhole && blob != nil
             return blob ?? Data()
         }
-        return isWhole && batch.sizeBytes <= ShareSender.messageBytesMax ? batch : nil
+        return isWhole && batch.sizeBytes <= SharingTransport.messageBytesMax ? batch : nil
     }
 
     func remove(_ share: Digest, of custodian: Identifier) {

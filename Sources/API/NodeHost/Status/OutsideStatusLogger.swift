@@ -1,0 +1,36 @@
+import CairnKit
+
+/// Logs when witnesses and timestamps come and stay away, and what waits for the
+/// operator.
+struct OutsideStatusLogger {
+    let logger: Logger
+    var isLate = false
+
+    mutating func logChanges(_ node: CairnNode, _ problems: inout ProblemLog) throws {
+        for hold in node.holds {
+            problems.report(
+                "not \(hold.what)", hold.reason, hint: hold.hint, resolved: "\(hold.what) again")
+        }
+        func logChanges(_ who: String, _ problem: String?, _ done: String) {
+            problems.report(
+                "no valid response from the \(who)", problem, resolved: "the \(who) \(done)")
+        }
+        for state in node.publication.states {
+            tell("witness \(state.name)", state.problem, "has cosigned \(state.size) leaves")
+        }
+        guard let status = try node.timestamps.status() else { return }
+        tell("timestamp authority", status.problem, "has timestamped \(status.size) leaves")
+        guard status.isLate != isLate else { return }
+        isLate = status.isLate
+        if isLate {
+            logger.warning(
+                "the external timestamp is overdue",
+                metadata: [
+                    "pendingSeconds": "\(status.pendingMs / 1_000)",
+                    "writes": status.isClosed ? "refused" : "go on",
+                ])
+        } else {
+            logger.notice("timestamps are on time again")
+        }
+    }
+}

@@ -1,0 +1,56 @@
+import CairnKit
+
+/// Logs what a look over all fragments finds, when providers are empty, and whether
+/// `providers.json` was taken in.
+struct ScrubStatusLogger {
+    let logger: Logger
+    var isFirst = true
+    var found: (beganMs: UInt64, count: Int) = (0, 0)
+    var endedMs: UInt64?
+    var drained: [String] = []
+    var fileChanges = 0
+
+    mutating func logChanges(_ node: CairnNode, _ problems: inout ProblemLog) {
+        let report = node.upkeep.report
+        defer { isFirst = false }
+        tellFindings(report)
+        for name in report.drained where !drained.contains(name) && !isFirst {
+            logger.notice("a storage backend is drained", metadata: ["provider": "\(name)"])
+        }
+        drained = report.drained
+        if report.fileChanges != fileChanges {
+            logger.notice("reloaded providers.json")
+        }
+        fileChanges = report.fileChanges
+        problems.report(
+            "cannot reload providers.json; keeping the previous configuration", report.fileProblem,
+            level: .error)
+        problems.report("the scrub is stalled", report.problem)
+    }
+
+    private mutating func tellFindings(_ report: ScrubReport) {
+        for round in [report.last, report.current].compactMap({ $0 }) {
+            let before = round.beganMs == found.beganMs ? found.count : 0
+            guard round.beganMs >= found.beganMs else { continue }
+            // What stood there at the start was told before.
+            if !isFirst {
+                for finding in round.findings.dropFirst(before) {
+                    logger.warning(
+                        "a fragment was \(finding.kind == "rotten" ? "corrupt" : finding.kind)",
+                        metadata: [
+                            "provider": "\(finding.provider)", "fragment": "\(finding.fragment)",
+                            "madeGood": "\(finding.isMended)",
+                        ])
+                }
+            }
+            found = (round.beganMs, round.findings.count)
+        }
+        guard let last = report.last, last.endedMs != endedMs else { return }
+        endedMs = last.endedMs
+        guard !isFirst else { return }
+        logger.notice(
+            "scrub finished",
+            metadata: Logger.Metadata(
+                uniqueKeysWithValues: last.counts.map { ($0.name, "\($0.count)") }))
+    }
+}

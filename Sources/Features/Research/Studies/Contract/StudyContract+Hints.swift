@@ -1,0 +1,16 @@
+import Contracts
+import LedgerCore
+
+extension StudyContract {
+    package static func requiredRole(for command: [UInt8]) -> String? {
+        let reviewer = "this requires the privacy-officer role or the administrator role"
+        return switch WireStudyCommand(command: command)?.command {
+        case .propose: "this requires the researcher role"
+        case .decide: reviewer
+        case .close: "\(reviewer) at the sponsor, or being its researcher"
+        case .vote: "this requires the administrator role"
+        case .choose, .enrol: "this requires the patient or guardian role"
+        case .spend, nil: nil
+        }
+    }
+}

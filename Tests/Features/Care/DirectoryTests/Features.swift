@@ -1,0 +1,9 @@
+import Testing
+
+@testable import NodeTestSupport
+
+extension Trait where Self == InstalledFeatures {
+    static var features: Self {
+        InstalledFeatures(adding: [])
+    }
+}

@@ -1,0 +1,16 @@
+import Backup
+import Inbox
+import Receivers
+import Testing
+
+@testable import NodeTestSupport
+
+extension Trait where Self == InstalledFeatures {
+    static var features: Self {
+        InstalledFeatures(adding: [
+            BackupFeature.self,
+            ReceiversFeature.self,
+            InboxFeature.self,
+        ])
+    }
+}

@@ -1,0 +1,16 @@
+import ClinicalDocuments
+import DocumentExchange
+import PatientIdentity
+import Testing
+
+@testable import NodeTestSupport
+
+extension Trait where Self == InstalledFeatures {
+    static var features: Self {
+        InstalledFeatures(adding: [
+            PatientIdentityFeature.self,
+            ClinicalDocumentsFeature.self,
+            DocumentExchangeFeature.self,
+        ])
+    }
+}

@@ -1,0 +1,11 @@
+import IntakeQueue
+import PatientIdentity
+import Testing
+
+@testable import NodeTestSupport
+
+extension Trait where Self == InstalledFeatures {
+    static var features: Self {
+        InstalledFeatures(adding: [PatientIdentityFeature.self, IntakeQueueFeature.self])
+    }
+}

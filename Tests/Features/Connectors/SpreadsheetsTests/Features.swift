@@ -1,0 +1,16 @@
+import IntakeQueue
+import PatientIdentity
+import Spreadsheets
+import Testing
+
+@testable import NodeTestSupport
+
+extension Trait where Self == InstalledFeatures {
+    static var features: Self {
+        InstalledFeatures(adding: [
+            PatientIdentityFeature.self,
+            IntakeQueueFeature.self,
+            SpreadsheetsFeature.self,
+        ])
+    }
+}

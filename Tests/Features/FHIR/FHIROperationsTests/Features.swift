@@ -1,0 +1,10 @@
+import FHIROperations
+import Testing
+
+@testable import NodeTestSupport
+
+extension Trait where Self == InstalledFeatures {
+    static var features: Self {
+        InstalledFeatures(adding: [FHIROperationsFeature.self])
+    }
+}

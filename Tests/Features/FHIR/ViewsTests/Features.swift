@@ -1,0 +1,10 @@
+import Testing
+import Views
+
+@testable import NodeTestSupport
+
+extension Trait where Self == InstalledFeatures {
+    static var features: Self {
+        InstalledFeatures(adding: [ViewsFeature.self])
+    }
+}

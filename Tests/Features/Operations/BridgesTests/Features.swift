@@ -1,0 +1,11 @@
+import Bridges
+import Channels
+import Testing
+
+@testable import NodeTestSupport
+
+extension Trait where Self == InstalledFeatures {
+    static var features: Self {
+        InstalledFeatures(adding: [ChannelsFeature.self, BridgesFeature.self])
+    }
+}

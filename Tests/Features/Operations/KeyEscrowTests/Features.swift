@@ -1,0 +1,11 @@
+import Backup
+import KeyEscrow
+import Testing
+
+@testable import NodeTestSupport
+
+extension Trait where Self == InstalledFeatures {
+    static var features: Self {
+        InstalledFeatures(adding: [BackupFeature.self, KeyEscrowFeature.self])
+    }
+}

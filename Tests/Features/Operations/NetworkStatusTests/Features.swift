@@ -1,0 +1,10 @@
+import NetworkStatus
+import Testing
+
+@testable import NodeTestSupport
+
+extension Trait where Self == InstalledFeatures {
+    static var features: Self {
+        InstalledFeatures(adding: [NetworkStatusFeature.self])
+    }
+}

@@ -1,0 +1,11 @@
+import Formulary
+import Terminology
+import Testing
+
+@testable import NodeTestSupport
+
+extension Trait where Self == InstalledFeatures {
+    static var features: Self {
+        InstalledFeatures(adding: [FormularyFeature.self, TerminologyFeature.self])
+    }
+}

@@ -1,0 +1,10 @@
+import Inbox
+import Testing
+
+@testable import NodeTestSupport
+
+extension Trait where Self == InstalledFeatures {
+    static var features: Self {
+        InstalledFeatures(adding: [InboxFeature.self])
+    }
+}

@@ -1,0 +1,8 @@
+import CairnServer
+import Testing
+
+@testable import NodeTestSupport
+
+extension Trait where Self == InstalledFeatures {
+    static var features: Self { InstalledFeatures(exactly: StandardFeatures.all) }
+}

@@ -1,0 +1,11 @@
+import Inbox
+import Releases
+import Testing
+
+@testable import NodeTestSupport
+
+extension Trait where Self == InstalledFeatures {
+    static var features: Self {
+        InstalledFeatures(adding: [ReleasesFeature.self, InboxFeature.self])
+    }
+}
