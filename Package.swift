@@ -391,6 +391,7 @@ let services: [Target] = [
     target(.services, "RecordStore", ["FHIRSearch", "Replication", "VaultSharing"]),
     target(.services, "AccessAudit", ["RecordStore"]),
     target(.services, "AccessPolicy", ["AccessAudit"]),
+    target(.services, "ClinicalModel", ["AccessPolicy", "Localization"], settings: sizeOptimised),
     target(.services, "OfflineWrites", ["RecordStore"]),
     target(.services, "Proofs", ["AccessAudit", "OfflineWrites"], settings: sizeOptimised),
     target(.services, "FeatureKit", ["AccessPolicy", "Proofs"]),
@@ -411,7 +412,7 @@ let api: [Target] = [
             nioHTTPTypes,
         ]),
     target(
-        .api, "ConsoleKit", ["ConsoleAssets", "FHIRAPI", "Localization", "QRCodes"],
+        .api, "ConsoleKit", ["ClinicalModel", "ConsoleAssets", "FHIRAPI", "QRCodes"],
         settings: sizeOptimised),
     target(.api, "FHIRAPI", ["HTTPKit"]),
     target(.api, "LedgerAPI", ["HTTPKit"], settings: sizeOptimised),

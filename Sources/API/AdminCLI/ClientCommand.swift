@@ -69,7 +69,7 @@ struct ClientAddCommand: AsyncParsableCommand {
         if let person, Identifier(hex: person) == nil {
             throw ValidationError("a person id must be 32 lower-case hexadecimal digits")
         }
-        if let keysURL, keys != nil || NoticeAddress(keysURL) == nil {
+        if let keysURL, keys != nil || HTTPURL(keysURL) == nil {
             throw ValidationError(
                 "--keys-url must be an https URL and cannot be combined with --keys")
         }

@@ -68,7 +68,7 @@ extension CairnHTTPClient {
                 let root = try JSONDocument(parsing: answer.body).root
                 let entries = root["entry"]?.elements.map { $0 } ?? []
                 found += entries.compactMap { $0["resource"].flatMap(Grantee.init) }
-                let next = SearchPages.next(root, prefix: server.prefix)
+                let next = RequestTarget.nextPage(of: root, prefix: server.path)
                 target = next == page ? nil : next
             }
         }

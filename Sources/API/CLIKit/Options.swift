@@ -3,7 +3,7 @@ package import ClientKit
 import FHIR
 import FoundationEssentials
 package import Identity
-import LedgerCore
+package import LedgerCore
 
 /// Options of every command.
 package struct OutputOptions: ParsableArguments {
@@ -53,23 +53,23 @@ package struct ServerOptions: ParsableArguments {
     }
 
     /// The address: option, environment, what the wallet says, this machine.
-    package func address(_ wallet: Wallet?) throws -> ServerAddress {
+    package func address(_ wallet: Wallet?) throws -> HTTPURL {
         let text =
             server ?? Environment.value("CAIRN_SERVER") ?? wallet?.server
             ?? ServerOptions.serverDefault
-        guard let address = ServerAddress(text) else {
+        guard let address = HTTPURL(base: text) else {
             throw CommandFailure.usage(
                 "\(text) is not a valid server address", hint: "use the form http://host:port")
         }
-        if address.scheme == "https" { try ServerTrust.check() }
+        if address.isSecure { try ServerTrust.check() }
         return address
     }
 
     /// Where a browser finds the node: `--server`, else its public URL, else the client's address.
-    package func browserAddress(_ client: CairnHTTPClient) async throws -> ServerAddress {
+    package func browserAddress(_ client: CairnHTTPClient) async throws -> HTTPURL {
         guard server == nil else { return client.server }
         let discovery = try await client.answer(to: .untyped(.init(.get, "/.well-known/cairn")))
-        return discovery["publicURL"]?.string.flatMap(ServerAddress.init) ?? client.server
+        return discovery["publicURL"]?.string.flatMap(HTTPURL.init(base:)) ?? client.server
     }
 
     /// Runs `body` with a client that signs with the wallet.

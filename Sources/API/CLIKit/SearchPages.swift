@@ -76,21 +76,6 @@ package struct SearchPages {
         return total.map { "\(shown) of \($0) shown; --all shows the rest" }
             ?? "\(shown) shown; --all shows the rest"
     }
-
-    /// The path of the next page. Only path and query are taken from the link: whatever host it
-    /// names, requests go to the server that was asked.
-    package static func next(_ bundle: JSONView, prefix: String) -> String? {
-        let links = bundle.items("link")
-        guard let link = links.first(where: { $0["relation"]?.isString("next") ?? false }),
-            var url = link["url"]?.string
-        else { return nil }
-        for scheme in ["http://", "https://"] where url.hasPrefix(scheme) {
-            let rest = url.dropFirst(scheme.count)
-            url = rest.firstIndex(of: "/").map { String(rest[$0...]) } ?? "/"
-        }
-        if !prefix.isEmpty, url.hasPrefix(prefix + "/") { url.removeFirst(prefix.count) }
-        return url.hasPrefix("/") ? url : "/fhir/" + url
-    }
 }
 
 /// A resource on one line: type and id, a date, a few words.

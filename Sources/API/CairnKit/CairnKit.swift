@@ -9,6 +9,7 @@
 @_exported public import ClientKit
 @_exported public import ChainStore
 @_exported public import CivilTime
+@_exported public import ClinicalModel
 @_exported public import ConsoleAssets
 @_exported public import ConsoleKit
 @_exported public import Contracts

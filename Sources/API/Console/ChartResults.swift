@@ -1,4 +1,5 @@
 import AccessPolicy
+import ClinicalModel
 import ConsoleKit
 import FHIR
 import LedgerCore
@@ -67,7 +68,7 @@ struct ChartResults {
 
     private func line(_ stored: StoredVersion, path: String) throws -> Critical {
         let reading = Reading(resource: try stored.parsed())
-        let values = try Measurement.all(in: [stored], interpret)
+        let values = try Measurement.all(in: [stored], Cultures(reader.access.services), interpret)
             .filter { $0.interpretation.level == .critical }
             .map { value in
                 [
@@ -96,7 +97,7 @@ struct ChartResults {
         ).values
         let nowMs = Int64(clamping: reader.records.clock())
         // The banner has the BMI of a newer weight.
-        let weighedMs = values.filter { PatientBanner.weightCodes.contains($0.test) }.map(\.timeMs)
+        let weighedMs = values.filter { BodySize.weightCodes.contains($0.test) }.map(\.timeMs)
             .max()
         values.removeAll { $0.test == "39156-5" && $0.timeMs < weighedMs ?? .min }
         var seen = Set<String>()
@@ -122,7 +123,7 @@ struct ChartResults {
             types: ["Observation"], where: filters, atMost: limit)
         let (versions, unread) = try await reader.readable(rows)
         if unread > 0 { isIncomplete = true }
-        return (try Measurement.all(in: versions, interpret), hasOlder)
+        return (try Measurement.all(in: versions, Cultures(reader.access.services), interpret), hasOlder)
     }
 
     /// Whether any range shown is the catalogue's.

@@ -1,3 +1,4 @@
+import ClinicalModel
 import Localization
 import NodeSupport
 import AccessAudit
@@ -139,9 +140,7 @@ extension ConsoleHandler {
         guard let first = person.patients.first?.row, first.record != asked.row.record else {
             return asked
         }
-        let isReplaced = try asked.parsed().items("link").contains {
-            $0["type"]?.string == "replaced-by"
-        }
+        let isReplaced = try asked.parsed().isReplaced
         guard isReplaced || asked.sidecar.origin != nil else { return asked }
         return try await reader.read(type: "Patient", id: first.fhirID)
     }
@@ -164,11 +163,9 @@ enum PatientPage {
     ///
     /// - Parameter shown: the ids of Patients whose records this page includes.
     static func others(_ html: inout HTML, _ patient: JSONView, shown: [String]) {
-        for link in patient["link"]?.elements.map({ $0 }) ?? [] {
-            guard let text = link["other"]?["reference"]?.string,
-                case .relative("Patient", let id, _) = ReferenceTarget(text)
-            else { continue }
-            let isReplaced = link["type"]?.string == "replaced-by"
+        for link in patient.patientLinks {
+            guard let id = link.patientID else { continue }
+            let isReplaced = link.kind == .replacedBy
             guard isReplaced || !shown.contains(id) else { continue }
             html.element("p", [("role", "note")]) { html in
                 let path = "/patients/\(id)"

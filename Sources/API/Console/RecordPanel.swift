@@ -1,4 +1,5 @@
 import AccessPolicy
+import ClinicalModel
 import ConsoleKit
 import Contracts
 import FHIR

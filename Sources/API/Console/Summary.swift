@@ -1,4 +1,5 @@
 import AccessPolicy
+import ClinicalModel
 import ConsoleKit
 import FHIR
 import FHIRAPI
@@ -233,7 +234,7 @@ struct Summary {
             let ending = reading.ending(nowMs: Int64(clamping: reader.records.clock()))
             let meaning = row.type == "Observation" ? interpret(record.resource) : Interpretation()
             let susceptibility = record.resource.codes("interpretation").first(
-                where: Measurement.susceptibilities.contains)
+                where: Cultures.susceptibilities.contains)
             let flag =
                 susceptibility
                 ?? (meaning.level > .normal ? translated(meaning.word).lowercased() : nil)

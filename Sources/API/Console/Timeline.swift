@@ -1,5 +1,6 @@
 import AccessPolicy
 import CivilTime
+import ClinicalModel
 import ConsoleKit
 import FHIR
 import HTTPKit

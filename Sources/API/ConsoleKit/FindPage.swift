@@ -1,4 +1,5 @@
 package import AccessPolicy
+import ClinicalModel
 package import FHIR
 import CivilTime
 import FHIRSearch
@@ -212,8 +213,7 @@ package enum Person {
             if let died { parts.append(localized("died \(Local.date(died))")) }
         }
         if patient["deceasedBoolean"]?.bool == true { parts.append(localized("deceased")) }
-        let links = patient["link"]?.elements.map { $0["type"]?.string } ?? []
-        if links.contains("replaced-by") { parts.append(localized("replaced by another record")) }
+        if patient.isReplaced { parts.append(localized("replaced by another record")) }
         return Local.joined(parts)
     }
 

@@ -1,6 +1,6 @@
 package import AccessPolicy
+import ClinicalModel
 import FHIR
-import FHIRAPI
 import LedgerCore
 import Localization
 import NodeSupport
@@ -9,32 +9,11 @@ package import RecordStore
 /// Who a page is about: name, age, death, weight and allergies, from all linked records that the
 /// caller may read.
 package struct PatientBanner {
-    private struct Allergy: Hashable {
-        let name: String
-        let isHighRisk: Bool
-    }
-
     package let name: String
     private let patient: JSONView
     private let path: String
     private let today: String
-    private var death: String?
-    private var weight = (value: String?.none, note: localized("Not recorded"))
-    /// Computed, so that it follows each new or corrected weight.
-    private var bodyMassIndex: Double?
-    private var allergies: [String] = []
-    /// Recorded statements such as "No known drug allergy".
-    private var denials: [String] = []
-    /// Why there may be more allergies.
-    private var gaps: [String] = []
-
-    private static var hidden: String { localized("Not shown to your role") }
-    /// Of one type: far more allergies than anybody has, with repetitions by imported documents.
-    private static let recordsMax = 2_000
-    /// Searched for one that has a value.
-    private static let weightsMax = 5
-    /// LOINC's body weight: unspecified, measured, with and without clothes, and at birth.
-    package static let weightCodes = ["29463-7", "3141-9", "8350-1", "8351-9", "8339-4"]
+    private let overview: PatientOverview
 
     package init(_ stored: StoredVersion, missing: [MissingMember], _ reader: RecordReader)
         async throws
@@ -43,111 +22,11 @@ package struct PatientBanner {
         name = patient["name"]?.humanName ?? localized("No name")
         path = "/patients/\(stored.row.fhirID)"
         today = FHIRTime.date(Int64(clamping: reader.records.clock()))
-        try await readDeath(stored.row.record, reader)
-        try await readAllergies(stored.row.record, reader)
-        try await readWeight(stored.row.record, reader)
-        let silent = missing.filter { $0.reason == .unreachable }.map(\.name)
-        let unshared = missing.filter { $0.reason != .unreachable && !$0.isLost }.map(\.name)
-        gaps += missing.filter(\.isLost).map { translated($0.sentence) }
-        if !silent.isEmpty {
-            gaps.append(localized("\(silent.joined(separator: ", ")) did not answer in time"))
-        }
-        if !unshared.isEmpty {
-            gaps.append(localized("Records from \(unshared.joined(separator: ", ")) are missing"))
-        }
-        if reader.withheldCopies != nil {
-            gaps.append(localized("Other members' records are unavailable"))
-        }
+        overview = try await PatientOverview(stored, missing: missing, reader)
     }
 
     /// Whether any linked record says so.
-    package var hasDied: Bool { death != nil }
-
-    private mutating func readDeath(_ record: Identifier, _ reader: RecordReader) async throws {
-        let linked = try reader.compartment(record).versions(
-            type: "Patient", atMost: Self.recordsMax)
-        let (others, unread) = try await reader.readable(linked.filter { $0.record != record })
-        let all = try [patient] + others.map { try $0.parsed() }
-        if let date = all.compactMap({ $0["deceasedDateTime"]?.filled }).first {
-            death = localized("Deceased \(Local.date(String(date.prefix(10))))")
-        } else if all.contains(where: { $0["deceasedBoolean"]?.bool == true }) {
-            death = localized("Deceased")
-        }
-        if unread > 0 { gaps.append(localized("A linked record cannot be read at the moment")) }
-    }
-
-    private mutating func readAllergies(_ record: Identifier, _ reader: RecordReader) async throws {
-        let type = "AllergyIntolerance"
-        let rows = try reader.compartment(record).versions(type: type, atMost: Self.recordsMax)
-        let (versions, unread) = try await reader.readable(rows)
-        if reader.rolesHide(type) { gaps.append(Self.hidden) }
-        if unread > 0 { gaps.append(localized("Some records cannot be read at the moment")) }
-        if rows.count == Self.recordsMax {
-            gaps.append(localized("Only the newest records were read"))
-        }
-        var comparison = AllergyComparison<Allergy>()
-        var current = [Allergy]()
-        for stored in versions {
-            let reading = Reading(resource: try stored.parsed())
-            let resource = reading.resource
-            let substance = resource.items("reaction").compactMap { $0["substance"]?.concept }.first
-            let allergy = Allergy(
-                name: reading.name ?? substance ?? localized("Unnamed substance"),
-                isHighRisk: resource["criticality"]?.string == "high")
-            comparison.add(allergy, resource, from: stored.sidecar)
-            if ClinicalState.isCurrent(allergy: resource) { current.append(allergy) }
-        }
-        let disputed = Set(comparison.conflicts.joined())
-        let denied = Set(comparison.denials)
-        var seen = Set<String>()
-        for allergy in current.filter(\.isHighRisk) + current
-        where seen.insert(allergy.name.lowercased()).inserted {
-            guard !denied.contains(allergy) else {
-                denials.append(translatedTerm(allergy.name))
-                continue
-            }
-            let notes =
-                (allergy.isHighRisk ? [localized("high risk")] : [])
-                + (disputed.contains(allergy) ? [localized("statements differ")] : [])
-            allergies.append(
-                Local.isolated(allergy.name) + (notes.isEmpty ? "" : " (\(Local.joined(notes)))"))
-        }
-    }
-
-    private mutating func readWeight(_ record: Identifier, _ reader: RecordReader) async throws {
-        if reader.rolesHide("Observation") { weight.note = Self.hidden }
-        let filters: [CodeFilter] = [
-            .codes("code", Self.weightCodes),
-            .codes("status", ["cancelled", "entered-in-error"], negated: true),
-        ]
-        let latest = try reader.compartment(record).latest(
-            types: ["Observation"], where: filters, atMost: Self.weightsMax)
-        let (versions, unread) = try await reader.readable(latest.rows)
-        guard unread == 0 else { return weight.note = localized("Cannot be read at the moment") }
-        for stored in versions {
-            let reading = Reading(resource: try stored.parsed())
-            guard let value = reading.finding else { continue }
-            let heights = try reader.compartment(record).latest(
-                types: ["Observation"], where: [.codes("code", BodySize.heightCodes), filters[1]],
-                atMost: 1)
-            if let height = try await reader.readable(heights.rows).versions.first.flatMap({
-                try BodySize($0.parsed())
-            }) {
-                bodyMassIndex = BodySize(reading.resource)?.bodyMassIndex(
-                    height: height, born: patient["birthDate"]?.string)
-            }
-            let date = reading.time.start.map { Local.date(String($0.prefix(10))) }
-            let meaning = reader.access.services.all((any ResultSource).self).first?.interpreter
-                .interpret(reading.resource, patient: patient)
-            let flag = meaning.flatMap {
-                $0.level > .normal ? " (\(translated($0.word).lowercased()))" : nil
-            }
-            return weight = (
-                Local.isolated(QuantityView.plain(value)) + (flag ?? ""),
-                date ?? localized("undated")
-            )
-        }
-    }
+    package var hasDied: Bool { overview.death != nil }
 
     /// - Parameter isHeading: whether the name is the page's heading, or a link to the chart.
     package func write(to html: inout HTML, isHeading: Bool) {
@@ -159,15 +38,15 @@ package struct PatientBanner {
                 } else {
                     html.element("a", [("class", "name"), ("href", path)], name)
                 }
-                if let death { html.element("strong", [("class", "death")], death) }
+                if let death = overview.death { html.element("strong", [("class", "death")], death) }
                 html.element("p", Person.line(patient, today: today))
                 html.element("p") { identifiers(&$0) }
             }
             html.element("dl") { html in
                 html.element("dt", localized("Weight"))
-                if let value = weight.value { html.element("dd", [("class", "figure")], value) }
-                html.element("dd", weight.note)
-                if let bodyMassIndex {
+                if let value = overview.weight.value { html.element("dd", [("class", "figure")], value) }
+                html.element("dd", overview.weight.note)
+                if let bodyMassIndex = overview.bodyMassIndex {
                     html.element("dd", translatedTerm("BMI") + " \(bodyMassIndex)")
                 }
             }
@@ -179,19 +58,19 @@ package struct PatientBanner {
     }
 
     private func writeAllergies(_ html: inout HTML) {
-        if !allergies.isEmpty {
+        if !overview.allergies.isEmpty {
             html.element(
-                "dd", [("class", "figure grave")], Local.joined(allergies, separator: " · "))
-        } else if gaps.isEmpty, !denials.isEmpty {
-            html.element("dd", [("class", "figure")], denials.joined(separator: " · "))
+                "dd", [("class", "figure grave")], Local.joined(overview.allergies, separator: " · "))
+        } else if overview.gaps.isEmpty, !overview.denials.isEmpty {
+            html.element("dd", [("class", "figure")], overview.denials.joined(separator: " · "))
             html.element("dd", localized("As stated in the records that you can see"))
         } else {
             html.element("dd", [("class", "figure warn")], localized("Unknown"))
-            if gaps.isEmpty {
+            if overview.gaps.isEmpty {
                 html.element("dd", localized("No current entry in the records you can see"))
             }
         }
-        for gap in gaps { html.element("dd", [("class", "warn")], gap) }
+        for gap in overview.gaps { html.element("dd", [("class", "warn")], gap) }
     }
 
     private func identifiers(_ html: inout HTML) {

@@ -52,10 +52,9 @@ extension PublicURL {
     /// The member's `did:web`: the host and port of its address. The method has none for a host
     /// without a name.
     package var did: String? {
-        guard let said, said.hasPrefix("https://") else { return nil }
-        let place = said.dropFirst("https://".count)
-        let isNumber = place.prefix { $0 != ":" }.allSatisfy { $0.isNumber || $0 == "." }
-        guard !isNumber, !place.hasPrefix("[") else { return nil }
-        return "did:web:" + place.replacing(":", with: "%3A")
+        guard let url = said.flatMap(HTTPURL.init(base:)), url.isSecure, !url.host.contains(":"),
+            !url.host.allSatisfy({ $0.isNumber || $0 == "." })
+        else { return nil }
+        return "did:web:" + url.authority.replacing(":", with: "%3A")
     }
 }

@@ -17,7 +17,7 @@ package struct NodeService: Service {
 
     /// - Parameter partners: the addresses that `--partner` names.
     package init(
-        _ node: CairnNode, listening: PeerListening, partners: [ServerAddress] = [],
+        _ node: CairnNode, listening: PeerListening, partners: [HTTPURL] = [],
         outside: OutsideClient, logger: Logger
     ) throws {
         self.node = node

@@ -2,6 +2,7 @@ import ArgumentParser
 import CLIKit
 import ClientKit
 import FHIR
+import LedgerCore
 
 /// `cairn search 'Type?parameter=value'`
 struct SearchCommand: AsyncParsableCommand {
@@ -62,7 +63,7 @@ struct SearchCommand: AsyncParsableCommand {
                 let root = try JSONDocument(parsing: response.body).root
                 pages.add(root)
                 guard !Output.isUnread else { return }
-                let next = SearchPages.next(root, prefix: client.server.prefix)
+                let next = RequestTarget.nextPage(of: root, prefix: client.server.path)
                 target = all && next != page ? next : nil
             }
             pages.end(isWhole: all)

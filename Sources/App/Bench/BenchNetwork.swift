@@ -6,7 +6,7 @@ import LocalEtcd
 struct BenchMember: Sendable {
     let process: LocalProcess
     let directory: DataDirectory
-    let address: ServerAddress
+    let address: HTTPURL
     let wallet: Wallet
     /// The administrator's P-256 key, which signs the load.
     let key = SigningKey.p256(P256.Signing.PrivateKey())
@@ -92,7 +92,7 @@ final class BenchNetwork {
     private func add(_ node: (process: LocalProcess, directory: DataDirectory)) async throws {
         let prefix = "ready "
         let line = try await node.process.line(within: Self.startLimit) { $0.hasPrefix(prefix) }
-        guard let line, let address = ServerAddress(String(line.dropFirst(prefix.count))) else {
+        guard let line, let address = HTTPURL(base: String(line.dropFirst(prefix.count))) else {
             throw Self.notStarted(node.process)
         }
         let wallet = try WalletFile.read(node.directory.administratorWallet).unlock(passphrase: nil)

@@ -49,7 +49,7 @@ enum DICOMBench {
     {
         let port = try LoopbackPorts.reserve()
         guard FileManager.default.fileExists(atPath: plugin),
-            let address = ServerAddress("http://127.0.0.1:\(port)")
+            let address = HTTPURL(base: "http://127.0.0.1:\(port)")
         else {
             throw CommandFailure.usage(
                 "Orthanc is not installed",
@@ -74,7 +74,7 @@ enum DICOMBench {
     }
 
     private static func measure(
-        _ slices: Int, _ server: ServerAddress, _ headers: [(String, String)]
+        _ slices: Int, _ server: HTTPURL, _ headers: [(String, String)]
     )
         async throws -> Figures
     {

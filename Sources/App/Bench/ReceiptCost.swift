@@ -63,7 +63,7 @@ enum ReceiptCost {
     private static func compare(
         _ port: Int, _ node: CairnNode, _ keeping: Keeping, seconds: Int
     ) async throws -> [BenchResult.Detail] {
-        guard port > 0, let address = ServerAddress("http://127.0.0.1:\(port)") else {
+        guard port > 0, let address = HTTPURL(base: "http://127.0.0.1:\(port)") else {
             throw CommandFailure(
                 .server, "cannot-start", "the server did not start", hint: "run it again")
         }

@@ -2,7 +2,7 @@ import CairnKit
 
 extension PreparedRequests {
     /// Requests that carry a bearer token.
-    init(server: ServerAddress, token: String, headers: [(String, String)] = []) {
+    init(server: HTTPURL, token: String, headers: [(String, String)] = []) {
         self.init(server: server, headers: [("Authorization", "Bearer \(token)")] + headers)
     }
 

@@ -4,7 +4,7 @@ import Foundation
 /// `cairn serve` as a process of its own, on any free port.
 final class ServerProcess {
     private let process = Process()
-    let address: ServerAddress
+    let address: HTTPURL
     let wallet: String
 
     init(data: String, arguments: [String] = []) throws {
@@ -20,7 +20,7 @@ final class ServerProcess {
         }
         let text = String(decoding: line, as: UTF8.self)
         guard text.hasPrefix("ready "),
-            let address = ServerAddress(String(text.dropFirst("ready ".count)))
+            let address = HTTPURL(base: String(text.dropFirst("ready ".count)))
         else {
             process.terminate()
             throw CommandFailure(

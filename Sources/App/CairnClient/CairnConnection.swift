@@ -1,6 +1,7 @@
 import ClientKit
 public import FHIR
 import Identity
+import LedgerCore
 
 /// A connection to one Cairn node, in one person's name. Tasks can share it.
 ///
@@ -47,7 +48,7 @@ public struct CairnConnection: Sendable {
         to url: String, credentials: Credentials,
         body: (CairnConnection) async throws -> Value
     ) async throws -> Value {
-        guard let server = ServerAddress(url) else {
+        guard let server = HTTPURL(base: url) else {
             throw CairnError(
                 code: "usage", message: "Invalid address \"\(url)\". Expected http(s)://host:port.")
         }
@@ -104,7 +105,7 @@ public struct CairnConnection: Sendable {
             while let page = target, matches.count < limit, visited.insert(page).inserted {
                 let bundle = try JSONDocument(parsing: try await get(page)).root
                 matches += try Self.matches(in: bundle)
-                target = nextPage(of: bundle)
+                target = RequestTarget.nextPage(of: bundle, prefix: client.server.path)
             }
             return Array(matches.prefix(limit))
         }
@@ -139,17 +140,5 @@ public struct CairnConnection: Sendable {
             .filter { $0["search"]?["mode"]?.isString("match") ?? true }
             .compactMap { $0["resource"] }
             .map { try FHIRResource(json: Array($0.rawBytes)) } ?? []
-    }
-
-    /// Takes only the link's path and query, so that credentials never go to another host.
-    private func nextPage(of bundle: JSONView) -> String? {
-        let link = bundle["link"]?.elements.first { $0["relation"]?.isString("next") ?? false }
-        guard var url = link?["url"]?.string?[...] else { return nil }
-        for scheme in ["http://", "https://"] where url.hasPrefix(scheme) {
-            url = url.dropFirst(scheme.count).drop { $0 != "/" }
-        }
-        let prefix = client.server.prefix
-        if url.hasPrefix(prefix + "/") { url = url.dropFirst(prefix.count) }
-        return RequestTarget.encoded(url.hasPrefix("/") ? String(url) : "/fhir/\(url)")
     }
 }

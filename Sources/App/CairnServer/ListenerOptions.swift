@@ -68,8 +68,8 @@ package struct ListenerOptions: ParsableArguments {
     }
 
     private func publicAddress(_ text: String) throws -> String {
-        guard let url = ServerAddress(text), url.prefix.isEmpty,
-            url.scheme == "https"
+        guard let url = HTTPURL(base: text), url.path.isEmpty,
+            url.isSecure
                 || tlsCertificate == nil && PublicURL.loopbackPort(url.authority[...]) != nil
         else {
             throw CommandFailure.usage(

@@ -75,7 +75,7 @@ package struct OutsideOptions: ParsableArguments, Sendable {
     private static func witness(_ text: String) throws -> OutsideWitness {
         let parts = text.split(separator: " ", omittingEmptySubsequences: false).map(String.init)
         guard parts.count == 2, let key = try? NoteKey(text: parts[0]),
-            key.algorithm == .cosignature, let address = ServerAddress(parts[1])
+            key.algorithm == .cosignature, let address = HTTPURL(base: parts[1])
         else {
             throw CommandFailure.usage(
                 "a witness must be given as \"KEY URL\"",
@@ -103,7 +103,7 @@ package struct OutsideOptions: ParsableArguments, Sendable {
             }
             return nil
         }
-        guard let address = ServerAddress(url) else {
+        guard let address = HTTPURL(base: url) else {
             throw CommandFailure.usage(
                 "\(url) is not a valid timestamp authority URL",
                 hint: "write it as http://host/path")

@@ -303,9 +303,9 @@ package struct ServeCommand: AsyncParsableCommand {
         return link
     }
 
-    private func leaderAddress() throws -> ServerAddress? {
+    private func leaderAddress() throws -> HTTPURL? {
         try leader.map {
-            guard join == nil, let address = ServerAddress($0), address.scheme == "https" else {
+            guard join == nil, let address = HTTPURL(base: $0), address.isSecure else {
                 throw CommandFailure.usage(
                     "--leader must be an https URL and cannot be used with --join",
                     hint: "use https://host:port of the other node's --peer-listen")

@@ -15,7 +15,7 @@ struct DemoClient: Sendable {
     func with<Result: Sendable>(
         _ body: (CairnHTTPClient) async throws -> Result
     ) async throws -> Result {
-        guard let address = ServerAddress(url) else {
+        guard let address = HTTPURL(base: url) else {
             throw CommandFailure.usage("\(url) is not a valid address", hint: "check --port")
         }
         return try await CairnHTTPClient.with(

@@ -32,9 +32,7 @@ package struct IPFSProvider: PinningBackend {
         jurisdiction: String? = nil
     ) throws(VaultError) {
         let api = api.hasSuffix("/") ? String(api.dropLast()) : api
-        guard let scheme = ["http://", "https://"].first(where: { api.hasPrefix($0) }),
-            api.dropFirst(scheme.count).isPlain(also: "-._:[]")
-        else {
+        guard let url = HTTPURL(api), url.path.isEmpty, url.query == nil else {
             throw .refused(
                 "ipfs of \(name) must be a URL without user or path, such as http://127.0.0.1:5001")
         }

@@ -101,12 +101,11 @@ extension RecordReader {
     private func requireFairMerges(_ subject: Identifier, _ resource: JSONView) throws
         -> [Identifier]
     {
-        try resource.items("link").compactMap { link in
-            guard let kind = link["type"]?.string, ["replaces", "replaced-by"].contains(kind),
-                let id = link.reference("other")?.id(ofType: "Patient"),
+        try resource.patientLinks.compactMap { link in
+            guard let kind = link.kind, let id = link.patientID,
                 let other = try records.index.found(type: "Patient", fhirID: id)?.data.subject
             else { return nil }
-            let (duplicate, survivor) = kind == "replaces" ? (other, subject) : (subject, other)
+            let (duplicate, survivor) = kind == .replaces ? (other, subject) : (subject, other)
             let rows = try [duplicate, survivor].map {
                 try records.index.records(ofSubject: $0, type: "Patient")
             }

@@ -15,22 +15,34 @@ package struct Notice: Hashable, Sendable {
         package let headline: String
         /// The command that answers it, before `about`; `nil` if there is none.
         package let command: String?
+        /// How far up it stands in the inbox; `nil` unless it means danger to a patient.
+        package let urgency: Urgency?
+        /// The resource type of `about`, where that is a bare FHIR id.
+        package let aboutType: String?
         /// The line of `cairn inbox` for a notice's `about`.
         package let line: @Sendable (_ about: String) -> String
 
         package init(
             _ rawValue: String, isAwaited: Bool = false, headline: String, command: String? = nil,
+            urgency: Urgency? = nil, aboutType: String? = nil,
             line: @escaping @Sendable (_ about: String) -> String
         ) {
             self.rawValue = rawValue
             self.isAwaited = isAwaited
             self.headline = headline
             self.command = command
+            self.urgency = urgency
+            self.aboutType = aboutType
             self.line = line
         }
 
         package static func == (a: Kind, b: Kind) -> Bool { a.rawValue == b.rawValue }
         package func hash(into hasher: inout Hasher) { hasher.combine(rawValue) }
+    }
+
+    /// The dangers to a patient, the most pressing first.
+    package enum Urgency: Int, Sendable {
+        case vitalSigns, monitorAlert, criticalResult, unrequestedResult, escalation
     }
 
     package let kind: Kind

@@ -34,8 +34,6 @@ package struct RecordMoves: Sendable {
     /// The tag of the Provenance that a move leaves with the former patient.
     package static let removalTag = (system: "urn:cairn:move", code: "removal")
 
-    /// Longest chain of patient merges that is followed.
-    private static let mergesMax = 16
     /// Targets in one query of the index.
     private static let targetsMax = 500
 
@@ -170,7 +168,7 @@ package struct RecordMoves: Sendable {
     /// The surviving patient after following merges.
     func survivor(_ subject: Identifier) throws -> Identifier {
         var seen = [subject]
-        while seen.count < Self.mergesMax,
+        while seen.count < PatientLink.chainMax,
             let patient = try index.records(ofSubject: seen[seen.count - 1], type: "Patient").first,
             try index.isReplaced(patient)
         {

@@ -1,3 +1,4 @@
+import ClinicalModel
 import Localization
 import Testing
 

@@ -23,7 +23,7 @@ struct LedgerTimeTests {
     /// Consents, objections and administrators' acts do not wait for hours.
     @Test func whatPeopleStampCountsAllTheSame() async throws {
         try await TestServer.withStop(prepare: { try await Self.found($0) }) { server, _ in
-            let address = try #require(ServerAddress("http://127.0.0.1:\(server.port)"))
+            let address = try #require(HTTPURL(base: "http://127.0.0.1:\(server.port)"))
             let person = server.wallet.person
             _ = try await CairnHTTPClient.with(
                 server: address, credentials: .wallet(server.wallet)

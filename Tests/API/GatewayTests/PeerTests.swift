@@ -44,7 +44,7 @@ struct PeerTests {
                 keys: keys, authority: try PeerTests.authority(node, keys),
                 node: node.identity.node, hosts: ["127.0.0.1"], clock: { ms })
             let client = try PeerClient(
-                server: try #require(ServerAddress("https://127.0.0.1:\(port)")),
+                server: try #require(HTTPURL(base: "https://127.0.0.1:\(port)")),
                 certificate: { certificates.current }, check: { _ in })
             let answer: String
             do throws(PeerError) {
@@ -182,7 +182,7 @@ struct PeerTests {
             let certificates = try PeerTests.certificates(door.node, clock: clock)
             let shown = Mutex<Set<[UInt8]>>([])
             let client = try PeerClient(
-                server: try #require(ServerAddress("https://127.0.0.1:\(door.port)")),
+                server: try #require(HTTPURL(base: "https://127.0.0.1:\(door.port)")),
                 certificate: { certificates.current }
             ) { [peers = door.node.peers] der in
                 shown.withLock { _ = $0.insert(der) }
@@ -239,7 +239,7 @@ struct PeerTests {
         try await PeerTests.with { door in
             let certificates = try PeerTests.certificates(door.node, clock: { PeerTests.now() })
             let client = try PeerClient(
-                server: try #require(ServerAddress("https://127.0.0.1:\(door.port)")),
+                server: try #require(HTTPURL(base: "https://127.0.0.1:\(door.port)")),
                 certificate: { certificates.current }, check: { _ in throw Refused() })
             var refused = false
             do throws(PeerError) {

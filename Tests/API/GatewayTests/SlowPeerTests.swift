@@ -62,7 +62,7 @@ struct SlowPeerTests {
     /// Runs `body` with the address of a node that does as `handler` does.
     private static func with(
         _ handler: @escaping @Sendable () -> any ChannelInboundHandler,
-        _ body: (ServerAddress, @escaping @Sendable () -> NodeCertificate) async throws -> Void
+        _ body: (HTTPURL, @escaping @Sendable () -> NodeCertificate) async throws -> Void
     ) async throws {
         let keys = try NodeKeys.generate()
         let authority = try CertificateAuthority.create(
@@ -89,7 +89,7 @@ struct SlowPeerTests {
             }
             .bind(host: "127.0.0.1", port: 0).get()
         let port = try #require(listener.localAddress?.port)
-        let server = try #require(ServerAddress("https://127.0.0.1:\(port)"))
+        let server = try #require(HTTPURL(base: "https://127.0.0.1:\(port)"))
         try await body(server) { certificates.current }
         try await listener.close()
     }

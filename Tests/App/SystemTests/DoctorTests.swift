@@ -7,6 +7,7 @@ import Foundation
 import Gateway
 import Identity
 @testable import Setup
+import LedgerCore
 import Testing
 
 @Suite("cairn doctor and the checklist's commands") struct DoctorTests {
@@ -144,7 +145,7 @@ import Testing
         let network = try await Network()
         let server = network.hospital
         let wallet = try WalletFile.read(server.wallet).unlock(passphrase: nil)
-        let address = try #require(ServerAddress(server.url))
+        let address = try #require(HTTPURL(base: server.url))
         let command = try #require(MemberName("Riverside")).bytes
         try await CairnHTTPClient.with(server: address, credentials: .wallet(wallet)) {
             _ = try await $0.submit(command, to: "settings", wallet, channel: "main")

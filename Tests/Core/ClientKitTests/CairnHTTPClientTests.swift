@@ -10,7 +10,7 @@ import Testing
         _ server: NoticeReceiver, _ body: (CairnHTTPClient) async throws -> Void
     ) async throws {
         defer { server.stop() }
-        let address = try #require(ServerAddress("http://127.0.0.1:\(server.port)"))
+        let address = try #require(HTTPURL(base: "http://127.0.0.1:\(server.port)"))
         try await CairnHTTPClient.with(server: address, body: body)
     }
 

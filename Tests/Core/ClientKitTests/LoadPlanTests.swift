@@ -1,5 +1,6 @@
 import FHIR
 import Foundation
+import LedgerCore
 import Testing
 
 @testable import ClientKit
@@ -184,13 +185,13 @@ import Testing
 
 @Suite struct ClientTests {
     @Test func addressesAreReadStrictly() throws {
-        let address = try #require(ServerAddress("http://Localhost:8080/"))
+        let address = try #require(HTTPURL(base: "http://Localhost:8080/"))
         #expect(address.authority == "localhost:8080")
-        #expect(ServerAddress("https://a:443/x/")?.description == "https://a/x")
+        #expect(HTTPURL(base: "https://a:443/x/")?.description == "https://a/x")
         for text in [
             "localhost:8080", "ftp://a", "http://", "http://a b", "http://a?b", "http://u@a",
         ] {
-            #expect(ServerAddress(text) == nil, "\(text)")
+            #expect(HTTPURL(base: text) == nil, "\(text)")
         }
     }
 
@@ -231,7 +232,7 @@ import Testing
     }
 
     @Test func nobodyListeningIsUnreachable() async throws {
-        let address = try #require(ServerAddress("http://127.0.0.1:9"))
+        let address = try #require(HTTPURL(base: "http://127.0.0.1:9"))
         await #expect(throws: ClientError.self) {
             try await CairnHTTPClient.with(server: address) { client in
                 var client = client

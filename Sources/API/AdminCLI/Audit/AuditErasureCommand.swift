@@ -83,7 +83,7 @@ struct HolderAnswer: Sendable {
     static func ask(_ servers: [String], about erasure: Digest) async throws -> [HolderAnswer] {
         var answers = [HolderAnswer]()
         for server in servers {
-            guard let address = ServerAddress(server) else {
+            guard let address = HTTPURL(base: server) else {
                 throw CommandFailure.usage(
                     "\(server) is not a valid server address", hint: "use the form http://host:port"
                 )

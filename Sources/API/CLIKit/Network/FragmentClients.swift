@@ -1,6 +1,7 @@
 import ClientKit
 import FeatureKit
 import FoundationEssentials
+import LedgerCore
 package import LedgerRuntime
 import NodeSupport
 import Synchronization
@@ -35,7 +36,7 @@ package final class FragmentClients: Sendable {
         to host: FragmentPeers.Host, _ identity: NodeIdentity, _ peers: PeerDirectory
     ) throws -> FragmentPeers.Way {
         if let known = clients.withLock({ $0[host] }) { return way(known) }
-        guard let server = ServerAddress(host.url), server.scheme == "https" else {
+        guard let server = HTTPURL(base: host.url), server.isSecure else {
             throw NodeError(.conflict, "\(host.url) is not a valid https node address")
         }
         let certificates = try PeerWiring.certificates(identity, hosts: hosts)

@@ -1,3 +1,4 @@
+import ClinicalModel
 import Localization
 
 /// How a field looks.

@@ -1,3 +1,4 @@
+package import ClinicalModel
 import FHIR
 package import HTTPKit
 import HTTPTypes

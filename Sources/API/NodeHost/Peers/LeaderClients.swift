@@ -21,7 +21,7 @@ struct LeaderClients: Sendable {
     /// `nil` where this node orders itself.
     init?(_ node: CairnNode, hosts: [String]) throws {
         guard let membership = node.identity.membership,
-            let server = ServerAddress(membership.url)
+            let server = HTTPURL(base: membership.url)
         else { return nil }
         let certificates = try PeerWiring.certificates(node.identity, hosts: hosts)
         let check: @Sendable ([UInt8]) async throws -> Void = {

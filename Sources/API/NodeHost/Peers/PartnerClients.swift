@@ -6,7 +6,7 @@ final class PartnerClients: Sendable {
     let transports: [SharingTransport]
     private let clients: [PeerClient]
 
-    init(_ node: CairnNode, urls: [ServerAddress], hosts: [String]) throws {
+    init(_ node: CairnNode, urls: [HTTPURL], hosts: [String]) throws {
         var transports: [SharingTransport] = []
         var clients: [PeerClient] = []
         for url in urls {

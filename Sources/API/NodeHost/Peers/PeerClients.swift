@@ -101,7 +101,7 @@ final class PeerClients: Sendable {
     }
 
     private func connect(_ address: PeerAddress, silence: Int64?) throws -> PeerClient {
-        guard let server = ServerAddress(address.url), server.scheme == "https" else {
+        guard let server = HTTPURL(base: address.url), server.isSecure else {
             throw NodeError(.unavailable, "a peer's address is not a valid https URL")
         }
         return try PeerClient(

@@ -5,7 +5,7 @@ import FoundationEssentials
 package final class PeerListening: Sendable {
     /// Where it listens; `nil` where it does not.
     package let listen: ListenAddress?
-    private let url: ServerAddress?
+    private let url: HTTPURL?
     private let port = Mutex<Int?>(nil)
 
     /// How long an invitation waits for the listener at the start.
@@ -29,7 +29,7 @@ package final class PeerListening: Sendable {
         }
         self.listen = address
         self.url = try url.map {
-            guard let address = ServerAddress($0), address.scheme == "https" else {
+            guard let address = HTTPURL(base: $0), address.isSecure else {
                 throw CommandFailure.usage(
                     "\($0) is not a valid https URL", hint: "write it as https://host:port")
             }
@@ -40,11 +40,7 @@ package final class PeerListening: Sendable {
     /// What the node's certificate names.
     package var hosts: [String] {
         var hosts = listen.map { [$0.host] } ?? []
-        if let url {
-            let end = url.authority.lastIndex(of: ":") ?? url.authority.endIndex
-            let host = String(url.authority[..<end])
-            if !host.hasPrefix("["), !hosts.contains(host) { hosts.append(host) }
-        }
+        if let host = url?.host, !host.contains(":"), !hosts.contains(host) { hosts.append(host) }
         return hosts
     }
 

@@ -46,7 +46,7 @@ struct JoinRun {
 
     /// The ordering node is at another address from now on. That it is the same node, its key
     /// shows.
-    func move(to leader: ServerAddress) throws {
+    func move(to leader: HTTPURL) throws {
         guard FileSystem.exists(directory.membership) else {
             throw CommandFailure.usage(
                 "\(directory.path) did not join a network, so it follows no ordering node",
@@ -100,7 +100,7 @@ struct JoinRun {
 
     /// A client of the node that issued an invitation.
     private static func client(
-        _ server: ServerAddress, key: Digest, _ certificates: NodeCertificates
+        _ server: HTTPURL, key: Digest, _ certificates: NodeCertificates
     ) throws -> PeerClient {
         try PeerClient(server: server, certificate: { certificates.current }) { der in
             guard try PeerDirectory.keyID(certificate: der) == key else {
@@ -110,7 +110,7 @@ struct JoinRun {
     }
 
     private func wait(_ joining: Joining) async throws {
-        guard let server = ServerAddress(joining.membership.url), let member = joining.member,
+        guard let server = HTTPURL(base: joining.membership.url), let member = joining.member,
             let node = joining.membership.admit.nodes.first.flatMap({ Identifier($0.id) })
         else {
             throw CommandFailure(
@@ -202,7 +202,7 @@ struct JoinRun {
     }
 
     /// What trying again cannot mend ends the command.
-    private static func giveUp(_ error: PeerError, server: ServerAddress) throws {
+    private static func giveUp(_ error: PeerError, server: HTTPURL) throws {
         switch error {
         case .unreachable, .broken: return
         case .refused(let status, let answer) where status < 500 && status != 429:
@@ -226,5 +226,5 @@ struct JoinRun {
 
 extension WireKnockAnswer {
     /// The ordering node's address, if the inviting node follows one.
-    fileprivate var orderingAddress: String? { ServerAddress(orderingURL)?.description }
+    fileprivate var orderingAddress: String? { HTTPURL(base: orderingURL)?.description }
 }

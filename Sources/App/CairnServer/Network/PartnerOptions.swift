@@ -33,9 +33,9 @@ package struct PartnerOptions: ParsableArguments {
     var offlineWrites = false
 
     /// - Throws: `CommandFailure` with status 2.
-    func urls() throws -> [ServerAddress] {
+    func urls() throws -> [HTTPURL] {
         try partner.map {
-            guard let address = ServerAddress($0), address.scheme == "https" else {
+            guard let address = HTTPURL(base: $0), address.isSecure else {
                 throw CommandFailure.usage(
                     "\($0) is not a valid https URL",
                     hint: "use https://host:port of the other node's --peer-listen")

@@ -87,7 +87,7 @@ extension DemoResearch {
             headers: [("content-type", "application/jose")],
             body: .bytes(try SignedPack.sign(pack, with: key, atMs: WallClock.nowMs()), digest: nil)
         )
-        guard let address = ServerAddress(layout.url(.hospital)) else { return }
+        guard let address = HTTPURL(base: layout.url(.hospital)) else { return }
         _ = try await CairnHTTPClient.with(server: address, credentials: .none) {
             try await $0.send(request)
         }

@@ -10,7 +10,7 @@ extension CairnHTTPClient {
         case .none: return []
         case .token(let token): return [("authorization", "Bearer \(token)")]
         case .wallet(let wallet):
-            let target = server.prefix + request.target
+            let target = server.path + request.target
             let mark = target.utf8.firstIndex(of: UInt8(ascii: "?"))
             let parts = SignedRequestParts(
                 method: request.method.rawValue, authority: server.authority,

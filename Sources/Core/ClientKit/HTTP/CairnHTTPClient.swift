@@ -1,7 +1,7 @@
 import AsyncHTTPClient
 package import Contracts
 package import Identity
-import LedgerCore
+package import LedgerCore
 package import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -11,7 +11,7 @@ import NIOPosix
 ///
 /// Call ``shutdown()`` when done, or use ``with(server:credentials:body:)``.
 package struct CairnHTTPClient: Sendable {
-    package let server: ServerAddress
+    package let server: HTTPURL
     let credentials: Credentials
     /// Verify state proofs, and explain refusals.
     let contracts: ContractRegistry
@@ -52,7 +52,7 @@ package struct CairnHTTPClient: Sendable {
     package static let connectionsUsual = 8
 
     package init(
-        server: ServerAddress, credentials: Credentials = .none,
+        server: HTTPURL, credentials: Credentials = .none,
         contracts: ContractRegistry = .core(), connections: Int = connectionsUsual
     ) {
         self.contracts = contracts
@@ -83,7 +83,7 @@ package struct CairnHTTPClient: Sendable {
 
     /// Runs `body` with a new client, then shuts the client down.
     package static func with<Result: Sendable>(
-        server: ServerAddress, credentials: Credentials = .none,
+        server: HTTPURL, credentials: Credentials = .none,
         contracts: ContractRegistry = .core(), connections: Int = connectionsUsual, body: (CairnHTTPClient) async throws -> Result
     ) async throws -> Result {
         let client = CairnHTTPClient(
@@ -224,7 +224,7 @@ package struct CairnHTTPClient: Sendable {
 
     private func prepared(_ request: ClientRequest) throws(ClientError) -> HTTPClientRequest {
         var prepared = HTTPClientRequest(
-            url: "\(server.scheme)://\(server.authority)\(server.prefix)\(request.target)")
+            url: "\(server)\(request.target)")
         prepared.method = .RAW(value: request.method.rawValue)
         prepared.headers.add(name: "host", value: server.authority)
         prepared.headers.add(name: "user-agent", value: "cairn")

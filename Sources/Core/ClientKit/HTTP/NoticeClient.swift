@@ -1,5 +1,6 @@
 import AsyncHTTPClient
 package import Identity
+package import LedgerCore
 package import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -63,13 +64,13 @@ package struct NoticeClient: Sendable {
         within seconds: UInt32 = NoticeClient.secondsUsual,
         sign: (SignedRequestParts) throws -> [(name: String, value: String)]
     ) async throws -> Int {
-        guard let address = NoticeAddress(url) else { throw Refusal.malformed }
-        var request = HTTPClientRequest(url: address.url)
+        guard let address = HTTPURL(url) else { throw Refusal.malformed }
+        var request = HTTPClientRequest(url: "\(address)")
         request.method = HTTPMethod(rawValue: method)
         for (name, value) in headers { request.headers.add(name: name, value: value) }
         let type = (name: "content-type", value: mediaType)
         let parts = SignedRequestParts(
-            method: method, authority: address.authority, path: address.path, query: address.query,
+            method: method, authority: address.authority, path: address.path.isEmpty ? "/" : address.path, query: address.query,
             headers: [type])
         request.headers.add(name: type.name, value: type.value)
         for (name, value) in try sign(parts) { request.headers.add(name: name, value: value) }
@@ -91,9 +92,9 @@ package struct NoticeClient: Sendable {
     package func get(
         _ url: String, limitBytes: Int
     ) async throws -> (status: Int, body: [UInt8], keptSeconds: UInt64?) {
-        guard let address = NoticeAddress(url) else { throw Refusal.malformed }
+        guard let address = HTTPURL(url) else { throw Refusal.malformed }
         let (answer, body) = try await send(
-            HTTPClientRequest(url: address.url), to: address, limitBytes: limitBytes)
+            HTTPClientRequest(url: "\(address)"), to: address, limitBytes: limitBytes)
         let rules = answer.headers[canonicalForm: "cache-control"].map { $0.lowercased() }
         let ages = rules.filter { $0.hasPrefix("max-age=") }
             .map { UInt64($0.dropFirst("max-age=".count)) ?? 0 }
@@ -103,7 +104,7 @@ package struct NoticeClient: Sendable {
 
     /// - Returns: the response, and its body or the error from reading it.
     private func send(
-        _ request: HTTPClientRequest, to address: NoticeAddress,
+        _ request: HTTPClientRequest, to address: HTTPURL,
         within seconds: UInt32 = NoticeClient.secondsUsual, limitBytes: Int
     ) async throws -> (answer: HTTPClientResponse, body: Result<[UInt8], any Error>) {
         let place = try await self.place(of: address)
@@ -135,7 +136,7 @@ package struct NoticeClient: Sendable {
     /// The IP address to which a notice goes.
     ///
     /// - Throws: ``Refusal``.
-    package func place(of address: NoticeAddress) async throws -> String {
+    package func place(of address: HTTPURL) async throws -> String {
         let isAllowed = inside.contains(address.hostAndPort)
         guard address.isSecure || isAllowed else { throw Refusal.insecure }
         let found = try await lookUp(address.host, address.port)

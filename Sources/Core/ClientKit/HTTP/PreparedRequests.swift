@@ -1,3 +1,4 @@
+package import LedgerCore
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -7,11 +8,11 @@ import NIOPosix
 ///
 /// It speaks only HTTP/1.1 without TLS, and neither retries nor follows redirects.
 package struct PreparedRequests: Sendable {
-    private let server: ServerAddress
+    private let server: HTTPURL
     private let headers: [(String, String)]
 
     /// - Parameter headers: of each request, beside `Host` and `Content-Length`.
-    package init(server: ServerAddress, headers: [(String, String)]) {
+    package init(server: HTTPURL, headers: [(String, String)]) {
         self.server = server
         self.headers = headers
     }
@@ -46,13 +47,13 @@ package struct PreparedRequests: Sendable {
         connections: Int, next: @escaping @Sendable (Int) -> Request?,
         take: @escaping @Sendable (Int, Answer) throws -> Void
     ) async throws {
-        guard server.scheme == "http", let (host, port) = place else {
+        guard !server.isSecure else {
             throw ClientError.unexpected(what: "benchmarks support only http://HOST:PORT addresses")
         }
         var fields = HTTPHeaders([("Host", server.authority)])
         for (name, value) in headers { fields.add(name: name, value: value) }
         let shared = fields
-        let prefix = server.prefix
+        let prefix = server.path
         try await withThrowingTaskGroup(of: Void.self) { group in
             for number in 0..<connections {
                 group.addTask {
@@ -67,7 +68,7 @@ package struct PreparedRequests: Sendable {
                                     next: { next(number) }, take: { try take(number, $0) },
                                     broken: broken))
                         }
-                    }.connect(host: host, port: port)
+                    }.connect(host: server.host, port: server.port)
                     connected.whenFailure { done.fail(broken($0)) }
                     try await done.futureResult.get()
                 }
@@ -78,13 +79,6 @@ package struct PreparedRequests: Sendable {
 
     private func broken(_ error: any Error) -> ClientError {
         .unreachable(server: server.description, cause: ConnectionFault.text(error))
-    }
-
-    /// Host and port.
-    private var place: (String, Int)? {
-        let parts = server.authority.split(separator: ":")
-        guard parts.count == 2, let port = Int(parts[1]) else { return nil }
-        return (String(parts[0]), port)
     }
 }
 

@@ -1,7 +1,7 @@
 import AsyncHTTPClient
 import CivilTime
 package import Identity
-import LedgerCore
+package import LedgerCore
 package import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -13,7 +13,7 @@ import Synchronization
 ///
 /// Call ``shutdown()`` when done.
 package struct PeerClient: Sendable {
-    package let server: ServerAddress
+    package let server: HTTPURL
     private let http: HTTPClient
     private let tls: PeerTLS
 
@@ -38,7 +38,7 @@ package struct PeerClient: Sendable {
     ///   - certificate: returns this node's certificate; called before each request.
     ///   - check: throws if a certificate (DER) is not the expected node's.
     package init(
-        server: ServerAddress, silenceSeconds: Int64? = nil, connections: Int = 8,
+        server: HTTPURL, silenceSeconds: Int64? = nil, connections: Int = 8,
         certificate: @escaping @Sendable () -> NodeCertificate,
         check: @escaping @Sendable (_ certificate: [UInt8]) async throws -> Void
     ) throws {
@@ -153,7 +153,7 @@ package struct PeerClient: Sendable {
         bodyBytes: Int?
     ) async throws(PeerError) -> RelayedAnswer where Body.Element == ByteBuffer {
         var request = HTTPClientRequest(
-            url: "\(server.scheme)://\(server.authority)\(server.prefix)\(target)")
+            url: "\(server)\(target)")
         request.method = HTTPMethod(rawValue: method)
         request.headers = HTTPHeaders(headers)
         request.body = body.map {
@@ -172,7 +172,7 @@ package struct PeerClient: Sendable {
         _ method: HTTPMethod, _ target: String, _ body: [UInt8]?, _ deadline: NIODeadline
     ) async throws(PeerError) -> HTTPClientResponse {
         var request = HTTPClientRequest(
-            url: "\(server.scheme)://\(server.authority)\(server.prefix)\(target)")
+            url: "\(server)\(target)")
         request.method = method
         // A renewed certificate makes new connections.
         do {

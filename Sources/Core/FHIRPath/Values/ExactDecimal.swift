@@ -9,7 +9,7 @@ package struct ExactDecimal: Sendable, Comparable, CustomStringConvertible {
     /// The digits that FHIRPath asks for, to which inexact results are rounded.
     static let resultDigits = 28
 
-    var isNegative = false
+    package var isNegative = false
     var coefficient: UInt128
     /// Digits after the point; negative for multiples of ten.
     var scale = 0
@@ -18,6 +18,11 @@ package struct ExactDecimal: Sendable, Comparable, CustomStringConvertible {
         self.isNegative = isNegative && coefficient != 0
         self.coefficient = coefficient
         self.scale = scale
+    }
+
+    /// `units` times ten to the power of `-places`.
+    package init(_ units: Int64, places: Int) {
+        self.init(isNegative: units < 0, coefficient: UInt128(units.magnitude), scale: places)
     }
 
     /// The same value as the integer.
@@ -72,7 +77,7 @@ package struct ExactDecimal: Sendable, Comparable, CustomStringConvertible {
     var digitCount: Int { Self.powers.firstIndex { $0 > coefficient } ?? Self.powers.count }
 
     /// Without trailing zeros after the point.
-    var trimmed: Self {
+    package var trimmed: Self {
         guard !isZero else { return Self(0) }
         var result = self
         while result.scale > 0, result.coefficient % 10 == 0 {
@@ -83,7 +88,7 @@ package struct ExactDecimal: Sendable, Comparable, CustomStringConvertible {
     }
 
     /// The integer part, if it fits.
-    var integer: Int? {
+    package var integer: Int? {
         let whole = rescaled(to: 0, rounding: false)
         guard whole.scale == 0, let value = Int(exactly: whole.coefficient) else { return nil }
         return isNegative ? -value : value
@@ -91,7 +96,7 @@ package struct ExactDecimal: Sendable, Comparable, CustomStringConvertible {
 
     /// With so many digits after the point, as far as they fit: rounded half away from zero, or
     /// else truncated.
-    func rescaled(to target: Int, rounding: Bool = true) -> Self {
+    package func rescaled(to target: Int, rounding: Bool = true) -> Self {
         guard !isZero else { return Self(coefficient: 0, scale: target) }
         if target >= scale {
             let shift = max(0, min(target - scale, Self.digitsMax - digitCount))

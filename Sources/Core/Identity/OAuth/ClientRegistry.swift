@@ -86,18 +86,6 @@ package struct OAuthClient: Codable, Hashable, Sendable {
         }
         return isNear || text[..<colon].contains(".")
     }
-
-    /// The site of an address, as browsers name it in `Origin` (RFC 6454 section 6.2); `nil` for a
-    /// scheme of an application's own.
-    static func site(ofAddress text: String) -> String? {
-        for (scheme, port) in [("https://", ":443"), ("http://", ":80")]
-        where text.hasPrefix(scheme) {
-            var host = text.dropFirst(scheme.count).prefix { $0 != "/" && $0 != "?" }.lowercased()
-            if host.hasSuffix(port) { host.removeLast(port.count) }
-            return scheme + host
-        }
-        return nil
-    }
 }
 
 /// The applications that a node knows: `DIR/clients.json`, which `cairn client` keeps.
@@ -130,7 +118,7 @@ package struct ClientRegistry: Codable, Hashable, Sendable {
     /// Whether any client has a redirect URI at this `Origin`.
     package func hasSite(_ origin: String) -> Bool {
         clients.contains { client in
-            client.redirects.contains { OAuthClient.site(ofAddress: $0) == origin }
+            client.redirects.contains { HTTPURL($0)?.origin == origin }
         }
     }
 }

@@ -22,6 +22,7 @@ package enum HL7v2Feature: NodeFeature, SiteFileOwner, StoreOwner {
             try InterfaceRegistry(context), as: (any BackgroundWorker).self,
             (any BlockObserver).self,
             (any ClosableService).self, (any HealthSource).self, (any PendingWriteObserver).self)
+        context.services.add(EarlierCultures(), as: (any IsolateSource).self)
         let path = context.configuration.directory.path + "/hl7v2-mapping.txt"
         let site =
             FileSystem.exists(path) ? try FileSystem.read(path, limitBytes: mappingBytesMax) : []

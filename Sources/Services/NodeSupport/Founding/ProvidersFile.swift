@@ -295,7 +295,7 @@ extension ProvidersFile.Entry {
         else {
             throw ProvidersFile.problem("\(name) must be only one of peer, directory and bucket")
         }
-        guard let peer, peer.hasPrefix("https://"),
+        guard let peer, HTTPURL(base: peer)?.isSecure == true,
             let member = member.flatMap(Identifier.init(hex:))
         else {
             throw ProvidersFile.problem(

@@ -7,10 +7,7 @@ package enum ReplacedMark {
     static let type = "Patient"
 
     static func entries(of resource: JSONView) -> [SearchEntry] {
-        let links = resource["link"]?.elements.map { $0["type"]?.string } ?? []
-        guard resource["resourceType"]?.string == type, links.contains("replaced-by") else {
-            return []
-        }
+        guard resource.resourceType == type, resource.isReplaced else { return [] }
         return [SearchEntry(parameter, .token(system: nil, code: type))]
     }
 

@@ -64,7 +64,7 @@ private struct SurveyStage {
     }
 
     private func anonymously<Answer: Sendable>(_ call: APICall<Answer>) async throws -> Answer {
-        let address = try #require(ServerAddress(network[0].url))
+        let address = try #require(HTTPURL(base: network[0].url))
         return try await CairnHTTPClient.with(server: address, credentials: .none) {
             try await $0.answer(to: call)
         }

@@ -155,7 +155,7 @@ struct Chart {
 
 extension CareRecord {
     /// Whether a Patient was merged into another.
-    var isReplaced: Bool { json.items("link").contains { $0["type"]?.string == "replaced-by" } }
+    var isReplaced: Bool { json.isReplaced }
 
     /// Title and time.
     var summary: String { line(reading.shownTitle, LocalTime.words(reading.time.start)) }

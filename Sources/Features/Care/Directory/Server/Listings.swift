@@ -57,7 +57,6 @@ package final class Listings: Sendable {
     private static let nameBytesMax = 128
     /// A host's name has 253 bytes at most.
     private static let addressBytesMax = 300
-    private static let hostBytes = Set("abcdefghijklmnopqrstuvwxyz0123456789.-_:[]".utf8)
     /// Messages in a row: one for each member that the other did not know, and some more.
     private static let roundsMax = 8_192
 
@@ -74,15 +73,9 @@ package final class Listings: Sendable {
     /// The address of a FHIR service, as it may be shown: https, a host with or without a port, and
     /// nothing that leads elsewhere; `nil` for any other text.
     package static func address(_ text: String) -> String? {
-        let start = "https://"
-        let end = "/fhir"
-        guard text.utf8.count <= addressBytesMax, text.hasPrefix(start), text.hasSuffix(end) else {
-            return nil
-        }
-        let host = text.dropFirst(start.count).dropLast(end.count)
-        guard let first = host.first, first != ":", host.utf8.allSatisfy(hostBytes.contains) else {
-            return nil
-        }
+        guard text.utf8.count <= addressBytesMax, let url = HTTPURL(text), url.isSecure,
+            url.path == "/fhir", url.query == nil, text == text.lowercased()
+        else { return nil }
         return text
     }
 

@@ -48,6 +48,7 @@ struct TestResults {
 
     private let account: Account
     private let reader: RecordReader
+    private let cultures: Cultures
     private let interpret: (JSONView) -> Interpretation
 
     /// Years of panels, and few enough to open while somebody waits.
@@ -57,6 +58,7 @@ struct TestResults {
         let interpreter = handler.services.all((any ResultSource).self).first?.interpreter
         self.account = account
         reader = try handler.reader
+        cultures = Cultures(reader.access.services)
         interpret = { interpreter?.interpret($0, patient: patient) ?? Interpretation() }
     }
 
@@ -116,7 +118,7 @@ struct TestResults {
     }
 
     private func values(in versions: [StoredVersion]) throws -> [TestResult] {
-        try Measurement.all(in: versions.filter { $0.row.type == "Observation" }, interpret).map {
+        try Measurement.all(in: versions.filter { $0.row.type == "Observation" }, cultures, interpret).map {
             TestResult(
                 title: $0.title, path: "\(account.path)/test-results/\($0.reference)",
                 status: $0.status, timeMs: $0.timeMs,

@@ -12,8 +12,7 @@ struct Registration: Codable, Sendable {
     init(_ patient: JSONView) {
         demographics = Demographics(patient)
         people = patient.identifiers.filter { $0.person != nil }.compactMap(\.value)
-        replacedBy = patient.items("link").filter { $0["type"]?.string == "replaced-by" }
-            .compactMap { $0.reference("other")?.id(ofType: "Patient") }
+        replacedBy = patient.survivorLinks.compactMap(\.patientID)
     }
 }
 

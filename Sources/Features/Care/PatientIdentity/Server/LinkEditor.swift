@@ -125,20 +125,18 @@ package struct LinkEditor {
     private func merge(_ duplicate: ShownPatient, into survivor: ShownPatient) async throws {
         // It tells a member with a copy of the survivor alone that there are more records.
         try await add(
-            "replaces", duplicate, to: survivor, active: survivor.resource["active"]?.bool)
-        try await add("replaced-by", survivor, to: duplicate, active: false)
+            .replaces, duplicate, to: survivor, active: survivor.resource["active"]?.bool)
+        try await add(.replacedBy, survivor, to: duplicate, active: false)
     }
 
     private func add(
-        _ type: String, _ other: ShownPatient, to patient: ShownPatient, active: Bool?
+        _ kind: PatientLink.Kind, _ other: ShownPatient, to patient: ShownPatient, active: Bool?
     ) async throws {
         let links = patient.resource.items("link")
-        let isThere = links.contains {
-            $0["type"]?.string == type && $0.reference("other")?.id(ofType: "Patient") == other.id
-        }
+        let isThere = patient.resource.patientLinks.contains { $0.kind == kind && $0.patientID == other.id }
         guard !isThere else { return }
         let link = JSONObject([
-            "other": JSONObject.reference(other.stored.row.reference), "type": type,
+            "other": JSONObject.reference(other.stored.row.reference), "type": kind.rawValue,
         ])
         try await rewrite(
             patient, active: active, links: links + [try link.parsed()])
@@ -147,8 +145,8 @@ package struct LinkEditor {
     private func unmerge(_ patient: ShownPatient, from other: ShownPatient) async throws {
         let all = patient.resource.items("link")
         let kept = all.filter {
-            $0.reference("other")?.id(ofType: "Patient") != other.id
-                || !["replaced-by", "replaces"].contains($0["type"]?.string)
+            let link = PatientLink($0)
+            return link.patientID != other.id || link.kind == nil
         }
         guard !patient.patient.isCopy, kept.count < all.count else { return }
         var active = patient.resource["active"]?.bool

@@ -27,9 +27,7 @@ struct QuestionnaireHandler: RouteHandler {
     func patient(_ id: String) async throws -> StoredVersion {
         let patient = try await reader.read(type: "Patient", id: id)
         guard patient.sidecar.origin == nil,
-            try !patient.parsed().items("link").contains(where: {
-                $0["type"]?.string == "replaced-by"
-            })
+            try !patient.parsed().isReplaced
         else {
             throw NodeError(
                 .conflict, "this patient record belongs to another member, or was replaced",

@@ -129,7 +129,7 @@ private struct Adjudicator {
         limit(charge, .totalMismatch)
         limit(line.computed, .priceMismatch)
         let charged = allowed
-        let tariff = service.tariff.flatMap { ExactDecimal($0).times(line.quantity) }
+        let tariff = service.tariff.flatMap { ExactDecimal($0, places: 0).times(line.quantity) }
         limit(tariff?.rounded(places: 0)?.value, .aboveTariff)
         let granted = line.codes.first { authorisations[$0.code, default: 0] > 0 }?.code
         if service.needsAuthorisation, claim.use == .claim { outcome.authorisation = granted }

@@ -267,7 +267,7 @@ package struct ClaimContent: Sendable {
     private static func number(_ view: JSONView?, _ path: String) throws(RuleError) -> ExactDecimal?
     {
         guard let view else { return nil }
-        guard let number = view.numberText.flatMap({ ExactDecimal($0) }) else {
+        guard let number = view.numberText.flatMap({ ExactDecimal(amount: $0) }) else {
             throw RuleError("\(path) must be a number from 0 to \(Money.minorMax)")
         }
         return number

@@ -40,7 +40,7 @@ struct FraudIndicators {
             let time = supply["whenHandedOver"]?.string.flatMap(FHIRTime.range)
             return (
                 ServiceCode.all(in: supply["medicationCodeableConcept"]),
-                supply.quantity("quantity")?.digits.flatMap { ExactDecimal($0) },
+                supply.quantity("quantity")?.digits.flatMap { ExactDecimal(amount: $0) },
                 (time?.lowMs ?? .min, time?.highMs ?? .max)
             )
         }
@@ -110,6 +110,6 @@ struct FraudIndicators {
             return false
         }
         let lines = billed[line.day]?.count { $0.first?.code == line.code } ?? 0
-        return lines > most || line.quantity > ExactDecimal(Int64(most))
+        return lines > most || line.quantity > ExactDecimal(most)
     }
 }

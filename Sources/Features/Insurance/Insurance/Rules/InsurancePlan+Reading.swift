@@ -168,7 +168,7 @@ private struct PlanObject {
         guard let entry = try object("copayment", keys: ["amount", "percent"]) else { return nil }
         let percent = try entry.value("percent", "from 0 to 100, with at most 2 decimal places") {
             member -> Int64? in
-            let points = member.scalarText.flatMap { ExactDecimal($0) }?.rounded(places: 2)
+            let points = member.scalarText.flatMap { ExactDecimal(amount: $0) }?.rounded(places: 2)
             return points.flatMap { $0.isExact && $0.value <= 10_000 ? $0.value : nil }
         }
         return .init(amount: try entry.amount("amount") ?? 0, basisPoints: percent ?? 0)

@@ -23,7 +23,7 @@ package struct Money: Sendable, Hashable, Codable, CustomStringConvertible, JSON
     /// Reads "129.16". Refuses negative amounts and fractions of the minor unit.
     package init(parsing text: String, currency: String) throws(RuleError) {
         let places = Self.places(of: currency)
-        guard let rounded = ExactDecimal(text)?.rounded(places: places), rounded.isExact else {
+        guard let rounded = ExactDecimal(amount: text)?.rounded(places: places), rounded.isExact else {
             throw RuleError(
                 "expected an amount from 0 to \(Self(minor: Self.minorMax, currency: currency)) "
                     + "with at most \(places) decimal places")

@@ -67,7 +67,7 @@ struct BridgeAddCommand: AsyncParsableCommand {
     @OptionGroup var vote: BridgeVote
 
     func run() async throws {
-        let urls = url.compactMap { ServerAddress($0)?.description }.filter(BridgeCommand.isURL)
+        let urls = url.compactMap { HTTPURL(base: $0)?.description }.filter(BridgeCommand.isURL)
         guard urls.count == url.count, urls.count <= BridgeCommand.urlsMax else {
             throw CommandFailure.usage(
                 "--url takes up to \(BridgeCommand.urlsMax) HTTP or HTTPS addresses",

@@ -102,10 +102,10 @@ struct GuestAddCommand: AsyncParsableCommand {
 
     /// `nil` for loopback, which is for trying things out.
     private static func hostName(_ url: String?) -> String? {
-        guard let authority = url.flatMap(ServerAddress.init)?.authority,
-            PublicURL.loopbackPort(authority[...]) == nil
+        guard let address = url.flatMap(HTTPURL.init(base:)),
+            PublicURL.loopbackPort(address.authority[...]) == nil
         else { return nil }
-        return authority.replacing(/:\d*$/, with: "")
+        return address.bracketedHost
     }
 
     private func check(_ settings: JSONObject, at client: CairnHTTPClient) async throws {

@@ -86,7 +86,7 @@ struct GuestCommand: ParsableCommand {
             let isPlain = settings["tlsCertificate"]?.string == nil
             let near = isPlain ? "http://\(settings["listen"]?.string ?? "")" : url
             guard guest.shouldRun, FileSystem.exists(guest.data.genesis),
-                let server = ServerAddress(near)
+                let server = HTTPURL(base: near)
             else {
                 throw CommandFailure.usage(
                     "\(guest.name) is not admitted yet, or not running here",

@@ -51,14 +51,14 @@ struct EscrowSetCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func validate() throws {
-        for text in holder where ServerAddress(text)?.scheme != "https" {
+        for text in holder where HTTPURL(base: text)?.scheme != "https" {
             throw ValidationError("\(text) is not a valid https address")
         }
     }
 
     func run() async throws {
         let files = EscrowFiles(.ofNode(data))
-        let holders = holder.compactMap { ServerAddress($0)?.description }
+        let holders = holder.compactMap { HTTPURL(base: $0)?.description }
         let state = try CommandFailure.telling {
             try files.wait(
                 for: try files.plan(

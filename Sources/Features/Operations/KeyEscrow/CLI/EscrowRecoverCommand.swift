@@ -20,7 +20,7 @@ struct EscrowRecoverCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func validate() throws {
-        for text in holder where ServerAddress(text)?.scheme != "https" {
+        for text in holder where HTTPURL(base: text)?.scheme != "https" {
             throw ValidationError("\(text) is not a valid https address")
         }
     }
@@ -38,7 +38,7 @@ struct EscrowRecoverCommand: AsyncParsableCommand {
         var recovery = try CommandFailure.telling { try EscrowRecovery(backup: from, key: key) }
         var clients: [String: PeerClient] = [:]
         for url in holder.isEmpty ? recovery.plan.holders : holder {
-            guard let server = ServerAddress(url) else { continue }
+            guard let server = HTTPURL(base: url) else { continue }
             clients[server.description] = try EscrowWiring.stranger(server)
         }
         Output.error(

@@ -6,7 +6,7 @@ package enum EscrowWiring {
     /// How the node reaches those who keep its keys. Whoever answers must be a node on the ledger.
     package static func connect(_ node: CairnNode) -> HolderConnection.Connect {
         { url in
-            guard let server = ServerAddress(url) else {
+            guard let server = HTTPURL(base: url) else {
                 throw NodeError(.badRequest, "\(url) is not a valid address")
             }
             let certificates = try PeerWiring.certificates(node.identity, hosts: [])
@@ -62,7 +62,7 @@ package enum EscrowWiring {
     /// A client of somebody who has lost their keys: its certificate is drawn for the occasion. Who
     /// answers is not looked at. What is sent is no secret, and what comes is compared with what
     /// other holders say.
-    static func stranger(_ server: ServerAddress) throws -> PeerClient {
+    static func stranger(_ server: HTTPURL) throws -> PeerClient {
         let keys = try NodeKeys.generate()
         let authority = try CertificateAuthority.create(
             memberName: "recovery", key: keys.authority, now: Date())

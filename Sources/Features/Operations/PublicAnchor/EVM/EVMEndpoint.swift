@@ -18,7 +18,7 @@ package struct EVMEndpoint: Sendable {
             text = String(decoding: ByteOrderMark.dropped(file), as: UTF8.self)
         }
         let form = /\s*(https?:\/\/)(?:([^\/?@\s]+)@)?([^?\s]+)(\?[!-~]*)?\s*/
-        guard let parts = text.wholeMatch(of: form), ServerAddress("\(parts.1)\(parts.3)") != nil
+        guard let parts = text.wholeMatch(of: form), HTTPURL(base: "\(parts.1)\(parts.3)") != nil
         else {
             throw CommandFailure.usage(
                 "--anchor-rpc does not give one http or https URL",

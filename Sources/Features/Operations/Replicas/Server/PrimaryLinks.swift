@@ -36,7 +36,7 @@ final class PrimaryLinks: Sendable {
     func link(to node: String, at url: String) throws -> PrimaryLink {
         try links.withLock { links in
             if let known = links.first(where: { $0.node == node && $0.url == url }) { return known }
-            guard let server = ServerAddress(url), server.scheme == "https" else {
+            guard let server = HTTPURL(base: url), server.isSecure else {
                 throw NodeError(.unavailable, "the primary's peer URL is not an https URL")
             }
             let certificates = try PeerWiring.certificates(identity, hosts: [])

@@ -7,7 +7,7 @@ extension MedicationProfile {
         "MedicationDispense": "Substitutes", "Condition": "Problems",
     ]
 
-    private static let weightCodes = PatientBanner.weightCodes
+    private static let weightCodes = BodySize.weightCodes
     private static let kilograms = [
         "kg": 1, "g": 0.001, "[lb_av]": 0.453_592_37, "lb": 0.453_592_37, "lbs": 0.453_592_37,
         "[oz_av]": 0.028_349_523,

@@ -162,7 +162,7 @@ struct HolderOptions: ParsableArguments {
         _ own: CairnHTTPClient, _ wallet: Wallet, _ body: (CairnHTTPClient) async throws -> Result
     ) async throws -> Result {
         guard let address else { return try await body(own) }
-        guard let server = ServerAddress(address) else {
+        guard let server = HTTPURL(base: address) else {
             throw CommandFailure.usage(
                 "\(address) is not a valid server address", hint: "write it as http://host:port")
         }

@@ -168,7 +168,7 @@ extension CommandFailure {
 
 extension SurveyList {
     /// Asks without credentials and on a connection of its own, to see what everybody sees.
-    fileprivate static func fetch(from address: ServerAddress) async throws -> SurveyList {
+    fileprivate static func fetch(from address: HTTPURL) async throws -> SurveyList {
         let list = try await CairnHTTPClient.with(server: address, credentials: .none) {
             try await $0.answer(to: SurveyRoutes.list.call())
         }

@@ -40,7 +40,7 @@ struct VisitorSummary: Codable, Sendable {
         return "Identity confirmed with \(whose) key at \(FHIRTime.minute(identified.atMs))."
     }
 
-    init(_ reading: VisitorService.Reading, home: String) throws {
+    init(_ reading: VisitorService.Reading, home: String, cultures: Cultures) throws {
         var items: [String: [SummaryItem]] = [:]
         var births = Set<String>()
         var unproven = 0
@@ -63,7 +63,7 @@ struct VisitorSummary: Codable, Sendable {
             items["Patient", default: []]
                 .append(item(subject, [patient?.displayName ?? "No name"] + details))
             let stops = entries.filter(\.isReportedStopped).map(\.reference)
-            for table in try extract.tables() {
+            for table in try extract.tables(cultures) {
                 items[table.title, default: []] += table.rows.map(item)
                 stopped += table.rows.filter { stops.contains($0.reference) }.map { $0.cells[0] }
             }
@@ -97,7 +97,7 @@ struct VisitorSummary: Codable, Sendable {
             items[title].map { SummaryPart(title: title, items: $0) }
         }
         let merged = try SummaryExtract.document(
-            of: zip(reading.parts, extracts).map { ($0.name, $1) }, gaps: warnings)
+            of: zip(reading.parts, extracts).map { ($0.name, $1) }, gaps: warnings, cultures: cultures)
         document = String(decoding: merged, as: UTF8.self)
     }
 }

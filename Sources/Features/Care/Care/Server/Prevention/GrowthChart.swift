@@ -127,7 +127,7 @@ extension CareHandler {
             )
             .filter { $0.reading.mistake == nil }.compactMap { BodySize($0.json) }
         }
-        let weights = try await sizes(PatientBanner.weightCodes)
+        let weights = try await sizes(BodySize.weightCodes)
         let heights = try await sizes(BodySize.heightCodes)
         let heads = try await sizes(["9843-4", "8287-5"])
         let indices = weights.compactMap { weight in

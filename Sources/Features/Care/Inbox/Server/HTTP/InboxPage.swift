@@ -95,13 +95,8 @@ extension InboxHandler {
 
     /// A notice names its record by `Type/id`, by its ledger id, or by an id whose type is implied.
     private func record(of line: InboxLine) throws -> FoundRecord? {
-        let implied = [
-            "result-awaits": "ServiceRequest", "critical-result": "ServiceRequest",
-            "device-alert": "Task", "dispense-recalled": "MedicationDispense",
-            "medicine-recalled": "MedicationDispense",
-        ]
         let parts =
-            implied[line.kind.rawValue].map { [$0, line.about] }
+            line.kind.aboutType.map { [$0, line.about] }
             ?? line.about.split(separator: "/").map(String.init)
         if parts.count == 2 { return try records.index.found(type: parts[0], fhirID: parts[1]) }
         // A correction gives the ledger id of a record that may now be another patient's.
@@ -131,13 +126,7 @@ struct InboxLine {
     /// What shows or answers it where no page does.
     var command: String?
 
-    /// The kinds that mean danger to a patient, which lead the inbox in this order.
-    private static let urgent = [
-        "critical-vital-signs", "device-alert", "critical-result", "unrequested-critical-result",
-        "result-escalated",
-    ]
-
-    private var rank: Int { Self.urgent.firstIndex(of: kind.rawValue) ?? .max }
+    private var rank: Int { kind.urgency?.rawValue ?? .max }
     var isBreakGlass: Bool { BreakGlassFeature.noticeKinds.contains(kind) }
 
     /// What takes an answer comes first, each by itself. Of the rest there may be hundreds.

@@ -54,7 +54,7 @@ struct PatientFacts {
         // No record proves that somebody is not pregnant today.
         if wanted.contains(.pregnancy), try await isPregnant() { item.set(.pregnancy, .us, "3") }
         for (tag, codes, unit) in [
-            (DICOMTag.weight, PatientBanner.weightCodes, "kg"),
+            (DICOMTag.weight, BodySize.weightCodes, "kg"),
             (.height, ["8302-2", "3137-7"], "m"),
         ]
         where wanted.contains(tag) {

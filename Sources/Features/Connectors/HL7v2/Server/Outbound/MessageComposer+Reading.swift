@@ -2,8 +2,6 @@ import CairnKit
 import HL7v2Parser
 
 extension MessageComposer {
-    /// Of one Patient into the next. It ends a cycle of links.
-    private static let mergesMax = 16
     /// What a message may tell of, wherever it is referenced.
     private static let directoryTypes = [
         "Location", "Organization", "Practitioner", "PractitionerRole",
@@ -140,7 +138,7 @@ extension MessageComposer {
         -> FHIRValue?
     {
         var patient = try await follow(reference, to: "Patient", in: resource)
-        for _ in 0..<Self.mergesMax {
+        for _ in 0..<PatientLink.chainMax {
             guard let next = try await follow(patient?.survivor, to: "Patient", in: resource) else {
                 break
             }
@@ -195,7 +193,7 @@ extension FHIRValue {
 
     /// The Reference to the Patient that this one was merged into.
     var survivor: FHIRValue? {
-        self["link"]?.items.first { $0["type"]?.text == "replaced-by" }?["other"]
+        self["link"]?.items.first { $0["type"]?.text == PatientLink.Kind.replacedBy.rawValue }?["other"]
     }
 
     /// The Reference to the Patient whom it is about.

@@ -112,8 +112,6 @@ package struct ImagingOrderMatcher: Sendable {
 
     package init(_ reader: RecordReader) { self.reader = reader }
 
-    /// Merges that are followed, which ends a cycle.
-    private static let mergesMax = 8
     /// A patient's newest orders, among which an accession number is sought.
     private static let ordersMax = 1_000
 
@@ -121,14 +119,13 @@ package struct ImagingOrderMatcher: Sendable {
     package func patient(of order: ImagingOrder) async throws -> OrderedPatient? {
         var next = order.json.reference("subject")
         var numbers = Set<String>()
-        for _ in 0..<Self.mergesMax {
+        for _ in 0..<PatientLink.chainMax {
             guard let id = next?.id(ofType: "Patient"),
                 let found = try reader.referenced(type: "Patient", id: id)
             else { break }
             let json = try await records.open(found.row, isDecided: true).parsed()
             numbers.formUnion(json.identifiers.compactMap(\.value) + [id])
-            next = json.items("link").first { $0["type"]?.string == "replaced-by" }?.reference(
-                "other")
+            next = json.survivorLinks.first?.other
             if next == nil { return OrderedPatient(found: found, json: json, numbers: numbers) }
         }
         return nil

@@ -34,13 +34,13 @@ struct SummaryDocument {
     private var composed: [JSONObject] = []
 
     /// - Parameter records: all stored resources of the document, the patient included.
-    init(patient: Record, records: [Record], base: String, timeMs: Int64, missing: [String]) {
+    init(patient: Record, records: [Record], base: String, timeMs: Int64, cultures: Cultures, missing: [String]) {
         self.missing = missing
         self.patient = patient
         self.records = records
         self.base = base
         byReference = Dictionary(records.map { ($0.row.reference, $0) }) { first, _ in first }
-        organisms = Measurement.parentFindings(byReference.mapValues(\.resource))
+        organisms = cultures.organisms(among: byReference.mapValues(\.resource))
         time = Instant.format(timeMs)
     }
 

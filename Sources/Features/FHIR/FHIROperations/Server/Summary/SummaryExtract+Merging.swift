@@ -28,7 +28,7 @@ extension SummaryExtract {
     ///
     /// - Parameter gaps: sentences on what is missing, for every narrative.
     package static func document(
-        of parts: [(source: String, extract: SummaryExtract)], gaps: [String]
+        of parts: [(source: String, extract: SummaryExtract)], gaps: [String], cultures: Cultures
     ) throws -> [UInt8] {
         var (head, subject): (JSONView?, String?)
         var merged = [String: MergedSection]()
@@ -44,7 +44,7 @@ extension SummaryExtract {
                 head = bundle
                 subject = composition?.reference("subject")?.literal
             }
-            for (section, table) in zip(composition?.items("section") ?? [], try extract.tables()) {
+            for (section, table) in zip(composition?.items("section") ?? [], try extract.tables(cultures)) {
                 var sum = merged[table.title] ?? MergedSection(first: section)
                 // An empty section's entry only says that there is no information.
                 if !table.rows.isEmpty { sum.entries += section.items("entry") }

@@ -178,7 +178,7 @@ extension AccountHandler {
     /// Checked at the invitation and again at activation, since the chart may change in between.
     func requireInvitable(_ chart: PatientChart, as purpose: Invitation.Purpose) throws {
         let json = chart.json
-        if json["link"]?.elements.contains(where: { $0["type"]?.string == "replaced-by" }) == true {
+        if json.isReplaced {
             throw NodeError(
                 .conflict, translatable("this chart was merged into another"),
                 hint: translatable("invite from that chart"))

@@ -33,7 +33,7 @@ struct MergedDuplicates {
         while let survivor = survivors.popLast() {
             for patient in linked {
                 let resource = try await records.open(patient).parsed()
-                guard resource.isReplaced(by: survivor.fhirID) else { continue }
+                guard resource.survivorLinks.contains(where: { $0.patientID == survivor.fhirID }) else { continue }
                 linked.removeAll { $0 == patient }
                 survivors.append(patient)
                 found.formUnion(try await reader.lookup.erasureScope(.subject(patient.fhirID)))
@@ -63,15 +63,5 @@ struct MergedDuplicates {
             }
         }
         return try found.sorted().compactMap { try node.records.index.current(record: $0) }
-    }
-}
-
-extension JSONView {
-    /// Whether this Patient says that another has replaced it.
-    fileprivate func isReplaced(by id: String) -> Bool {
-        items("link").contains { link in
-            link["type"]?.string == "replaced-by"
-                && link.reference("other")?.id(ofType: "Patient") == id
-        }
     }
 }

@@ -2,12 +2,15 @@ import CivilTime
 package import FHIR
 import Localization
 
-/// How a medicine is to be taken, as entered in a form: a dose with its route and frequency,
+/// How a medicine is to be taken: a dose with its route and frequency,
 /// directions in words, or both.
 package struct Dosage: Sendable {
+    /// A code with its words.
+    package typealias Option = (value: String, label: String)
+
     private var amount: DecimalText?
     private var unit: (name: String, ucum: String?)?
-    private var route: Field.Option?
+    private var route: Option?
     private var frequency: Frequency?
     private var isAsNeeded = false
     private var directions: String?
@@ -47,7 +50,7 @@ package struct Dosage: Sendable {
     ]
 
     /// SNOMED CT.
-    private static let routes: [Field.Option] = [
+    private static let routes: [Option] = [
         ("26643006", "by mouth"), ("37839007", "under the tongue"), ("447694001", "inhaled"),
         ("34206005", "subcutaneously"), ("78421000", "intramuscularly"),
         ("47625008", "intravenously"), ("6064005", "topically"), ("45890007", "transdermally"),
@@ -56,86 +59,44 @@ package struct Dosage: Sendable {
     ]
 
     /// Penicillin is dosed in millions of units.
-    private static let amounts = 0.001...100_000_000.0
+    package static let amounts = 0.001...100_000_000.0
     /// Anything longer than ten years is open-ended.
-    private static let durations = 1...3_660
+    package static let durations = 1...3_660
 
-    /// The fields that `init(_:)` reads.
-    ///
-    /// - Parameter resource: a MedicationRequest or MedicationStatement to start from.
-    package static func fields(from resource: JSONView? = nil) -> [Field] {
-        let old = inEnglish { resource.map(Dosage.init(resource:)) }
-        return [
-            Field(
-                "dose", localized("Dose"), .number(amounts),
-                initial: DecimalText.editable(old?.amount?.text ?? "")),
-            choice(
-                "doseUnit", localized("Dose unit"),
-                units.map { ($0.name, translatedTerm($0.name)) }, old?.unit?.name),
-            choice(
-                "route", localized("Route"), routes.map { ($0.value, translatedTerm($0.label)) },
-                old?.route?.value),
-            choice(
-                "frequency", localized("Frequency"), frequencies.map { ($0.code, $0.words()) },
-                old?.frequency?.code),
-            Field(
-                "asNeeded", localized("Only as needed, at most this often"), .checkbox,
-                initial: old?.isAsNeeded == true ? "yes" : ""),
-            Field(
-                "days", localized("Duration"), .integer(durations, unit: localized("days")),
-                hint: localized("Of the whole course. Leave empty for a long-term medicine."),
-                initial: old?.days.map { "\($0)" } ?? ""),
-            Field(
-                "dosage", localized("Directions"),
-                hint: localized(
-                    "Such as “with food”, or a schedule that the fields above cannot express."),
-                initial: old?.directions ?? ""),
-        ]
-    }
-
-    /// A drop-down list that can be emptied even if it starts with a value.
-    private static func choice(
-        _ name: String, _ label: String, _ options: [Field.Option], _ initial: String?
-    ) -> Field {
-        Field(
-            name, label, .select(initial == nil ? options : [("", "")] + options),
-            initial: initial ?? "")
-    }
-
-    /// Reads values that `fields` accepted.
+    /// Reads an entry whose numbers are within `amounts` and `durations`.
     ///
     /// - Parameter isRequired: false for what a patient reports, who may remember only a part.
-    /// - Throws: `FormError` for an incomplete or contradictory dosage.
-    package init(_ values: FormValues, isRequired: Bool = true) throws {
+    /// - Throws: `Fault` for an incomplete or contradictory dosage.
+    package init(_ entry: Entry, isRequired: Bool) throws(Fault) {
         // "5.0" is misread as 50.
-        amount = values.number("dose").flatMap { typed in
+        amount = entry.dose.flatMap(DecimalText.init(typed:)).flatMap { typed in
             typed.text.contains(".")
                 ? DecimalText(typed: typed.text.replacing(/\.?0+$/, with: "")) : typed
         }
-        unit = Self.units.first { $0.name == values["doseUnit"] }
-        route = Self.routes.first { $0.value == values["route"] }
-        frequency = Self.frequencies.first { $0.code == values["frequency"] }
-        isAsNeeded = values["asNeeded"] != nil
-        days = values["days"].flatMap { Int($0) }
-        directions = values["dosage"]
+        unit = Self.units.first { $0.name == entry.unit }
+        route = Self.routes.first { $0.value == entry.route }
+        frequency = Self.frequencies.first { $0.code == entry.frequency }
+        isAsNeeded = entry.isAsNeeded
+        days = entry.days
+        directions = entry.directions
         if isSingle, days != nil {
-            throw FormError("days", localized("A single dose has no duration."))
+            throw Fault(part: .days, message: localized("A single dose has no duration."))
         }
         guard amount != nil else {
             if unit != nil {
-                throw FormError("dose", localized("Enter the dose, or clear its unit."))
+                throw Fault(part: .dose, message: localized("Enter the dose, or clear its unit."))
             }
             guard isRequired, directions == nil else { return }
-            throw FormError("dose", localized("Enter a dose, or write it out under Directions."))
+            throw Fault(part: .dose, message: localized("Enter a dose, or write it out under Directions."))
         }
-        if unit == nil { throw FormError("doseUnit", localized("Choose the unit of the dose.")) }
-        if isRequired, route == nil { throw FormError("route", localized("Choose a route.")) }
+        if unit == nil { throw Fault(part: .doseUnit, message: localized("Choose the unit of the dose.")) }
+        if isRequired, route == nil { throw Fault(part: .route, message: localized("Choose a route.")) }
         if isRequired, frequency == nil {
-            throw FormError("frequency", localized("Choose a frequency."))
+            throw Fault(part: .frequency, message: localized("Choose a frequency."))
         }
     }
 
-    /// What this form did not write goes whole into the directions, so that no part is lost.
+    /// What an `Entry` cannot express goes whole into the directions, so that no part is lost.
     private init(resource: JSONView) {
         let steps = DosageText.steps(of: resource)
         let whole = DosageText.words(of: resource)
@@ -264,17 +225,66 @@ extension Dosage {
             }),
             let measure = Self.units.first(where: { $0.name.lowercased() == parts.2 })
         else { return }
-        let typed: [String: String?] = [
-            "dose": String(parts.1), "doseUnit": measure.name, "route": way?.value,
-            "frequency": rule.code,
-            "asNeeded": parts.4.map(String.init),
-            "days": parts.5.flatMap { Int($0) }.map { "\($0 * (parts.6?.first == "w" ? 7 : 1))" },
-            "dosage": halves.dropFirst().first.map { String($0.drop(while: \.isWhitespace)) },
-        ]
-        let values = FormValues(typed.compactMapValues { $0.map { [$0] } })
-        guard values.errors(in: Self.fields()).isEmpty,
-            let read = try? Dosage(values, isRequired: false)
+        let entry = Entry(
+            dose: String(parts.1), unit: measure.name, route: way?.value, frequency: rule.code,
+            isAsNeeded: parts.4 != nil,
+            days: parts.5.flatMap { Int($0) }.map { $0 * (parts.6?.first == "w" ? 7 : 1) },
+            directions: halves.dropFirst().first.map { String($0.drop(while: \.isWhitespace)) })
+        guard let dose = DecimalText(typed: String(parts.1)), Self.amounts.contains(dose.value),
+            entry.days.map(Self.durations.contains) ?? true,
+            let read = try? Dosage(entry, isRequired: false)
         else { return }
         self = read
+    }
+}
+
+extension Dosage {
+    /// The parts of a dosage as a person enters them. Unit, route and frequency are option values.
+    package struct Entry: Sendable {
+        package var dose, unit, route, frequency: String?
+        package var isAsNeeded: Bool
+        package var days: Int?
+        package var directions: String?
+
+        package init(
+            dose: String?, unit: String?, route: String?, frequency: String?, isAsNeeded: Bool,
+            days: Int?, directions: String?
+        ) {
+            self.dose = dose
+            self.unit = unit
+            self.route = route
+            self.frequency = frequency
+            self.isAsNeeded = isAsNeeded
+            self.days = days
+            self.directions = directions
+        }
+    }
+
+    /// Why an entry is incomplete or contradictory.
+    package struct Fault: Error {
+        /// The parts that can be at fault.
+        package enum Part: String, Sendable { case dose, doseUnit, route, frequency, days }
+
+        package let part: Part
+        /// A sentence in the current language.
+        package let message: String
+    }
+
+    /// The dosage of a MedicationRequest or MedicationStatement, to be edited.
+    package static func entry(of resource: JSONView) -> Entry {
+        let old = inEnglish { Dosage(resource: resource) }
+        return Entry(
+            dose: old.amount.map { DecimalText.editable($0.text) }, unit: old.unit?.name,
+            route: old.route?.value, frequency: old.frequency?.code, isAsNeeded: old.isAsNeeded,
+            days: old.days, directions: old.directions)
+    }
+
+    /// What an entry may choose from, in the current language.
+    package static var options: (units: [Option], routes: [Option], frequencies: [Option]) {
+        (
+            units.map { ($0.name, translatedTerm($0.name)) },
+            routes.map { ($0.value, translatedTerm($0.label)) },
+            frequencies.map { ($0.code, $0.words()) }
+        )
     }
 }

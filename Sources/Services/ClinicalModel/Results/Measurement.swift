@@ -28,7 +28,6 @@ package struct Measurement {
     package static let diastolic = "8462-4"
     package static let pressure = "85354-9"
     package static let panels = [pressure, "55284-4", "35094-2"]
-    package static let susceptibilities: Set<String> = ["S", "I", "R", "NS", "SDD"]
 
     package var day: String { String((time ?? "").prefix(10)) }
     package var when: String { time.map(Local.date) ?? localized("undated") }
@@ -45,13 +44,13 @@ package struct Measurement {
     }
 
     /// The values of Observations, newest first, and of simultaneous ones the gravest.
-    package static func all(in versions: [StoredVersion], _ interpret: (JSONView) -> Interpretation)
-        throws
-        -> [Measurement]
-    {
+    package static func all(
+        in versions: [StoredVersion], _ cultures: Cultures,
+        _ interpret: (JSONView) -> Interpretation
+    ) throws -> [Measurement] {
         var all = [Measurement]()
         let resources = try versions.map { try $0.parsed() }
-        let parents = parentFindings(zip(versions, resources).map { ($0.row.reference, $1) })
+        let parents = cultures.organisms(among: zip(versions, resources).map { ($0.row.reference, $1) })
         for (stored, resource) in zip(versions, resources) {
             let whole = interpret(resource)
             if let mean = mean(resource, stored, whole) {
@@ -83,54 +82,6 @@ package struct Measurement {
         }
         return pairingPressures(all).sorted {
             ($0.timeMs, $0.interpretation.level) > ($1.timeMs, $1.interpretation.level)
-        }
-    }
-
-    /// For each susceptibility, the organism that it derives from or is a member of, if that is
-    /// among the resources. A panel may stand between them. Before 0.7.0, only OBX-4 in their keys
-    /// tied those of an HL7 v2 message.
-    package static func parentFindings(_ resources: some Sequence<(key: String, value: JSONView)>)
-        -> [String:
-        String]
-    {
-        var parents = [String: String]()
-        var findings = [String: String]()
-        var tests = [String]()
-        var isolates = [String: [String]]()
-        for (reference, resource) in resources {
-            findings[reference] =
-                resource["valueCodeableConcept"]?.concept ?? resource["valueString"]?.filled
-            let key = resource.items("identifier").last {
-                $0["system"]?.string == "urn:cairn:hl7v2:key"
-            }
-            let parts =
-                key?["value"]?.string?.split(separator: "/", omittingEmptySubsequences: false) ?? []
-            if resource["derivedFrom"] == nil,
-                let isolate = parts.last?.split(separator: ".").first,
-                isolate.count <= 3
-            {
-                isolates[reference] = [
-                    String(isolate), parts.dropLast(2).joined(separator: "/"),
-                    resource["effectiveDateTime"]?.string ?? "",
-                ]
-            }
-            if let source = resource.references("derivedFrom").first?.literal {
-                parents[reference] = source
-            }
-            for member in resource.references("hasMember").compactMap(\.literal)
-            where parents[member] == nil { parents[member] = reference }
-            if resource["interpretation"]?.hasCode(susceptibilities) == true {
-                tests.append(reference)
-            }
-        }
-        let others = Dictionary(grouping: Set(isolates.keys).subtracting(tests)) { isolates[$0] }
-        return tests.reduce(into: [:]) { all, test in
-            all[test] = parents[test].flatMap {
-                findings[$0] ?? parents[$0].flatMap { findings[$0] }
-            }
-            guard all[test] == nil, let isolate = isolates[test] else { return }
-            let names = (others[isolate] ?? []).compactMap { findings[$0] }.sorted()
-            all[test] = (["isolate " + isolate[0]] + names).joined(separator: ", ")
         }
     }
 
@@ -217,15 +168,5 @@ package struct Measurement {
             joined.interpretation.range = nil
             return joined
         }
-    }
-}
-
-extension HTML {
-    /// A link that opens a record's panel.
-    package mutating func recordLink(
-        _ reference: String, level: Interpretation.Level, _ content: (inout HTML) -> Void
-    ) {
-        let target: [Attribute] = [("href", "#\(reference)"), ("data-record", reference)]
-        element("a", target + [("data-level", "\(level)")], content)
     }
 }

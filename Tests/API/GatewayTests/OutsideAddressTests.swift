@@ -1,5 +1,6 @@
 import AsyncHTTPClient
 import Foundation
+import LedgerCore
 import NIOCore
 import NIOPosix
 import Synchronization
@@ -9,14 +10,14 @@ import Testing
 @testable import ClientKit
 
 /// Notices go to addresses that people name, and so to nothing inside the operator's network.
-@Suite struct NoticeAddressTests {
+@Suite struct OutsideAddressTests {
     private static func refusal(
         _ url: String, at addresses: [String], inside: Set<String> = []
     ) async -> NoticeClient.Refusal? {
         let client = NoticeClient(inside: inside) { _, port in
             try addresses.map { try SocketAddress(ipAddress: $0, port: port) }
         }
-        guard let address = NoticeAddress(url) else { return .malformed }
+        guard let address = HTTPURL(url) else { return .malformed }
         do {
             _ = try await client.place(of: address)
             return nil
@@ -50,7 +51,7 @@ import Testing
         for url in [
             "ftp://a", "https://", "https://a@b/", "https://a\\b/", "https://a:0/", "https://[a]/",
             "https://a b/", "https://a#b",
-        ] { #expect(NoticeAddress(url) == nil, "\(url)") }
+        ] { #expect(HTTPURL(url) == nil, "\(url)") }
     }
 
     /// The name is looked up for each notice, and the connection goes where that look-up said.
@@ -63,7 +64,7 @@ import Testing
             }
             return [try SocketAddress(ipAddress: isFirst ? "8.8.8.8" : "127.0.0.1", port: port)]
         }
-        let address = try #require(NoticeAddress("https://receiver.example/"))
+        let address = try #require(HTTPURL("https://receiver.example/"))
         #expect(try await client.place(of: address) == "8.8.8.8")
         await #expect(throws: NoticeClient.Refusal.inside) {
             try await client.place(of: address)

@@ -6,6 +6,8 @@ package struct BodySize {
     package let value: Double
     package let atMs: Int64
 
+    /// LOINC's body weight: unspecified, measured, with and without clothes, and at birth.
+    package static let weightCodes = ["29463-7", "3141-9", "8350-1", "8351-9", "8339-4"]
     /// LOINC's body height: unspecified, lying, standing and measured.
     package static let heightCodes = ["8302-2", "8306-3", "8308-9", "3137-7"]
     private static let factors: [String: Double] = [

@@ -1,5 +1,4 @@
 package import FHIR
-import FHIRAPI
 import Localization
 
 /// A decimal number that keeps the precision with which it was typed.

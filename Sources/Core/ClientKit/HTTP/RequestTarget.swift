@@ -1,39 +1,4 @@
-/// Where a node is reached: `http://host:port` or `https://host[:port]`, with an optional path.
-package struct ServerAddress: Hashable, Sendable, CustomStringConvertible {
-    /// `http` or `https`.
-    package let scheme: String
-    /// Host, and the port unless it is the default; sent as `Host` and signed.
-    package let authority: String
-    /// A path before every target, without a trailing slash; mostly empty.
-    package let prefix: String
-
-    /// Parses an address; `nil` if it is invalid.
-    package init?(_ text: String) {
-        let known = [("http://", "http", ":80"), ("https://", "https", ":443")]
-        guard let (start, scheme, port) = known.first(where: { text.hasPrefix($0.0) }),
-            text.utf8.allSatisfy({ (0x21...0x7e).contains($0) && $0 != 0x3f && $0 != 0x23 })
-        else { return nil }
-        let rest = text.dropFirst(start.count)
-        let slash = rest.firstIndex(of: "/") ?? rest.endIndex
-        var authority = rest[..<slash].lowercased()
-        if authority.hasSuffix(port) { authority.removeLast(port.count) }
-        guard !authority.isEmpty, !authority.hasPrefix(":"), !authority.contains("@") else {
-            return nil
-        }
-        // The HTTP client would trap on a port beyond 65,535.
-        if !authority.hasSuffix("]"), let colon = authority.lastIndex(of: ":") {
-            let digits = authority[colon...].dropFirst()
-            guard digits.isEmpty || UInt16(digits) != nil else { return nil }
-        }
-        var prefix = String(rest[slash...])
-        while prefix.hasSuffix("/") { prefix.removeLast() }
-        self.scheme = scheme
-        self.authority = authority
-        self.prefix = prefix
-    }
-
-    package var description: String { "\(scheme)://\(authority)\(prefix)" }
-}
+package import FHIR
 
 /// The path and query of a request.
 package enum RequestTarget {
@@ -70,6 +35,20 @@ package enum RequestTarget {
             }
         }
         return result
+    }
+
+    /// The target of a search result's next page. Only path and query are taken from the link, so
+    /// that credentials never go to another host.
+    ///
+    /// - Parameter prefix: the path of the server's address.
+    package static func nextPage(of bundle: JSONView, prefix: String) -> String? {
+        let link = bundle.items("link").first { $0["relation"]?.isString("next") ?? false }
+        guard var url = link?["url"]?.string?[...] else { return nil }
+        for scheme in ["http://", "https://"] where url.hasPrefix(scheme) {
+            url = url.dropFirst(scheme.count).drop { $0 != "/" }
+        }
+        if url.hasPrefix(prefix + "/") { url = url.dropFirst(prefix.count) }
+        return encoded(url.hasPrefix("/") ? String(url) : "/fhir/\(url)")
     }
 
     private static func digit(_ value: UInt8) -> UInt8 { value < 10 ? 0x30 + value : 0x37 + value }
