@@ -54,7 +54,7 @@ package struct ForwardedClaim: Sendable {
             type: "Claim", clauses: [.token(parameter: "identifier", anyOf: [name])], limit: .max)
         let found = try service.records.index.rows(query, in: .whole)
             .filter { $0.data.share == nil }.sorted { $0.row.lastUpdatedMs < $1.row.lastUpdatedMs }
-            .compactMap { try service.find($0.row.fhirID, isPolicy: false) }
+            .compactMap { try service.ledger.find($0.row.fhirID, isPolicy: false) }
         return found.filter { $0.1.status == .cancelled }
             + found.filter { $0.1.status != .cancelled }
     }
@@ -64,8 +64,8 @@ package struct ForwardedClaim: Sendable {
         guard let (id, entry) = try all().last else { return nil }
         let report: ClaimReport? = try await service.store.read(id.fileName(isInsurers: false))
         let outcome = report?.outcome?.commitment == entry.commitment ? report?.outcome : nil
-        let view = try await service.view(
-            id, entry, claim: Data(service.submitted(entry).content), outcome: outcome)
+        let view = try await service.viewer.view(
+            id, entry, claim: Data(service.submitter.submitted(entry).content), outcome: outcome)
         let content = try ClaimContent(view.resource)
         let result =
             [.pending, .cancelled].contains(view.status)
@@ -109,14 +109,14 @@ package struct ForwardedClaim: Sendable {
         } else {
             try await cancel(by: reader.request.caller.person)
         }
-        _ = try await service.submit(reader, body: claim.bytes, idempotencyKey: "\(earlier.count)")
+        _ = try await service.submitter.submit(reader, body: claim.bytes, idempotencyKey: "\(earlier.count)")
     }
 
     /// Withdraws the claim, unless it was paid or disputed.
     package func cancel(by person: Identifier) async throws {
         guard let (id, entry) = try all().last, entry.status != .cancelled, entry.isCancellable
         else { return }
-        try await service.act(.cancel(true), on: id, for: person)
+        try await service.ledger.act(.cancel(true), on: id, for: person)
     }
 
     /// Signs that the pharmacy has its money.
@@ -125,18 +125,18 @@ package struct ForwardedClaim: Sendable {
             throw NodeError(
                 .conflict, "nothing was claimed for this dispense", hint: "bill it first")
         }
-        try await service.confirmPayment(reader, "\(id)")
+        try await service.viewer.confirmPayment(reader, "\(id)")
     }
 
     private func insurer(named name: String?, on day: String, paying currency: String) async throws
         -> InsurerView
     {
-        let named = try name.map { try service.insurer(named: [$0]) }
+        let named = try name.map { try service.parties.insurer(named: [$0]) }
         var policies = [Policy]()
         let subjects = [dispense.sidecar.patient].compactMap(\.self)
-        for (id, entry) in try service.entries(about: subjects, isPolicy: true)
+        for (id, entry) in try service.viewer.entries(about: subjects, isPolicy: true)
         where entry.isSigned && (named == nil || named?.id == Identifier(entry.insurer)) {
-            let policy = try await service.policy(id, entry, isInsurers: false)
+            let policy = try await service.policyRegister.policy(id, entry, isInsurers: false)
             if let policy, policy.covers(day) { policies.append(policy) }
         }
         guard let policy = policies.first, Set(policies.map(\.entry.insurer)).count == 1 else {
@@ -150,7 +150,7 @@ package struct ForwardedClaim: Sendable {
                 .unprocessable, "the patient's plan pays in \(own), not in \(currency)",
                 hint: "convert the price at the rate agreed with the insurer")
         }
-        return try service.insurer(named: [Hex.encode(policy.entry.insurer)])
+        return try service.parties.insurer(named: [Hex.encode(policy.entry.insurer)])
     }
 
     private func claim(

@@ -1,7 +1,10 @@
 import CairnKit
 import InsuranceContract
 
-extension InsuranceService: ComputedResourceSource {
+/// Answers the FHIR reads and searches that `ReceivedClaims` computes.
+struct ReceivedClaimSource: InsurancePart, ComputedResourceSource {
+    let insurance: InsuranceService
+
     func read(_ context: RouteContext) async throws -> Response? {
         try await ReceivedClaims(context, self, for: .read)?.read()
     }

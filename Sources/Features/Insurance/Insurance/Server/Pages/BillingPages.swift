@@ -56,7 +56,7 @@ extension InsuranceHandler {
                 }
             },
             list(
-                "Policies", "policies", try await service.policies(reader, patient: id).map(item),
+                "Policies", "policies", try await service.policyRegister.policies(reader, patient: id).map(item),
                 empty:
                     "No policy was requested here. An eligibility check finds one from elsewhere."),
             list(
@@ -70,7 +70,7 @@ extension InsuranceHandler {
 
     /// A choice of insurer, which starts at that of the patient's policy.
     func insurerField(_ policies: [PolicyView], except: String? = nil) throws -> Field {
-        let insurers = try service.insurers().filter { $0.name != except }
+        let insurers = try service.parties.insurers().filter { $0.name != except }
         let likely = insurers.first { insurer in
             insurers.count == 1
                 || policies.contains { $0.status == .active && $0.insurer == insurer.name }
@@ -89,7 +89,7 @@ extension InsuranceHandler {
         let patient = try await read("Patient", id)
         let path = "/billing/\(id)"
         let fields = [
-            try insurerField(try await service.policies(reader, patient: id)),
+            try insurerField(try await service.policyRegister.policies(reader, patient: id)),
             Field("day", "Day of the service", .date, isRequired: true, initial: today),
             Field("code", "Service code", hint: "To learn whether one service is covered."),
         ]
@@ -108,7 +108,7 @@ extension InsuranceHandler {
                 "item": values["code"].map { [JSONObject.item(code: $0)] },
             ])
             let response = try JSONDocument(
-                parsing: try await service.eligibility(reader, request.bytes, insurer: nil)
+                parsing: try await service.planCatalogue.eligibility(reader, request.bytes, insurer: nil)
             ).root
             form.introduction = { html in
                 html.styleSheet("insurance.css")

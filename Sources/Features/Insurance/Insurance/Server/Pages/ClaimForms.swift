@@ -69,7 +69,7 @@ extension InsuranceHandler {
     }
 
     func secondaryForm() async throws -> Response {
-        let claim = try await service.claim(reader, id)
+        let claim = try await service.viewer.claim(reader, id)
         guard claim.hasRest else {
             throw NodeError(
                 .conflict, "this claim leaves no share for a second insurer",
@@ -113,7 +113,7 @@ extension InsuranceHandler {
         let patient = try await patient(of: draft)
         let lines = ClaimLineFields(draft, today: today)
         let policies =
-            patient == nil ? [] : try await service.policies(reader, patient: patient?.id)
+            patient == nil ? [] : try await service.policyRegister.policies(reader, patient: patient?.id)
         var fields = corrected == nil ? [try insurerField(policies, except: primary?.insurer)] : []
         if patient == nil, corrected == nil {
             fields += [
@@ -157,7 +157,7 @@ extension InsuranceHandler {
             var claim = JSONObject(
                 copying: draft, without: ["id", "meta", "text", "identifier", "total"])
             for (name, value) in members.members { claim[name] = value }
-            return try await service.submit(
+            return try await service.submitter.submit(
                 reader, body: claim.bytes, idempotencyKey: values.idempotencyKey
             )
             .first?.path ?? back
@@ -168,7 +168,7 @@ extension InsuranceHandler {
     private func parties(_ values: FormValues, isSecondary: Bool) throws -> JSONObject {
         let policy = try values["policy"].map { typed -> JSONObject in
             let number = typed.lowercased().filter { !$0.isWhitespace }
-            guard try service.find(number, isPolicy: true) != nil else {
+            guard try service.ledger.find(number, isPolicy: true) != nil else {
                 throw FormError("policy", "No policy has this number.")
             }
             return JSONObject(["identifier": JSONObject.identifier(PolicyView.system, number)])

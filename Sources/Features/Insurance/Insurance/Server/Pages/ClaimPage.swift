@@ -3,7 +3,7 @@ import CairnKit
 /// GET /claims/{id}: for staff the adjudication, for the patient the explanation of benefit.
 extension InsuranceHandler {
     func claimPage() async throws -> Response {
-        let claim = try await service.claim(reader, id)
+        let claim = try await service.viewer.claim(reader, id)
         let isStaff = isOfficer || isBilling
         var buttons: [(action: ClaimAction?, label: String, path: String)] = [
             (.decide, "Decide", "decide"), (.pay, "Pay", "pay"),
@@ -12,7 +12,7 @@ extension InsuranceHandler {
             (.dispute, localized("I did not receive this"), "dispute"),
         ]
         buttons.removeAll { $0.action.map(claim.actions.contains) == false }
-        if !isOfficer, isBilling, claim.hasRest, try service.insurers().count > 1 {
+        if !isOfficer, isBilling, claim.hasRest, try service.parties.insurers().count > 1 {
             buttons.append((nil, "Bill a second insurer", "secondary"))
         }
         let primary: [ClaimAction?] = [.decide, .pay, .confirm]

@@ -46,7 +46,7 @@ extension InsuranceHandler {
             html.claimLines(claim, isForPatient: false)
         }
         return try await answer(form) { values in
-            try await service.decide(reader, id, Self.review(of: lines, in: claim, values)).path
+            try await service.settler.decide(reader, id, Self.review(of: lines, in: claim, values)).path
         }
     }
 
@@ -86,7 +86,7 @@ extension InsuranceHandler {
             + "Make the transfer at your bank; this records it."
         let fields = [Field("reference", "Reference of the transfer", isRequired: true)]
         return try await step("Pay", "pay", claim, sentence, fields, button: "Sign payment") {
-            try await service.pay(reader, id, reference: $0["reference"] ?? "")
+            try await service.settler.pay(reader, id, reference: $0["reference"] ?? "")
         }
     }
 
@@ -99,7 +99,7 @@ extension InsuranceHandler {
             + "\(reference)."
         return try await step("Confirm payment", "confirm", claim, sentence, button: "Sign receipt")
         { _ in
-            try await service.confirmPayment(reader, id)
+            try await service.viewer.confirmPayment(reader, id)
         }
     }
 
@@ -109,7 +109,7 @@ extension InsuranceHandler {
             "\(claim.insurer) will not pay this claim. Its services can then be billed again."
         return try await step("Cancel claim", "cancel", claim, sentence, button: "Cancel claim") {
             _ in
-            try await service.cancel(reader, id)
+            try await service.viewer.cancel(reader, id)
         }
     }
 
@@ -122,7 +122,7 @@ extension InsuranceHandler {
         return try await step(
             localized("Appeal"), "appeal", claim, sentence, fields, button: localized("Send appeal")
         ) {
-            try await service.object(reader, id, text: $0["text"] ?? "", isDispute: false)
+            try await service.viewer.object(reader, id, text: $0["text"] ?? "", isDispute: false)
         }
     }
 
@@ -142,13 +142,13 @@ extension InsuranceHandler {
             localized("Dispute a bill"), "dispute", claim, sentence, fields,
             button: localized("Send")
         ) {
-            try await service.object(reader, id, text: $0["text"] ?? "", isDispute: true)
+            try await service.viewer.object(reader, id, text: $0["text"] ?? "", isDispute: true)
         }
     }
 
     /// The claim of the path. A POST is left to the service, which knows a repeated one.
     func claim(for action: ClaimAction, _ done: String) async throws -> ClaimView {
-        let claim = try await service.claim(reader, id)
+        let claim = try await service.viewer.claim(reader, id)
         guard call.head.method == .post || claim.actions.contains(action) else {
             throw NodeError(
                 .conflict,

@@ -174,6 +174,6 @@ extension InsuranceFeature: PageContributor {
     }
 
     private static func hasInsurer(_ handlers: Handlers) throws -> Bool {
-        try !handlers.node.insurance.insurers().isEmpty
+        try !handlers.node.insurance.parties.insurers().isEmpty
     }
 }

@@ -18,7 +18,7 @@ extension InsuranceHandler {
         """
 
     func plansPage() async throws -> Response {
-        let plans = try await service.plans(reader, insurer: nil)
+        let plans = try await service.planCatalogue.plans(reader, insurer: nil)
         let section: PageSection = { html in
             html.buttonRow("Add a plan", "/new-plan", isPrimary: true)
             for plan in plans {
@@ -46,13 +46,13 @@ extension InsuranceHandler {
             } catch {
                 throw FormError(file == nil ? "plan" : "file", "\(error).")
             }
-            try await service.savePlan(reader, json)
+            try await service.planCatalogue.savePlan(reader, json)
             return "/plans"
         }
     }
 
     func policiesPage() async throws -> Response {
-        let policies = try await service.policies(reader)
+        let policies = try await service.policyRegister.policies(reader)
         let sections = [
             list(
                 "To issue", "to-issue", policies.filter { $0.actions.contains(.issue) }.map(item),
@@ -63,7 +63,7 @@ extension InsuranceHandler {
     }
 
     func policyPage() async throws -> Response {
-        let policy = try await service.policy(reader, id)
+        let policy = try await service.policyRegister.policy(reader, id)
         let section: PageSection = { html in
             html.element("p", [("class", "lead"), ("id", "outcome")], policy.statusWords + ".")
             html.element("div", [("class", "buttons")]) { html in
@@ -101,12 +101,12 @@ extension InsuranceHandler {
     }
 
     func issuePolicy() async throws -> Response {
-        _ = try await service.issuePolicy(reader, id)
+        _ = try await service.policyRegister.issuePolicy(reader, id)
         return .saved(next: "/policies/\(id)")
     }
 
     func signPolicy() async throws -> Response {
-        let policy = try await service.policy(reader, id)
+        let policy = try await service.policyRegister.policy(reader, id)
         guard policy.actions.contains(.sign), let command = Hex.decode(policy.signCommand) else {
             throw NodeError(
                 .conflict, translatable("this policy does not wait for your signature"),
@@ -128,7 +128,7 @@ extension InsuranceHandler {
     }
 
     func endPolicyForm() async throws -> Response {
-        let policy = try await service.policy(reader, id)
+        let policy = try await service.policyRegister.policy(reader, id)
         let form = Form(
             localized("End policy"), action: policy.path + "/end", fields: [],
             button: localized("End policy"),
@@ -142,7 +142,7 @@ extension InsuranceHandler {
                     """
                 ), style: "lead")
         }
-        return try await answer(form) { _ in try await service.endPolicy(reader, id).path }
+        return try await answer(form) { _ in try await service.policyRegister.endPolicy(reader, id).path }
     }
 
     /// Staff request a policy, so that an insurer cannot probe for patients.
@@ -150,9 +150,9 @@ extension InsuranceHandler {
         let patient = try await read("Patient", id)
         var offers: [Field.Option] = []
         var missing: [String] = []
-        for insurer in try service.insurers() {
+        for insurer in try service.parties.insurers() {
             do {
-                offers += try await service.plans(reader, insurer: "\(insurer.id)").map {
+                offers += try await service.planCatalogue.plans(reader, insurer: "\(insurer.id)").map {
                     ("\(insurer.id) \($0.id)", "\(insurer.name): \($0.name)")
                 }
             } catch let error as NodeError where error.code == .unavailable {
@@ -181,7 +181,7 @@ extension InsuranceHandler {
             let request = NewPolicyRequest(
                 patient: id, insurer: offer.first ?? "", plan: offer.last ?? "",
                 start: values["start"], end: values["end"])
-            return try await service.requestPolicy(reader, request).path
+            return try await service.policyRegister.requestPolicy(reader, request).path
         }
     }
 }

@@ -3,7 +3,9 @@ import FoundationEssentials
 import InsuranceContract
 
 /// What each role sees of claims, and the steps of providers and patients.
-extension InsuranceService {
+struct ClaimViewer: InsurancePart {
+    let insurance: InsuranceService
+
     /// The longest list.
     static let listMax = 1_000
     /// Claims on a policy in one answer to the patient's member.
@@ -14,9 +16,9 @@ extension InsuranceService {
     {
         var view = ClaimView(
             id: "\(id)", status: ClaimStatus(entry),
-            provider: try name(of: Identifier(entry.member))
+            provider: try parties.name(of: Identifier(entry.member))
                 + (ForwardedClaim.payee(of: claim).map { " (\($0))" } ?? ""),
-            insurer: try name(of: Identifier(entry.insurer)), submittedMs: entry.sinceMs,
+            insurer: try parties.name(of: Identifier(entry.insurer)), submittedMs: entry.sinceMs,
             claim: claim)
         guard let outcome: ClaimOutcome = try outcome?.decoded() else {
             view.patientName = try view.resource["patient"]?["display"]?.string ?? ""
@@ -61,13 +63,13 @@ extension InsuranceService {
         withheld bills: [Identifier: WithheldRecord.Reason]
     ) async throws -> ClaimView? {
         var found: ClaimView?
-        if isOfficer(reader), let file = try await file(id, entry) {
-            try note(fetches ? .opening : .listing, of: entry, reader)
+        if parties.isOfficer(reader), let file = try await insurance.decider.file(id, entry) {
+            try insurance.citedCopies.note(fetches ? .opening : .listing, of: entry, reader)
             found = try view(id, entry, file)
             if let reason = bills[id] {
                 try found?.withholdServices(because: reason)
             } else if fetches {
-                let (claim, cited) = try await openings(id, entry, file, by: reader)
+                let (claim, cited) = try await insurance.citedCopies.openings(id, entry, file, by: reader)
                 found?.claim = claim.content
                 found?.cited = cited.map {
                     CitedRecord(reference: $0.reference, json: $0.content, isVerified: $1)
@@ -78,21 +80,21 @@ extension InsuranceService {
         guard let record = try source(of: entry, reader) else { return found }
         var entry = entry
         if found == nil {
-            let claim = try await submitted(entry)
+            let claim = try await insurance.submitter.submitted(entry)
             var report: ClaimReport? = try await store.read(id.fileName(isInsurers: false))
             if fetches, report?.revision != entry.revision, entry.status != .submitted {
                 // The worker tries again, and reports what fails.
-                do { report = try await catchUp(claim: id) } catch { putOff(id) }
-                entry = try await self.entry(id)
+                do { report = try await insurance.policyRegister.catchUp(claim: id) } catch { insurance.worker.putOff(id) }
+                entry = try await self.ledger.entry(id)
             }
             found = try view(id, entry, claim: Data(claim.content), outcome: report?.outcome)
-            if fetches { found?.withheld = try await withheld(claim, entry, report, reader) }
-            if !isStaff(reader) {
+            if fetches { found?.withheld = try await insurance.discloser.withheld(claim, entry, report, reader) }
+            if !parties.isStaff(reader) {
                 let plain = found?.adjudication?.withoutIndicators
                 found?.adjudication = plain
             }
         }
-        if isStaff(reader) { found?.actions.formUnion(staffActions(entry)) }
+        if parties.isStaff(reader) { found?.actions.formUnion(staffActions(entry)) }
         if try await speaks(reader, for: record.data.subject) {
             found?.actions.formUnion(patientActions(entry))
         }
@@ -101,9 +103,9 @@ extension InsuranceService {
 
     /// This member's Claim or Coverage, if the caller is staff or its patient and may read it.
     func source(of entry: WireInsuranceEntry, _ reader: RecordReader) throws -> FoundRecord? {
-        guard isOwn(entry.member), let record = Identifier(entry.record), try !isErased(entry),
+        guard ledger.isOwn(entry.member), let record = Identifier(entry.record), try !ledger.isErased(entry),
             let found = try records.index.found(record: record),
-            isStaff(reader) || found.data.subject.map(reader.request.own.contains) == true,
+            parties.isStaff(reader) || found.data.subject.map(reader.request.own.contains) == true,
             try reader.judge(found, .read).decision.isPermitted, try reader.note(.opening, found)
         else { return nil }
         return found
@@ -124,7 +126,7 @@ extension InsuranceService {
         let type = isPolicy ? "Coverage" : "Claim"
         return try subjects.flatMap { try records.index.records(ofSubject: $0, type: type) }
             .compactMap { row -> (id: Identifier, entry: WireInsuranceEntry)? in
-                guard let (id, entry) = try find(row.fhirID, isPolicy: isPolicy),
+                guard let (id, entry) = try ledger.find(row.fhirID, isPolicy: isPolicy),
                     Identifier(entry.record) == row.record
                 else { return nil }
                 return (id, entry)
@@ -134,7 +136,7 @@ extension InsuranceService {
     /// The patients that a list is about; `nil` for all that the caller's roles reach.
     func subjects(_ patient: String?, _ reader: RecordReader) throws -> Set<Identifier>? {
         guard let patient else {
-            return isStaff(reader) || isOfficer(reader) ? nil : reader.request.own
+            return parties.isStaff(reader) || parties.isOfficer(reader) ? nil : reader.request.own
         }
         let found = try reader.cited(patient.hasPrefix("Patient/") ? patient : "Patient/" + patient)
         return Set([found?.data.subject].compactMap { $0 })
@@ -152,9 +154,9 @@ extension InsuranceService {
         }
         let subjects = try subjects(patient, reader)
         let all =
-            try subjects.map { try entries(about: $0, isPolicy: false) } ?? entries(where: isWanted)
+            try subjects.map { try entries(about: $0, isPolicy: false) } ?? ledger.entries(where: isWanted)
         let wanted = all.filter { isWanted($0.entry) }
-        let bills = try await withheldBills(among: wanted, atMost: limit, from: reader)
+        let bills = try await insurance.withholder.withheldBills(among: wanted, atMost: limit, from: reader)
         var views = [ClaimView]()
         for (id, entry) in wanted where views.count < limit {
             if let view = try await localView(id, entry, reader, withheld: bills) {
@@ -173,8 +175,8 @@ extension InsuranceService {
     }
 
     func claim(_ reader: RecordReader, _ text: String) async throws -> ClaimView {
-        let (id, entry) = try entry(text, isPolicy: false)
-        let bills = try await withheldBills(among: [(id, entry)], from: reader)
+        let (id, entry) = try ledger.entry(text, isPolicy: false)
+        let bills = try await insurance.withholder.withheldBills(among: [(id, entry)], from: reader)
         if let view = try await localView(id, entry, reader, fetches: true, withheld: bills) {
             return view
         }
@@ -184,7 +186,7 @@ extension InsuranceService {
             }
         }
         reader.noteAbsence()
-        throw Self.missing(isPolicy: false)
+        throw InsuranceLedger.missing(isPolicy: false)
     }
 
     // MARK: Other providers' claims on a patient's policy
@@ -208,8 +210,8 @@ extension InsuranceService {
         let question = InsuranceCall.PolicyClaims(policy: "\(id)", claim: claim.map { "\($0)" })
         let views: [ClaimView] =
             if claim == nil {
-                try await askIfReachable(policy.insurer, .claims, question) ?? []
-            } else { try await ask(policy.insurer, .claims, question) }
+                try await insurance.calls.askIfReachable(policy.insurer, .claims, question) ?? []
+            } else { try await insurance.calls.ask(policy.insurer, .claims, question) }
         let decides = try await speaks(reader, for: coverage.data.subject)
         return views.map { view in
             var view = view
@@ -223,14 +225,14 @@ extension InsuranceService {
     func claims(_ asked: InsuranceCall.PolicyClaims, for asker: Identifier) async throws
         -> [ClaimView]
     {
-        let (policy, _) = try await addressed(asked.policy, by: asker, isPolicy: true)
-        let all = try await account("\(policy)").claims.keys
+        let (policy, _) = try await insurance.calls.addressed(asked.policy, by: asker, isPolicy: true)
+        let all = try await insurance.accountBook.account("\(policy)").claims.keys
             .filter { asked.claim == nil || asked.claim == "\($0)" }
             .compactMap { id in try state.overlay.insurance(id).map { (id, $0) } }
             .filter { Identifier($0.1.member) != asker }.sorted { $0.1.sinceMs > $1.1.sinceMs }
         var views = [ClaimView]()
         for (id, entry) in all.prefix(Self.policyClaimsMax) {
-            guard let file = try await file(id, entry) else { continue }
+            guard let file = try await insurance.decider.file(id, entry) else { continue }
             var view = try view(id, entry, file)
             view.claim = Data(try view.resource.setting(["contained": nil]).bytes)
             view.adjudication = view.adjudication?.withoutIndicators
@@ -247,25 +249,25 @@ extension InsuranceService {
         async throws -> ClaimView
     {
         let view = try await claim(reader, id)
-        let (id, entry) = try entry(id, isPolicy: false)
+        let (id, entry) = try ledger.entry(id, isPolicy: false)
         let about =
-            isOwn(entry.member)
-            ? entry : try view.policy.map { try self.entry($0, isPolicy: true).1 }
+            ledger.isOwn(entry.member)
+            ? entry : try view.policy.map { try self.ledger.entry($0, isPolicy: true).1 }
         guard let about, try await speaks(reader, for: source(of: about, reader)?.data.subject)
         else {
             throw NodeError(.forbidden, "only the patient or their guardian can appeal or dispute")
         }
         guard entry.status != .submitted else {
-            throw Self.conflict(entry, "the insurer has not answered yet")
+            throw ClaimDecider.conflict(entry, "the insurer has not answered yet")
         }
         let objection = InsuranceCall.Objection(
             claim: view.id, policy: view.policy, isDispute: isDispute,
-            text: try Self.checked(text, "statement"))
-        let report: ClaimReport = try await ask(entry.insurer, .object, objection)
+            text: try InsuranceService.checked(text, "statement"))
+        let report: ClaimReport = try await insurance.calls.ask(entry.insurer, .object, objection)
         try await access.note(
             .insurance, by: reader.request.caller.person,
             for: source(of: about, reader)?.data.subject)
-        _ = try await self.entry(id, revision: report.revision)
+        _ = try await self.ledger.entry(id, revision: report.revision)
         return try await claim(reader, view.id)
     }
 
@@ -275,9 +277,9 @@ extension InsuranceService {
         let (id, entry) = try providers(text, reader)
         if entry.status != .cancelled {
             guard entry.isCancellable else {
-                throw Self.conflict(entry, "a claim that was paid or disputed cannot be cancelled")
+                throw ClaimDecider.conflict(entry, "a claim that was paid or disputed cannot be cancelled")
             }
-            try await act(.cancel(true), on: id, for: reader.request.caller.person)
+            try await ledger.act(.cancel(true), on: id, for: reader.request.caller.person)
         }
         return try await claim(reader, text)
     }
@@ -288,10 +290,10 @@ extension InsuranceService {
         let (id, entry) = try providers(text, reader)
         if entry.payment != .received {
             guard entry.payment == .sent else {
-                throw Self.conflict(entry, "the insurer has signed no payment")
+                throw ClaimDecider.conflict(entry, "the insurer has signed no payment")
             }
-            try await requireOutOfEscrow(id, entry)
-            try await act(.confirm(entry.approval), on: id, for: reader.request.caller.person)
+            try await insurance.escrowPayments.requireOutOfEscrow(id, entry)
+            try await ledger.act(.confirm(entry.approval), on: id, for: reader.request.caller.person)
         }
         return try await claim(reader, text)
     }
@@ -299,24 +301,24 @@ extension InsuranceService {
     private func providers(_ text: String, _ reader: RecordReader) throws
         -> (Identifier, WireInsuranceEntry)
     {
-        try requireStaff(reader)
-        let (id, entry) = try entry(text, isPolicy: false)
-        guard try source(of: entry, reader) != nil else { throw Self.missing(isPolicy: false) }
+        try parties.requireStaff(reader)
+        let (id, entry) = try ledger.entry(text, isPolicy: false)
+        guard try source(of: entry, reader) != nil else { throw InsuranceLedger.missing(isPolicy: false) }
         return (id, entry)
     }
 
     /// A proof file that verifies offline: of the Claim (0), or of a cited record (from 1).
     func proof(_ reader: RecordReader, _ text: String, number: Int) async throws -> [UInt8] {
-        try requireOfficer(reader)
-        let (id, entry) = try entry(text, isPolicy: false)
-        guard let file = try await file(id, entry) else { throw Self.missing(isPolicy: false) }
-        try note(.opening, of: entry, reader)
-        if let reason = try await withheldBills(among: [(id, entry)], from: reader)[id] {
+        try parties.requireOfficer(reader)
+        let (id, entry) = try ledger.entry(text, isPolicy: false)
+        guard let file = try await insurance.decider.file(id, entry) else { throw InsuranceLedger.missing(isPolicy: false) }
+        try insurance.citedCopies.note(.opening, of: entry, reader)
+        if let reason = try await insurance.withholder.withheldBills(among: [(id, entry)], from: reader)[id] {
             throw NodeError(
                 reason == .billWithdrawn ? .notFound : .unavailable,
                 "withheld: " + WithheldRecord("Claim/\(id)", reason).words)
         }
-        let (claim, cited) = try await openings(id, entry, file, by: reader)
+        let (claim, cited) = try await insurance.citedCopies.openings(id, entry, file, by: reader)
         guard (0...cited.count).contains(number) else {
             throw NodeError(.notFound, "the claim cites \(cited.count) records")
         }
@@ -328,7 +330,7 @@ extension InsuranceService {
         }
         let question = InsuranceCall.Proof(
             claim: "\(id)", record: opening.record, version: opening.version)
-        let bare: Data = try await ask(entry.member, .proof, question)
+        let bare: Data = try await insurance.calls.ask(entry.member, .proof, question)
         var proof = try ProofFile.read([UInt8](bare))
         proof.opening.secret = Data(Hex.decode(opening.secret) ?? [])
         proof.opening.content = opening.content

@@ -2,17 +2,19 @@ import CairnKit
 import FoundationEssentials
 import InsuranceContract
 
-/// What follows the rules' decision, at the insurer.
-extension InsuranceService {
+/// Handles what follows the rules' decision at the insurer: review, objection and payment.
+struct ClaimSettler: InsurancePart {
+    let insurance: InsuranceService
+
     /// Runs a step on a claim that has reached this insurer, in the claim's turn.
     private func step<Result>(
         on text: String, _ body: (Identifier, WireInsuranceEntry, ClaimFile) async throws -> Result
     ) async throws -> Result {
-        let (id, _) = try entry(text, isPolicy: false)
-        let turn = await turns.take([id.fileName(isInsurers: true)])
+        let (id, _) = try ledger.entry(text, isPolicy: false)
+        let turn = await insurance.turns.take([id.fileName(isInsurers: true)])
         defer { turn.end() }
-        let entry = try await entry(id)
-        guard let file = try await file(id, entry) else { throw Self.missing(isPolicy: false) }
+        let entry = try await ledger.entry(id)
+        guard let file = try await insurance.decider.file(id, entry) else { throw InsuranceLedger.missing(isPolicy: false) }
         return try await body(id, entry, file)
     }
 
@@ -21,9 +23,9 @@ extension InsuranceService {
     func decide(_ reader: RecordReader, _ id: String, _ review: OfficerReview) async throws
         -> ClaimView
     {
-        try requireOfficer(reader)
+        try parties.requireOfficer(reader)
         var review = review
-        review.note = try Self.checked(review.note, "note")
+        review.note = try InsuranceService.checked(review.note, "note")
         try await step(on: id) { id, entry, file in
             let earlier: ClaimOutcome = try file.outcome.decoded()
             let lines = earlier.adjudication.lines
@@ -39,17 +41,17 @@ extension InsuranceService {
             }
             review.isNotReceived = review.isDenial && entry.status == .disputed
             if review.isPlain, earlier.adjudication.status != .pending {
-                return try await uphold(id, file, earlier, review.note, by: reader.request.caller)
+                return try await insurance.decider.uphold(id, file, earlier, review.note, by: reader.request.caller)
             }
             review = review.completed(by: file.review, lines: lines.map(\.sequence))
             var file = file
             file.review = review
-            let cited = try await resources(
-                currentEvidence(id, entry, file), of: entry, bill: file.submission.claim)
-            _ = try await adjudicate(
+            let cited = try await insurance.citedCopies.resources(
+                insurance.citedCopies.currentEvidence(id, entry, file), of: entry, bill: file.submission.claim)
+            _ = try await insurance.decider.adjudicate(
                 id, file, citing: cited, review: review, by: reader.request.caller)
         }
-        return try await claim(reader, id)
+        return try await insurance.viewer.claim(reader, id)
     }
 
     /// The payer signs for the amount that is due.
@@ -59,18 +61,18 @@ extension InsuranceService {
     func pay(_ reader: RecordReader, _ id: String, reference: String = "", amount: String? = nil)
         async throws -> ClaimView
     {
-        try requireOfficer(reader)
+        try parties.requireOfficer(reader)
         let officer = reader.request.caller
-        let text = try Self.checked(reference, "reference")
+        let text = try InsuranceService.checked(reference, "reference")
         try await step(on: id) { id, entry, file in
             var file = file
             var outcome: ClaimOutcome = try file.outcome.decoded()
-            guard entry.isPayable else { throw Self.conflict(entry, "nothing is due") }
+            guard entry.isPayable else { throw ClaimDecider.conflict(entry, "nothing is due") }
             let due = outcome.adjudication.money(outcome.adjudication.benefit - outcome.events.paid)
             if let amount,
                 try readable({ try Money(parsing: amount, currency: due.currency) }) != due
             {
-                throw Self.conflict(entry, "exactly \(due) is due")
+                throw ClaimDecider.conflict(entry, "exactly \(due) is due")
             }
             outcome.events.append(
                 ClaimEvent(
@@ -78,14 +80,14 @@ extension InsuranceService {
             file.outcome = try JSONEncoder().encode(outcome)
             var transfer = WireInsuranceTransfer()
             transfer.approval = entry.approval
-            let nonce = try await escrow()?
+            let nonce = try await insurance.escrowPayments.escrow()?
                 .nonce(releasing: ClaimPayment(entry, outcome), reference: text)
-            let next = try nextVersion(of: file, id, entry, by: officer)
+            let next = try insurance.decider.nextVersion(of: file, id, entry, by: officer)
             transfer.file = next.named
-            if let nonce { return try await release(transfer, on: id, nonce: nonce, next.records) }
-            try await act(.pay(transfer), on: id, for: officer.person, writing: next.records)
+            if let nonce { return try await insurance.escrowPayments.release(transfer, on: id, nonce: nonce, next.records) }
+            try await ledger.act(.pay(transfer), on: id, for: officer.person, writing: next.records)
         }
-        return try await claim(reader, id)
+        return try await insurance.viewer.claim(reader, id)
     }
 
     /// Takes a patient's appeal or dispute from the provider, or from the member of their policy.
@@ -97,24 +99,24 @@ extension InsuranceService {
             var outcome: ClaimOutcome = try file.outcome.decoded()
             if Identifier(entry.member) != asker {
                 guard let policy = outcome.policy, policy == objection.policy else {
-                    throw Self.missing(isPolicy: false)
+                    throw InsuranceLedger.missing(isPolicy: false)
                 }
-                _ = try await addressed(policy, by: asker, isPolicy: true)
+                _ = try await insurance.calls.addressed(policy, by: asker, isPolicy: true)
             }
             let kind: ClaimEvent.Kind = objection.isDispute ? .disputed : .appealed
             // The answer to the first call may have been lost.
             if outcome.events.last?.kind == kind, file.statements[kind.rawValue] == objection.text {
-                return try await report(id, entry)
+                return try await insurance.decider.report(id, entry)
             }
             guard objection.isDispute ? entry.isDisputable : entry.isAppealable else {
-                throw Self.conflict(entry, "a decided claim can be \(kind) once")
+                throw ClaimDecider.conflict(entry, "a decided claim can be \(kind) once")
             }
-            file.statements[kind.rawValue] = try Self.checked(objection.text, "statement")
+            file.statements[kind.rawValue] = try InsuranceService.checked(objection.text, "statement")
             outcome.events.append(ClaimEvent(kind: kind, atMs: clock()))
             file.outcome = try JSONEncoder().encode(outcome)
-            let officer = try responsibleOfficer(entry.officer)
-            let (named, written) = try nextVersion(of: file, id, entry, by: officer)
-            try await act(
+            let officer = try parties.responsibleOfficer(entry.officer)
+            let (named, written) = try insurance.decider.nextVersion(of: file, id, entry, by: officer)
+            try await ledger.act(
                 objection.isDispute ? .dispute(named) : .appeal(named), on: id, for: officer.person,
                 writing: written)
             return ClaimReport(revision: entry.revision + 1, outcome: file.outcome)

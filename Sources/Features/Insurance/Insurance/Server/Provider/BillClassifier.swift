@@ -3,7 +3,9 @@ import Sharing
 
 /// How sensitive a bill is. The Claim's own label does not say: it includes diagnoses that the bill
 /// leaves out, and lacks the classes of records that are hidden from its author.
-extension InsuranceService {
+struct BillClassifier: InsurancePart {
+    let insurance: InsuranceService
+
     /// The classes of a bill's own codes and labels, of the drugs and procedures that it bills, and
     /// of each record whose code or name a line repeats.
     func classes(

@@ -2,8 +2,10 @@ import CairnKit
 import FoundationEssentials
 import InsuranceContract
 
-/// The insurer's side of a claim.
-extension InsuranceService {
+/// Receives claims at the insurer, and adjudicates them by its rules.
+struct ClaimDecider: InsurancePart {
+    let insurance: InsuranceService
+
     /// How often a decision is made anew because another insurer or node came first.
     private static let attemptsMax = 4
     /// A transaction with fewer writes is decoded quickly.

@@ -7,7 +7,9 @@ import Sharing
 ///
 /// The insurer's rules need the bill for duplicates, deductibles and appeals, so its file stays.
 /// But each read by a person asks the provider, which applies her wishes as they are then.
-extension InsuranceService {
+struct BillWithholder: InsurancePart {
+    let insurance: InsuranceService
+
     /// At the insurer: the claims whose services an officer may not see now.
     ///
     /// - Parameter limit: how many of those that have a file are asked about. Any further one is
@@ -16,8 +18,8 @@ extension InsuranceService {
         among claims: [(id: Identifier, entry: WireInsuranceEntry)], atMost limit: Int = 1,
         from reader: RecordReader
     ) async throws -> [Identifier: WithheldRecord.Reason] {
-        guard isOfficer(reader) else { return [:] }
-        let own = try claims.filter { try isOwn($0.entry.insurer) && !isErased($0.entry) }
+        guard parties.isOfficer(reader) else { return [:] }
+        let own = try claims.filter { try ledger.isOwn($0.entry.insurer) && !ledger.isErased($0.entry) }
         let filed = own.filter { $0.entry.fileVersion > 0 }.prefix(limit)
         let permitted = await Dictionary(grouping: filed, by: \.entry.member).concurrentMap {
             await self.ask($0.key, aboutBills: $0.value.map { "\($0.id)" })
@@ -43,7 +45,7 @@ extension InsuranceService {
     /// At the provider. A claim that cannot be read is left out, and so stays withheld.
     func permittedBills(_ ids: [String], for asker: Identifier) async -> [String: Bool] {
         var answer = [String: Bool]()
-        for id in ids.prefix(Self.listMax) {
+        for id in ids.prefix(ClaimViewer.listMax) {
             answer[id] = await logged("checking consent to a bill", expecting: .notFound, .gone) {
                 try await permitsBill(id, to: asker)
             }
@@ -52,16 +54,16 @@ extension InsuranceService {
     }
 
     private func permitsBill(_ text: String, to asker: Identifier) async throws -> Bool {
-        let (_, entry) = try self.claim(text, sentTo: asker)
+        let (_, entry) = try self.ledger.claim(text, sentTo: asker)
         guard let record = try Identifier(entry.record).flatMap(records.index.found(record:))
-        else { throw Self.missing(isPolicy: false) }
-        try disclosures.requireAllObjections()
-        let stored = try await submitted(entry)
+        else { throw InsuranceLedger.missing(isPolicy: false) }
+        try insurance.disclosures.requireAllObjections()
+        let stored = try await insurance.submitter.submitted(entry)
         let claim = try JSONDocument(parsing: stored.content).root
-        let classes = try await classes(of: try claim.bill, in: claim, record, stored)
-        if try permits(record, as: classes, to: entry.insurer) { return true }
+        let classes = try await insurance.classifier.classes(of: try claim.bill, in: claim, record, stored)
+        if try insurance.discloser.permits(record, as: classes, to: entry.insurer) { return true }
         // A shared copy of the Claim has the same lines.
-        try await disclosures.end(topic: record.row.record, because: "superseded")
+        try await insurance.disclosures.end(topic: record.row.record, because: "superseded")
         return false
     }
 }

@@ -3,8 +3,10 @@ import Erasure
 import FoundationEssentials
 import InsuranceContract
 
-/// Following an erasure, at the provider and at the insurer.
-extension InsuranceService {
+/// Erases case files after their sources, at the provider and at the insurer.
+struct CaseEraser: InsurancePart {
+    let insurance: InsuranceService
+
     /// The search key of every file that has sources.
     private static let dependentKey = "dependent"
 
@@ -18,7 +20,7 @@ extension InsuranceService {
         }
         let claim = try JSONDocument(parsing: stored.content).root
         var subjects = [claim["patient"]]
-        for found in try cited(by: claim, reader).compactMap(\.found) {
+        for found in try insurance.discloser.cited(by: claim, reader).compactMap(\.found) {
             let content = try await records.open(found.row).content
             subjects.append(try JSONDocument(parsing: content).root["subject"])
         }
@@ -27,10 +29,10 @@ extension InsuranceService {
         }
         .compactMap { Identifier(hex: String($0)) }
         var intake = ClaimIntake(reader)
-        let policy = try policyNumber(in: claim, coverage: try await intake.coverage(of: claim))
-            .flatMap { Identifier(try entry($0, isPolicy: true).1.record) }
+        let policy = try insurance.sender.policyNumber(in: claim, coverage: try await intake.coverage(of: claim))
+            .flatMap { Identifier(try ledger.entry($0, isPolicy: true).1.record) }
         return try Set(patients + [policy].compactMap { $0 })
-            .filter { try state.record($0).map { !isOwn($0.custodian) } == true }.map { "\($0)" }
+            .filter { try state.record($0).map { !ledger.isOwn($0.custodian) } == true }.map { "\($0)" }
     }
 
     static func searchKeys(_ sources: [String]) -> [String] {
@@ -52,7 +54,7 @@ extension InsuranceService {
         var gone = [String]()
         try state.entries(prefix: StateKey.erasurePrefix) { key, _ in
             guard let erasure = try Digest(key.dropFirst()).flatMap({ try state.erasure($0) }),
-                [.approved, .done].contains(erasure.standing), !isOwn(erasure.member)
+                [.approved, .done].contains(erasure.standing), !ledger.isOwn(erasure.member)
             else { return }
             gone += erasure.records.compactMap { Identifier($0) }.map { "\($0)" }
         }
@@ -82,7 +84,7 @@ extension InsuranceService {
     }
 
     private func orphan(_ name: String) async throws -> WireInsuranceOrphan? {
-        let (id, entry) = try entry(String(name.split(separator: "-").last ?? ""), isPolicy: false)
+        let (id, entry) = try ledger.entry(String(name.split(separator: "-").last ?? ""), isPolicy: false)
         guard let claim = Identifier(entry.record), try isErasable(claim),
             let report: ClaimReport = try await store.read(name),
             let source = try erased(among: report.sources ?? [])
@@ -100,10 +102,10 @@ extension InsuranceService {
     /// legal hold waits for the transaction that lifts it.
     func eraseFiles() async throws {
         var files = [WireInsuranceErasure]()
-        for (id, entry) in try entries(where: isErased) {
+        for (id, entry) in try ledger.entries(where: isErased) {
             for isInsurers in [false, true] {
                 // A step that began before the erasure may still be writing.
-                await turns.take([id.fileName(isInsurers: isInsurers)]).end()
+                await insurance.turns.take([id.fileName(isInsurers: isInsurers)]).end()
                 let name = isInsurers ? try store.caseName(id) : id.fileName(isInsurers: false)
                 guard !(isInsurers ? entry.isInsurersFileErased : entry.isMembersFileErased),
                     let record = try store.row(name)?.record, try isErasable(record)
@@ -116,13 +118,13 @@ extension InsuranceService {
             }
         }
         guard !files.isEmpty else { return }
-        accounts.withLock { $0.accounts = [:] }
+        insurance.accounts.withLock { $0.accounts = [:] }
         try await erase(files) { $0.erase.files = $1 }
     }
 }
 
 /// What a provider and an insurer tell the custodian of an erasure.
-extension InsuranceService: RemainderSource {
+extension CaseEraser: RemainderSource {
 
     func remainders(after erased: ErasedSet) async throws -> [Remainder] {
         let cases = try entries { Identifier($0.record).map(erased.records.contains) == true }
@@ -130,9 +132,9 @@ extension InsuranceService: RemainderSource {
             try [id.fileName(isInsurers: false), id.fileName(isInsurers: true), id.refiledName]
                 .compactMap { try store.row($0)?.record }
         }
-        let policies = cases.filter { $0.entry.isPolicy && isOwn($0.entry.insurer) }
+        let policies = cases.filter { $0.entry.isPolicy && ledger.isOwn($0.entry.insurer) }
         let others = try policies.flatMap { try claims(decidedUnder: $0.id) }
-            .filter { try !isErased($0) }
+            .filter { try !ledger.isErased($0) }
         let underPolicy = Remainder(
             "its files on \(Counted.text(others.count, "other claim")) under the erased policy",
             because: "each stays until the provider that submitted the claim erases it")
@@ -147,10 +149,10 @@ extension InsuranceService: RemainderSource {
         func isErased(_ record: Data) -> Bool {
             Identifier(record).map(erased.records.contains) == true
         }
-        let claims = command.erase.claims.count { isErased($0.source) }
+        let claims = command.erase.claims.count { ledger.isErased($0.source) }
         let files = try command.erase.files.compactMap {
             try Identifier($0.id).flatMap(state.overlay.insurance)
-        }.count { isErased($0.record) }
+        }.count { ledger.isErased($0.record) }
         let parts = [(claims, "claim"), (files, "insurance file")].filter { $0.0 > 0 }
         return parts.isEmpty ? nil : parts.map { Counted.text($0, $1) }.joined(separator: " and ")
     }
@@ -173,8 +175,8 @@ extension InsuranceService: RemainderSource {
     /// responses.
     private func claims(knowing sources: Set<Identifier>) throws -> [[Identifier]] {
         try store.names(withAnyOf: sources.map { "\($0)" }).compactMap { name in
-            let (id, entry) = try entry(String(name.suffix(2 * Identifier.size)), isPolicy: false)
-            guard let claim = Identifier(entry.record), try !isErased(entry) else { return nil }
+            let (id, entry) = try ledger.entry(String(name.suffix(2 * Identifier.size)), isPolicy: false)
+            guard let claim = Identifier(entry.record), try !ledger.isErased(entry) else { return nil }
             return try [claim] + responses(to: id)
         }
     }

@@ -2,7 +2,9 @@ import CairnKit
 import FoundationEssentials
 
 /// An insurer's plans, and what they say about a patient.
-extension InsuranceService {
+struct PlanCatalogue: InsurancePart {
+    let insurance: InsuranceService
+
     /// All plans must fit one answer to another member.
     private static let plansMax = 64
     private static let plansBytesMax = 2 << 20

@@ -5,7 +5,9 @@ import Sharing
 
 /// The insurer's side of the records that a claim cites. It has them only as shared copies, which
 /// were checked against the ledger when they arrived.
-extension InsuranceService {
+struct CitedCopies: InsurancePart {
+    let insurance: InsuranceService
+
     /// Well within a call between members.
     private static let copiesWait = Duration.seconds(1)
 

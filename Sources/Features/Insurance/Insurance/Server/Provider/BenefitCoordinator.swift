@@ -3,7 +3,9 @@ import InsuranceContract
 
 /// Coordination of benefits. Only the provider knows both claims for a service, so its node tells
 /// each insurer what the other has granted.
-extension InsuranceService {
+struct BenefitCoordinator: InsurancePart {
+    let insurance: InsuranceService
+
     /// By line: the claim that holds the service's other token.
     private func counterparts(
         of id: Identifier, _ content: ClaimContent, _ tokens: [Int: ClaimSubmission.Tokens]

@@ -3,7 +3,9 @@ import FoundationEssentials
 import InsuranceContract
 
 /// What a provider sends in its call to the insurer: the bill, and who the patient is.
-extension InsuranceService {
+struct ClaimSender: InsurancePart {
+    let insurance: InsuranceService
+
     /// A bill with its directory records must fit a call between members, in base64.
     private static let submissionBytesMax = 2 << 20
     /// How often a claim is sent in a row while the insurer is fetching its records.

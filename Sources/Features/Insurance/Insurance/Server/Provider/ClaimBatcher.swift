@@ -48,7 +48,9 @@ struct Outbox: Sendable {
 
 /// Members have few connections to each other, and an answer takes two blocks. So the claims that
 /// arrive during one call travel together in the next.
-extension InsuranceService {
+struct ClaimBatcher: InsurancePart {
+    let insurance: InsuranceService
+
     /// The caller has the claim's turn.
     func send(_ submission: ClaimSubmission, to insurer: Data) async throws -> ClaimReport {
         outbox.withLock { $0.waiting[insurer, default: []].append(submission) }

@@ -32,14 +32,16 @@ struct Policy: Sendable {
 }
 
 /// Requesting, signing and finding policies.
-extension InsuranceService {
+struct PolicyRegister: InsurancePart {
+    let insurance: InsuranceService
+
     /// Policies of one person at one insurer, over a lifetime.
     private static let policiesMax = 256
 
     func policy(_ id: Identifier, _ entry: WireInsuranceEntry, isInsurers: Bool) async throws
         -> Policy?
     {
-        guard try !isErased(entry),
+        guard try !ledger.isErased(entry),
             let file: PolicyFile = try await store.read(id.fileName(isInsurers: isInsurers)),
             file.terms.commitment == entry.commitment
         else { return nil }
@@ -58,9 +60,9 @@ extension InsuranceService {
             throw NodeError(
                 .badRequest, "\(request.patient == nil ? "patient" : "insurer") is required")
         }
-        try requireStaff(reader)
-        try requireActive()
-        let start = request.start ?? Self.day(clock())
+        try parties.requireStaff(reader)
+        try ledger.requireActive()
+        let start = request.start ?? InsuranceService.day(clock())
         for day in [start, request.end ?? start]
         where day.utf8.count != 10 || FHIRTime.range(day) == nil || day < start {
             throw NodeError(
@@ -72,11 +74,11 @@ extension InsuranceService {
         guard let patient = try reader.cited(text), patient.data.share == nil,
             let subject = patient.data.subject
         else { throw NodeError(.notFound, "this member has no Patient with this id") }
-        let insurer = try insurer(named: [insurerName])
-        guard try permits(patient, to: insurer.id.bytes.field) else {
-            throw Self.notPermitted(insurer)
+        let insurer = try parties.insurer(named: [insurerName])
+        guard try insurance.discloser.permits(patient, to: insurer.id.bytes.field) else {
+            throw PlanCatalogue.notPermitted(insurer)
         }
-        let offered = try await plans(reader, insurer: "\(insurer.id)")
+        let offered = try await insurance.planCatalogue.plans(reader, insurer: "\(insurer.id)")
         let planID = request.plan ?? InsurancePlan.standard.id
         guard let plan = offered.first(where: { $0.id == planID }) else {
             throw NodeError(
@@ -86,15 +88,15 @@ extension InsuranceService {
         let name = "\(subject) \(insurer.id) \(plan.id) \(start) \(request.end ?? "")"
         var id = try store.key.token("policy", name).identifier()
         while let earlier = try state.overlay.insurance(id),
-            try earlier.endedMs > 0 || isErased(earlier)
+            try earlier.endedMs > 0 || ledger.isErased(earlier)
         {
             id = try store.key.token("policy", "\(id)").identifier()
         }
         let terms = PolicyTerms(
-            salt: Self.salt(), plan: Data(plan.json), start: start, end: request.end)
+            salt: InsuranceService.salt(), plan: Data(plan.json), start: start, end: request.end)
         let draft = Self.coverage(id, terms, plan, patient: patient.row.reference, insurer: insurer)
         try await open(id, terms, draft, at: insurer.id, reader)
-        do { try await catchUp(policy: id) } catch { putOff(id) }
+        do { try await catchUp(policy: id) } catch { insurance.worker.putOff(id) }
         return try await policy(reader, "\(id)")
     }
 
@@ -104,7 +106,7 @@ extension InsuranceService {
     ) async throws {
         let name = id.fileName(isInsurers: false)
         let caller = reader.request.caller
-        let turn = await turns.take([name])
+        let turn = await insurance.turns.take([name])
         defer { turn.end() }
         guard try state.overlay.insurance(id) == nil else { return }
         let file = PolicyFile(id: "\(id)", terms: try JSONEncoder().encode(terms))
@@ -116,7 +118,7 @@ extension InsuranceService {
         command.insurer = insurer.bytes.field
         command.terms = file.terms.commitment
         command.record = draft.record.bytes.field
-        try await act(.request(command), on: id, for: caller.person, writing: (writes, caller))
+        try await ledger.act(.request(command), on: id, for: caller.person, writing: (writes, caller))
     }
 
     private static func coverage(
@@ -138,9 +140,9 @@ extension InsuranceService {
 
     /// Sends a policy that the insurer has yet to sign, and gives the Coverage the ledger's status.
     func catchUp(policy id: Identifier) async throws {
-        let turn = await turns.take([id.fileName(isInsurers: false)])
+        let turn = await insurance.turns.take([id.fileName(isInsurers: false)])
         defer { turn.end() }
-        let entry = try await entry(id)
+        let entry = try await ledger.entry(id)
         guard let policy = try await policy(id, entry, isInsurers: false),
             let row = try Identifier(entry.record).flatMap(records.index.current(record:)),
             !row.deleted
@@ -155,17 +157,17 @@ extension InsuranceService {
                 .bytes
             try await store.write(
                 [.init(type: row.type, id: row.fhirID, json: json, like: stored.sidecar)],
-                by: try reader(for: entry).request.caller)
+                by: try parties.reader(for: entry).request.caller)
         }
         guard entry.officer.isEmpty, entry.endedMs == 0, let subject = stored.sidecar.patient,
             let found = try records.index.found(record: row.record),
-            try permits(found, to: entry.insurer)
-        else { return outbox.withLock { _ = $0.audited.remove(id) } }
-        try await noteHandOver(id, of: stored, to: entry.insurer)
+            try insurance.discloser.permits(found, to: entry.insurer)
+        else { return insurance.outbox.withLock { _ = $0.audited.remove(id) } }
+        try await insurance.discloser.noteHandOver(id, of: stored, to: entry.insurer)
         var file = policy.file
         file.insured = Insured(try await patient(subject)?.json)
-        file.insured?.pseudonym = try pseudonym("\(subject)", at: entry.insurer)
-        let _: Bool = try await ask(entry.insurer, .enrol, file)
+        file.insured?.pseudonym = try insurance.sender.pseudonym("\(subject)", at: entry.insurer)
+        let _: Bool = try await insurance.calls.ask(entry.insurer, .enrol, file)
     }
 
     private func patient(_ subject: Identifier?) async throws -> (id: String, json: JSONView)? {
@@ -178,22 +180,22 @@ extension InsuranceService {
 
     /// Files a request for an officer to sign, if its plan is one of this insurer's.
     func enrol(_ file: PolicyFile, from asker: Identifier) async throws {
-        let (id, entry) = try await addressed(file.id, by: asker, isPolicy: true)
+        let (id, entry) = try await insurance.calls.addressed(file.id, by: asker, isPolicy: true)
         let name = id.fileName(isInsurers: true)
-        let turn = await turns.take([name])
+        let turn = await insurance.turns.take([name])
         defer { turn.end() }
         guard try store.row(name) == nil else { return }
         guard file.terms.commitment == entry.commitment, let insured = file.insured,
             let terms: PolicyTerms = try? file.terms.decoded()
         else { throw NodeError(.badRequest, "the policy does not match its commitment") }
-        let officer = try responsibleOfficer(Data())
-        guard try await ownPlans().contains(where: { Data($0.json) == terms.plan }) else {
+        let officer = try parties.responsibleOfficer(Data())
+        guard try await insurance.planCatalogue.ownPlans().contains(where: { Data($0.json) == terms.plan }) else {
             // The plan was replaced meanwhile.
-            _ = try await attempt(.end(true), on: id, for: officer.person)
+            _ = try await ledger.attempt(.end(true), on: id, for: officer.person)
             return
         }
         var write = try store.file(name, file, keys: insured.searchKeys(try store.key))
-        write.patient = try subject(of: insured, at: entry.member)
+        write.patient = try insurance.citedCopies.subject(of: insured, at: entry.member)
         try await store.write([write], by: officer)
     }
 
@@ -207,8 +209,8 @@ extension InsuranceService {
             .compactMap { $0.split(separator: "-").last.map(String.init) }
         var found = [Policy]()
         for text in Set(matching + [kept, insured.policy].compactMap { $0 }) {
-            guard let (id, entry) = try find(text, isPolicy: true), entry.isSigned,
-                isOwn(entry.insurer), let policy = try await policy(id, entry, isInsurers: true)
+            guard let (id, entry) = try ledger.find(text, isPolicy: true), entry.isSigned,
+                ledger.isOwn(entry.insurer), let policy = try await policy(id, entry, isInsurers: true)
             else { continue }
             if text == kept { return policy }
             guard let holder = policy.file.insured,
@@ -226,12 +228,12 @@ extension InsuranceService {
     /// An officer signs a policy for the insurer.
     @discardableResult
     func issuePolicy(_ reader: RecordReader, _ text: String) async throws -> PolicyView {
-        try requireOfficer(reader)
+        try parties.requireOfficer(reader)
         let view = try await policy(reader, text)
-        let (id, entry) = try entry(text, isPolicy: true)
+        let (id, entry) = try ledger.entry(text, isPolicy: true)
         guard entry.endedMs == 0 else { throw NodeError(.conflict, "the policy has ended") }
         guard !view.isSignedByInsurer else { return view }
-        try await act(.issue(entry.commitment), on: id, for: reader.request.caller.person)
+        try await ledger.act(.issue(entry.commitment), on: id, for: reader.request.caller.person)
         return try await policy(reader, text)
     }
 
@@ -245,16 +247,16 @@ extension InsuranceService {
         guard view.actions.contains(.end) else {
             throw NodeError(.forbidden, "a guardian who only reads cannot end a policy")
         }
-        let (id, _) = try entry(text, isPolicy: true)
-        try await act(.end(true), on: id, for: reader.request.caller.person)
+        let (id, _) = try ledger.entry(text, isPolicy: true)
+        try await ledger.act(.end(true), on: id, for: reader.request.caller.person)
         return try await policy(reader, text)
     }
 
     func policy(_ reader: RecordReader, _ text: String) async throws -> PolicyView {
-        let (id, entry) = try entry(text, isPolicy: true)
+        let (id, entry) = try ledger.entry(text, isPolicy: true)
         guard let view = try await view(ofPolicy: id, entry, reader) else {
             reader.noteAbsence()
-            throw Self.missing(isPolicy: true)
+            throw InsuranceLedger.missing(isPolicy: true)
         }
         return view
     }
@@ -264,8 +266,8 @@ extension InsuranceService {
         -> [PolicyView]
     {
         let all =
-            try subjects(patient, reader).map { try entries(about: $0, isPolicy: true) }
-            ?? entries(where: \.isPolicy)
+            try insurance.viewer.subjects(patient, reader).map { try insurance.viewer.entries(about: $0, isPolicy: true) }
+            ?? ledger.entries(where: \.isPolicy)
         var views = [PolicyView]()
         for (id, entry) in all where views.count < limit {
             if let view = try await view(ofPolicy: id, entry, reader) { views.append(view) }
@@ -276,18 +278,18 @@ extension InsuranceService {
     private func view(ofPolicy id: Identifier, _ entry: WireInsuranceEntry, _ reader: RecordReader)
         async throws -> PolicyView?
     {
-        let coverage = try source(of: entry, reader)
-        let isInsurers = isOfficer(reader) && isOwn(entry.insurer)
+        let coverage = try insurance.viewer.source(of: entry, reader)
+        let isInsurers = parties.isOfficer(reader) && ledger.isOwn(entry.insurer)
         guard coverage != nil || isInsurers,
             let policy = try await policy(id, entry, isInsurers: coverage == nil)
         else { return nil }
-        if coverage == nil { try note(.opening, of: entry, reader) }
+        if coverage == nil { try insurance.citedCopies.note(.opening, of: entry, reader) }
         let patient = try await patient(coverage?.data.subject)
-        let speaks = try await speaks(reader, for: coverage?.data.subject)
+        let speaks = try await insurance.viewer.speaks(reader, for: coverage?.data.subject)
         var actions = Set<PolicyView.Action>()
         if isInsurers, entry.officer.isEmpty { actions.insert(.issue) }
         if speaks, entry.holder.isEmpty { actions.insert(.sign) }
-        if isInsurers || speaks || isStaff(reader) { actions.insert(.end) }
+        if isInsurers || speaks || parties.isStaff(reader) { actions.insert(.end) }
         var command = WireInsuranceCommand()
         command.id = id.bytes.field
         command.accept = entry.commitment
@@ -296,15 +298,15 @@ extension InsuranceService {
         return PolicyView(
             id: "\(id)", status: policy.status, isSignedByInsurer: !entry.officer.isEmpty,
             isSignedByPatient: !entry.holder.isEmpty,
-            member: try name(of: Identifier(entry.member)),
-            insurer: try name(of: Identifier(entry.insurer)), patientName: insured.name,
+            member: try parties.name(of: Identifier(entry.member)),
+            insurer: try parties.name(of: Identifier(entry.insurer)), patientName: insured.name,
             patient: patient?.id, plan: policy.plan, start: policy.terms.start, end: policy.end,
             signCommand: Hex.encode(Wire.encode(command)), actions: entry.endedMs > 0 ? [] : actions
         )
     }
 }
 
-extension InsuranceService: IntentValidator {
+extension PolicyRegister: IntentValidator {
     /// The contract knows that a patient or guardian signs; only this node knows whose policy it
     /// is.
     func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?) async throws {

@@ -54,10 +54,13 @@ struct AccountCache {
     var volumes: [String: Int] = [:]
 }
 
-extension InsuranceService {
+/// Keeps the insurer's accounts current, by following their turn tokens on the ledger.
+struct AccountBook: InsurancePart {
+    let insurance: InsuranceService
+
     /// An account as of the ledger's newest block.
     func account(_ name: String) async throws -> Account {
-        var account = accounts.withLock { $0.accounts[name] } ?? Account(name: name)
+        var account = insurance.accounts.withLock { $0.accounts[name] } ?? Account(name: name)
         let key = try store.key
         while let id = try state.overlay.claim(holding: account.nextTurn(key)) {
             if account.claims[id] == nil { account.claims[id] = (0, Account.Usage()) }
@@ -70,7 +73,7 @@ extension InsuranceService {
             }
             guard entry.fileVersion != known.version else { continue }
             // A claim moves to a policy that was signed while it waited.
-            let usage = try await file(id, entry)?.usage
+            let usage = try await insurance.decider.file(id, entry)?.usage
             account.claims[id] = (
                 entry.fileVersion, usage?.account == name ? usage ?? known.usage : Account.Usage()
             )
@@ -80,7 +83,7 @@ extension InsuranceService {
     }
 
     func remember(_ account: Account) {
-        accounts.withLock { cache in
+        insurance.accounts.withLock { cache in
             if cache.accounts.count >= AccountCache.entriesMax { cache.accounts = [:] }
             cache.accounts[account.name] = account
         }
@@ -88,7 +91,7 @@ extension InsuranceService {
 
     /// How many claims a provider has sent before for a day.
     func countClaim(of provider: String, on day: String) -> Int {
-        accounts.withLock { cache in
+        insurance.accounts.withLock { cache in
             if cache.volumes.count >= AccountCache.entriesMax { cache.volumes = [:] }
             defer { cache.volumes["\(provider) \(day)", default: 0] += 1 }
             return cache.volumes["\(provider) \(day)"] ?? 0

@@ -15,59 +15,62 @@ enum InsuranceJob: Hashable, Sendable {
     case refile([Identifier])
 }
 
-extension InsuranceService: BlockObserver {
+/// Completes in the background what the ledger says about this member's claims and policies.
+struct InsuranceWorker: InsurancePart, BlockObserver {
+    let insurance: InsuranceService
+
     var stage: BlockStage { .workers }
 
     func note(_ blocks: [ExecutedBlock]) throws {
         var cases = Set<Identifier>()
         for outcome in blocks.flatMap(\.outcomes) where outcome.refusal == nil {
             let intent = outcome.transaction.intent
-            if intent.contract == Contracts.Name.erasure.rawValue { jobs.add(.erase) }
+            if intent.contract == Contracts.Name.erasure.rawValue { insurance.jobs.add(.erase) }
             if intent.contract == Contracts.Name.basis.rawValue {
-                cases.formUnion(outbox.withLock { $0.held })
+                cases.formUnion(insurance.outbox.withLock { $0.held })
             }
             guard intent.contract == Contracts.Name.claims.rawValue else { continue }
             let command: WireInsuranceCommand = try Contracts.command(intent.command)
             if case .erase = command.command {
                 services[Eraser.self].carryOutSoon(outcome.transaction.id)
-                if !command.erase.claims.isEmpty { jobs.add(.erase) }
+                if !command.erase.claims.isEmpty { insurance.jobs.add(.erase) }
             }
             cases.formUnion([command.id, command.submit.replaces].compactMap { Identifier($0) })
         }
         for id in cases {
             guard let entry = try state.overlay.insurance(id),
-                isOwn(entry.member) || isOwn(entry.insurer)
+                ledger.isOwn(entry.member) || ledger.isOwn(entry.insurer)
             else { continue }
-            expectAuditEvents(with: entry)
-            if isOwn(entry.member), !submitting.withLock({ $0.contains(id) }) { putOff(id) }
+            insurance.citedCopies.expectAuditEvents(with: entry)
+            if ledger.isOwn(entry.member), !insurance.submitting.withLock({ $0.contains(id) }) { putOff(id) }
         }
     }
 }
 
-extension InsuranceService: PrimaryWorker {
+extension InsuranceWorker: PrimaryWorker {
     /// After an insurer could not be reached, its other claims fail for so long without a call.
     private static let unreachableFor = Duration.seconds(1)
     /// A held claim is looked at after each consent, and this often for a changed label.
     private static let heldFor = Duration.seconds(60)
 
     /// Leaves a claim or policy to the worker.
-    func putOff(_ id: Identifier) { jobs.add(.catchUp(id)) }
+    func putOff(_ id: Identifier) { insurance.jobs.add(.catchUp(id)) }
 
     func run(_ environment: WorkerEnvironment) async {
         var unreachable: [Data: (until: ContinuousClock.Instant, error: NodeError)] = [:]
-        await jobs.run(startingWith: [.survey, .erase]) { job in
+        await insurance.jobs.run(startingWith: [.survey, .erase]) { job in
             guard environment.servesRecords() else {
                 throw NodeError(.unavailable, "this node is catching up after a restore")
             }
             switch job {
             case .survey: try survey()
-            case .refile(let ids): try await refile(ids)
+            case .refile(let ids): try await insurance.refiler.refile(ids)
             case .erase:
-                try await eraseOrphans()
-                try await eraseFiles()
+                try await insurance.eraser.eraseOrphans()
+                try await insurance.eraser.eraseFiles()
             case .catchUp(let id):
-                outbox.withLock { _ = $0.held.remove(id) }
-                guard let entry = try state.overlay.insurance(id), try !isErased(entry) else {
+                insurance.outbox.withLock { _ = $0.held.remove(id) }
+                guard let entry = try state.overlay.insurance(id), try !ledger.isErased(entry) else {
                     return
                 }
                 if let known = unreachable[entry.insurer], .now < known.until { throw known.error }
@@ -83,22 +86,22 @@ extension InsuranceService: PrimaryWorker {
 
     private func survey() throws {
         var old = [Identifier]()
-        for (id, entry) in try entries(where: { _ in true }) {
-            expectAuditEvents(with: entry)
-            if isOwn(entry.member), !entry.isMembersFileErased { putOff(id) }
-            if try needsRefiling(id, entry) { old.append(id) }
+        for (id, entry) in try ledger.entries(where: { _ in true }) {
+            insurance.citedCopies.expectAuditEvents(with: entry)
+            if ledger.isOwn(entry.member), !entry.isMembersFileErased { putOff(id) }
+            if try insurance.refiler.needsRefiling(id, entry) { old.append(id) }
         }
-        if !old.isEmpty { jobs.add(.refile(old)) }
+        if !old.isEmpty { insurance.jobs.add(.refile(old)) }
     }
 
     private func catchUp(_ id: Identifier, _ entry: WireInsuranceEntry) async throws {
-        guard !entry.isPolicy else { return try await catchUp(policy: id) }
+        guard !entry.isPolicy else { return try await insurance.policyRegister.catchUp(policy: id) }
         // Before the attempt, so that a consent during it is not missed.
-        if entry.status == .submitted { outbox.withLock { _ = $0.held.insert(id) } }
+        if entry.status == .submitted { insurance.outbox.withLock { _ = $0.held.insert(id) } }
         if try await catchUp(claim: id).revision == 0 {
-            jobs.add(.catchUp(id), after: Self.heldFor)
+            insurance.jobs.add(.catchUp(id), after: Self.heldFor)
         } else {
-            outbox.withLock { _ = $0.held.remove(id) }
+            insurance.outbox.withLock { _ = $0.held.remove(id) }
         }
     }
 
@@ -106,12 +109,12 @@ extension InsuranceService: PrimaryWorker {
     @discardableResult
     func catchUp(claim id: Identifier) async throws -> ClaimReport {
         let name = id.fileName(isInsurers: false)
-        let turn = await turns.take([name])
+        let turn = await insurance.turns.take([name])
         defer { turn.end() }
-        let entry = try await entry(id)
+        let entry = try await ledger.entry(id)
         if let report: ClaimReport = try await store.read(name), report.revision == entry.revision {
             return report
         }
-        return try await update(id, try await submitted(entry), try reader(for: entry))
+        return try await insurance.submitter.update(id, try await insurance.submitter.submitted(entry), try parties.reader(for: entry))
     }
 }

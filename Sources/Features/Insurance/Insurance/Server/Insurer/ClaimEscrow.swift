@@ -37,7 +37,10 @@ extension CairnNode {
     }
 }
 
-extension InsuranceService {
+/// Pays claims out of an escrow, where the node has one.
+struct EscrowPayments: InsurancePart {
+    let insurance: InsuranceService
+
     func escrow() throws -> (any ClaimEscrow)? {
         try services.all((any ClaimEscrow).self).first { try $0.isInUse }
     }

@@ -6,7 +6,9 @@ import InsuranceContract
 ///
 /// Each is written to a new record without them, and the old record is erased. Until then
 /// `ClaimFile.withoutRecords` keeps them from every reader. Each step may be made again.
-extension InsuranceService {
+struct CaseRefiler: InsurancePart {
+    let insurance: InsuranceService
+
     /// Whether a claim has a record that is yet to be superseded.
     func needsRefiling(_ id: Identifier, _ entry: WireInsuranceEntry) throws -> Bool {
         guard !entry.isPolicy, isOwn(entry.insurer) else { return false }

@@ -3,8 +3,10 @@ import FoundationEssentials
 import InsuranceContract
 import Sharing
 
-/// The provider's side of a claim.
-extension InsuranceService {
+/// Submits a provider's claims, and records the insurer's answers.
+struct ClaimSubmitter: InsurancePart {
+    let insurance: InsuranceService
+
     static let insurerHint =
         #"set "insurer": {"display": NAME} or {"identifier": {"system": "urn:cairn:member", "#
         + #""value": ID}}, or add ?insurer=NAME (`cairn claim submit --insurer NAME`)"#

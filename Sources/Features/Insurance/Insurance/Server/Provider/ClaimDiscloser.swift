@@ -15,7 +15,9 @@ struct Selection {
 }
 
 /// The provider's side of the records that a claim cites: they leave only as a `Disclosure`.
-extension InsuranceService {
+struct ClaimDiscloser: InsurancePart {
+    let insurance: InsuranceService
+
     /// As many as an order may attach.
     private static let citedMax = 256
 
