@@ -170,18 +170,25 @@ struct Feature {
 }
 
 let features = [
-    Feature(.privacy, "AuditReports", uses: ["Consent", "Directory"], [.tests], testsUse: ["SampleData"]),
+    Feature(
+        .privacy, "AuditReports", uses: ["Consent", "Directory"], [.tests], testsUse: ["SampleData"]
+    ),
     Feature(.privacy, "BreakGlass", [.assets, .tests], testsUse: ["Inbox"], settings: unoptimised),
-    Feature(.privacy, "Consent", uses: ["Directory"], [.assets, .tests], testsUse: ["Backup", "Inbox", "Releases"]),
+    Feature(
+        .privacy, "Consent", uses: ["Directory"], [.assets, .tests],
+        testsUse: ["Backup", "Inbox", "Releases"]),
     Feature(.privacy, "Erasure", [.tests], testsUse: ["ArgumentParser", "Backup", "Inbox"]),
     Feature(
         .privacy, "Portal",
         uses: ["AuditReports", "Consent", "Directory", "FHIROperations", "Sharing"], [.assets],
         settings: unoptimised),
     Feature(.privacy, "Receivers", uses: ["Erasure"], settings: unoptimised),
-    Feature(.privacy, "Releases", [.contract, .assets, .tests], testsUse: ["Inbox"], settings: unoptimised),
     Feature(
-        .privacy, "Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests], testsUse: ["AuditReports", "Backup", "Inbox", "Releases"]),
+        .privacy, "Releases", [.contract, .assets, .tests], testsUse: ["Inbox"],
+        settings: unoptimised),
+    Feature(
+        .privacy, "Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests],
+        testsUse: ["AuditReports", "Backup", "Inbox", "Releases"]),
     Feature(
         .care, "Care",
         uses: [
@@ -194,7 +201,9 @@ let features = [
         .care, "Corrections", uses: ["Consent", "Erasure", "Orders", "Sharing"],
         settings: unoptimised),
     Feature(.care, "Directory", [.tests], settings: unoptimised),
-    Feature(.care, "Inbox", uses: ["BreakGlass", "Consent", "Erasure"], [.tests], testsUse: ["Backup", "Receivers"]),
+    Feature(
+        .care, "Inbox", uses: ["BreakGlass", "Consent", "Erasure"], [.tests],
+        testsUse: ["Backup", "Receivers"]),
     Feature(
         .care, "Orders", uses: ["Directory", "Terminology"], [.assets, .tests], testsUse: ["Inbox"],
         settings: unoptimised),
@@ -207,7 +216,8 @@ let features = [
     Feature(
         .care, "PatientHome", uses: ["FHIROperations", "Inbox", "Portal", "Prescriptions"],
         [.assets, .tests], settings: unoptimised),
-    Feature(.care, "PatientIdentity", uses: ["Consent"], [.assets, .tests], testsUse: ["SampleData"]),
+    Feature(
+        .care, "PatientIdentity", uses: ["Consent"], [.assets, .tests], testsUse: ["SampleData"]),
     Feature(
         .care, "Questionnaires", uses: ["Orders", "Profiles", "Terminology"], [.assets, .tests],
         settings: unoptimised),
@@ -230,8 +240,11 @@ let features = [
         [.contract, .assets, .tests], testsUse: ["StandardContracts"]),
     Feature(
         .pharmacy, "SupplyChain", uses: ["Channels", "ChannelsContract", "EPCIS"],
-        [.contract, .assets, .tests], testsUse: ["ChannelTestSupport", "LocalEtcd", "Prescriptions", "StandardContracts"]),
-    Feature(.insurance, "Insurance", uses: ["Erasure", "Sharing"], [.contract, .assets, .tests], testsUse: ["ArgumentParser", "StandardContracts"]),
+        [.contract, .assets, .tests],
+        testsUse: ["ChannelTestSupport", "LocalEtcd", "Prescriptions", "StandardContracts"]),
+    Feature(
+        .insurance, "Insurance", uses: ["Erasure", "Sharing"], [.contract, .assets, .tests],
+        testsUse: ["ArgumentParser", "StandardContracts"]),
     Feature(
         .research, "Cohorts", uses: ["Studies", "Terminology"], [.assets, .tests], settings: strict),
     Feature(.research, "Extracts", uses: ["Studies", "Views"], [.tests]),
@@ -239,20 +252,26 @@ let features = [
         .research, "Genomes", uses: ["ChildProcess", "Cohorts", "Studies"], [.assets, .tests]),
     Feature(.research, "Models", uses: ["Cohorts", "Studies"], [.assets, .tests]),
     Feature(
-        .research, "PeerSupport", uses: ["AuditReports"], [.assets, .tests], testsUse: ["Backup", "Corrections", "Portal"],
+        .research, "PeerSupport", uses: ["AuditReports"], [.assets, .tests],
+        testsUse: ["Backup", "Corrections", "Portal"],
         settings: unoptimised),
     Feature(.research, "PublicHealth", uses: ["Sharing"], [.assets, .tests], testsUse: ["Backup"]),
     Feature(
         .research, "Studies", uses: ["AuditReports", "Consent", "Directory"],
         [.contract, .assets, .tests], testsUse: ["StandardContracts"]),
-    Feature(.research, "Surveys", uses: ["CBlinding"], [.assets, .tests], testsUse: ["Backup"], settings: unoptimised),
+    Feature(
+        .research, "Surveys", uses: ["CBlinding"], [.assets, .tests], testsUse: ["Backup"],
+        settings: unoptimised),
     Feature(
         .research, "Trials", uses: ["Cohorts", "Studies"], [.assets, .tests], settings: unoptimised),
     Feature(.connectors, "ClinicalDocuments", [.parser, .assets, .tests]),
     Feature(
-        .connectors, "DICOMNetwork", uses: ["CDCMTK", "Imaging", "Orders"], [.tests], testsUse: ["ArgumentParser", "LocalEtcd"],
+        .connectors, "DICOMNetwork", uses: ["CDCMTK", "Imaging", "Orders"], [.tests],
+        testsUse: ["ArgumentParser", "LocalEtcd"],
         settings: unoptimised),
-    Feature(.connectors, "Devices", [.parser, .assets, .tests], testsUse: ["LocalEtcd"], settings: strict),
+    Feature(
+        .connectors, "Devices", [.parser, .assets, .tests], testsUse: ["LocalEtcd"],
+        settings: strict),
     Feature(
         .connectors, "DocumentExchange",
         uses: ["ClinicalDocuments", "ClinicalDocumentsParser", "ImagingParser", "PatientIdentity"],
@@ -270,16 +289,23 @@ let features = [
         [.parser, .embedded, .tests], settings: unoptimised),
     Feature(.fhir, "BulkExport"),
     Feature(.fhir, "FHIROperations", [.tests]),
-    Feature(.fhir, "Profiles", uses: ["Terminology"], [.embedded, .tests], testsUse: ["AdminCLI", "LocalEtcd"], settings: strict),
+    Feature(
+        .fhir, "Profiles", uses: ["Terminology"], [.embedded, .tests],
+        testsUse: ["AdminCLI", "LocalEtcd"], settings: strict),
     Feature(.fhir, "Reindexing", settings: unoptimised),
     Feature(.fhir, "Terminology", [.assets, .tests]),
     Feature(.fhir, "Views", [.tests], settings: strict),
     Feature(.operations, "Accounts", uses: ["Governance"], [.assets], settings: unoptimised),
-    Feature(.operations, "Backup", uses: ["Erasure", "S3Backend"], [.tests], testsUse: ["ChannelTestSupport", "LocalEtcd", "Replicas"]),
     Feature(
-        .operations, "Bridges", uses: ["Channels", "ChannelsContract"], [.contract, .tests], testsUse: ["ChannelTestSupport", "StandardContracts"],
+        .operations, "Backup", uses: ["Erasure", "S3Backend"], [.tests],
+        testsUse: ["ChannelTestSupport", "LocalEtcd", "Replicas"]),
+    Feature(
+        .operations, "Bridges", uses: ["Channels", "ChannelsContract"], [.contract, .tests],
+        testsUse: ["ChannelTestSupport", "StandardContracts"],
         settings: unoptimised),
-    Feature(.operations, "Channels", [.contract, .tests], testsUse: ["AdminCLI", "ChannelTestSupport", "LocalEtcd"], settings: unoptimised),
+    Feature(
+        .operations, "Channels", [.contract, .tests],
+        testsUse: ["AdminCLI", "ChannelTestSupport", "LocalEtcd"], settings: unoptimised),
     Feature(.operations, "Governance", [.assets], settings: unoptimised),
     Feature(
         .operations, "Hosting", uses: ["Backup", "ChildProcess", "NetworkStatus"],
@@ -289,14 +315,17 @@ let features = [
         settings: unoptimised),
     Feature(.operations, "NetworkStatus", [.tests], settings: unoptimised),
     Feature(
-        .operations, "Offline", uses: ["Consent", "Erasure"], [.assets, .tests], testsUse: ["ChannelTestSupport", "Inbox", "LocalEtcd"],
+        .operations, "Offline", uses: ["Consent", "Erasure"], [.assets, .tests],
+        testsUse: ["ChannelTestSupport", "Inbox", "LocalEtcd"],
         settings: unoptimised),
     Feature(
         .operations, "Programs", uses: ["CFeatureFiles", "Wasm"],
-        [.contract, .assets, .embedded, .tests], testsUse: ["ChannelTestSupport", "StandardContracts"], settings: unoptimised),
+        [.contract, .assets, .embedded, .tests],
+        testsUse: ["ChannelTestSupport", "StandardContracts"], settings: unoptimised),
     Feature(
         .operations, "PublicAnchor",
-        uses: ["CEthereum", "CFeatureFiles", "Genomes", "Insurance", "Studies"], [.embedded, .tests], testsUse: ["ArgumentParser", "RecordsCLI"],
+        uses: ["CEthereum", "CFeatureFiles", "Genomes", "Insurance", "Studies"],
+        [.embedded, .tests], testsUse: ["ArgumentParser", "RecordsCLI"],
         settings: unoptimised),
     Feature(.operations, "Replicas", uses: ["Erasure"]),
     Feature(.operations, "SampleLogin", [.assets], settings: unoptimised),
@@ -479,16 +508,19 @@ let testing: [Target] = [
         path: "Tests/ChannelTestSupport", swiftSettings: unoptimised),
     // Chain, state and pipeline on simulated machines: a program, for it runs a million seeds.
     .executableTarget(
-        name: "cairn-sim", dependencies: ["RecordStore", "StandardContracts", "TestSupport"], path: "Tests/Simulation",
+        name: "cairn-sim", dependencies: ["RecordStore", "StandardContracts", "TestSupport"],
+        path: "Tests/Simulation",
         swiftSettings: strict),
     // The micro-benchmarks: Benchmarks/run.sh.
     .executableTarget(
-        name: "cairn-micro", dependencies: ["CMalloc", "ClientKit", "FHIRSearch", "StandardContracts", "Vault"],
+        name: "cairn-micro",
+        dependencies: ["CMalloc", "ClientKit", "FHIRSearch", "StandardContracts", "Vault"],
         path: "Benchmarks/Micro", swiftSettings: strict),
     // What the fuzzers call: Tests/Fuzzing is a package that builds these with libFuzzer.
     .target(
         name: "FuzzEntries",
-        dependencies: ["ClientKit", "StandardContracts"] + features.compactMap(\.parser).map { .target(name: $0) },
+        dependencies: ["ClientKit", "StandardContracts"]
+            + features.compactMap(\.parser).map { .target(name: $0) },
         path: "Tests/Fuzzing/Entries", swiftSettings: unoptimised),
 
     tests("Core", "ClientKitTests", ["RecordsCLI", "StandardContracts", "TestSupport"]),
@@ -508,8 +540,15 @@ let testing: [Target] = [
     tests(
         "Core", "VaultTests",
         ["IPFSBackend", "S3Backend", "TestSupport", "VaultSharing", cryptoExtras]),
-    tests("Services", "NodeTests", ["AdminCLI", "CairnServer", "LocalEtcd", "NodeTestSupport", "SampleData", "StandardContracts"]),
-    tests("Features/Privacy", "PromiseTests", ["AdminCLI", "CairnServer", "ChannelTestSupport", "LocalEtcd"]),
+    tests(
+        "Services", "NodeTests",
+        [
+            "AdminCLI", "CairnServer", "LocalEtcd", "NodeTestSupport", "SampleData",
+            "StandardContracts",
+        ]),
+    tests(
+        "Features/Privacy", "PromiseTests",
+        ["AdminCLI", "CairnServer", "ChannelTestSupport", "LocalEtcd"]),
     tests("App", "CommandLineTests", ["TestSupport", "cairn"]),
     tests("API", "GatewayTests", ["CairnServer", "StandardContracts", "TestSupport"]),
     tests("App", "SystemTests", ["CairnServer", "LocalEtcd", "StandardContracts", "TestSupport"]),

@@ -22,7 +22,8 @@ enum ProofCases {
             Array(try Data(contentsOf: folder.appending(path: name)))
         }
         let proof = try read(name)
-        let verifier = ProofVerifier(trust: try ProofTrust(file: try read("genesis.cairn")), contracts: .standard)
+        let verifier = ProofVerifier(
+            trust: try ProofTrust(file: try read("genesis.cairn")), contracts: .standard)
         _ = try verifier.verify(proof)
         let message = [UInt8](repeating: 0x5a, count: 100)
         let p256 = try Library.verify(.p256(.init()), message)

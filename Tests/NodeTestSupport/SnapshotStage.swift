@@ -63,8 +63,10 @@ final class SnapshotStage: Sendable {
     func verify(
         _ bytes: [UInt8]? = nil, trust: ProofTrust? = nil, known: Checkpoint? = nil
     ) throws -> SnapshotVerifier.Report {
-        try SnapshotVerifier(trust: trust ?? .genesis(genesis), contracts: Installation.contracts, known: known)
-            .verify(read: SnapshotParts.reader(bytes ?? self.bytes))
+        try SnapshotVerifier(
+            trust: trust ?? .genesis(genesis), contracts: Installation.contracts, known: known
+        )
+        .verify(read: SnapshotParts.reader(bytes ?? self.bytes))
     }
 }
 

@@ -66,7 +66,8 @@ extension TestNode {
             tier: .ownKey, key: nil, evidence: .zero)
         switch await node.submit([item], caller: caller)[0] {
         case .success(let outcome) where outcome.receipt.refused == nil: return id
-        case .success(let outcome): throw SharingParty.Refused(reason: outcome.receipt.refused ?? "")
+        case .success(let outcome):
+            throw SharingParty.Refused(reason: outcome.receipt.refused ?? "")
         case .failure(let error): throw error
         }
     }

@@ -35,7 +35,7 @@ enum Exceptions {
     /// Files above `RepositoryTests.fileBytesMax`: test vectors and fixtures only.
     static let largeFiles: Set<String> = [
         "Tests/Fixtures/v0.4.0/release.tar.xz", "Tests/Fixtures/v0.5.0/release.tar.xz",
-        "Tests/Fixtures/v0.6.0/release.tar.xz",
+        "Tests/Fixtures/v0.6.0/release.tar.xz", "Tests/Fixtures/v0.7.0/release.tar.xz",
     ]
 
     /// Places where `UnsortedIteration` is mistaken: path and name.

@@ -78,7 +78,9 @@ package struct ServerOptions: ParsableArguments {
     ) async throws -> Result {
         let wallet = try openWallet()
         let address = try address(wallet)
-        return try await CairnHTTPClient.with(server: address, credentials: .wallet(wallet), contracts: Installation.contracts) {
+        return try await CairnHTTPClient.with(
+            server: address, credentials: .wallet(wallet), contracts: Installation.contracts
+        ) {
             try await body($0, wallet)
         }
     }

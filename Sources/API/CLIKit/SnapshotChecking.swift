@@ -11,8 +11,10 @@ package enum SnapshotChecking {
         _ path: String, trust: ProofTrust, known: Checkpoint? = nil
     ) throws -> SnapshotVerifier.Report {
         do {
-            return try SnapshotVerifier(trust: trust, contracts: Installation.contracts, known: known)
-                .verify(read: try SnapshotSource(path).read)
+            return try SnapshotVerifier(
+                trust: trust, contracts: Installation.contracts, known: known
+            )
+            .verify(read: try SnapshotSource(path).read)
         } catch let refusal as SnapshotRefusal {
             throw CommandFailure(refusal)
         } catch let error as NodeError {

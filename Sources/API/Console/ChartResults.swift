@@ -123,7 +123,9 @@ struct ChartResults {
             types: ["Observation"], where: filters, atMost: limit)
         let (versions, unread) = try await reader.readable(rows)
         if unread > 0 { isIncomplete = true }
-        return (try Measurement.all(in: versions, Cultures(reader.access.services), interpret), hasOlder)
+        return (
+            try Measurement.all(in: versions, Cultures(reader.access.services), interpret), hasOlder
+        )
     }
 
     /// Whether any range shown is the catalogue's.

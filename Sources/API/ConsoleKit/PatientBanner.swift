@@ -38,13 +38,17 @@ package struct PatientBanner {
                 } else {
                     html.element("a", [("class", "name"), ("href", path)], name)
                 }
-                if let death = overview.death { html.element("strong", [("class", "death")], death) }
+                if let death = overview.death {
+                    html.element("strong", [("class", "death")], death)
+                }
                 html.element("p", Person.line(patient, today: today))
                 html.element("p") { identifiers(&$0) }
             }
             html.element("dl") { html in
                 html.element("dt", localized("Weight"))
-                if let value = overview.weight.value { html.element("dd", [("class", "figure")], value) }
+                if let value = overview.weight.value {
+                    html.element("dd", [("class", "figure")], value)
+                }
                 html.element("dd", overview.weight.note)
                 if let bodyMassIndex = overview.bodyMassIndex {
                     html.element("dd", translatedTerm("BMI") + " \(bodyMassIndex)")
@@ -60,7 +64,8 @@ package struct PatientBanner {
     private func writeAllergies(_ html: inout HTML) {
         if !overview.allergies.isEmpty {
             html.element(
-                "dd", [("class", "figure grave")], Local.joined(overview.allergies, separator: " · "))
+                "dd", [("class", "figure grave")],
+                Local.joined(overview.allergies, separator: " · "))
         } else if overview.gaps.isEmpty, !overview.denials.isEmpty {
             html.element("dd", [("class", "figure")], overview.denials.joined(separator: " · "))
             html.element("dd", localized("As stated in the records that you can see"))

@@ -46,9 +46,10 @@ enum FinalWait {
         }
         if isAccepted { return waits ? try await finish(response, node.main) : response }
         response.headers[.cairnLedger] = "pending"
-        if waits { 
-                   response.status = .accepted
-                   response.headers[.cairnFinal] = "false" }
+        if waits {
+            response.status = .accepted
+            response.headers[.cairnFinal] = "false"
+        }
         return response
     }
 

@@ -15,7 +15,9 @@ package protocol ServingFeature: Feature {
 extension ServingFeature {
     package static func willServe(_ node: CairnNode, _ logger: Logger) {}
     package static func serve(_ node: CairnNode, _ logger: Logger) async {}
-    package static func statusCheck(_ node: CairnNode, _ logger: Logger) -> (inout ProblemLog) -> Void {
+    package static func statusCheck(_ node: CairnNode, _ logger: Logger) -> (inout ProblemLog) ->
+        Void
+    {
         { _ in }
     }
 }

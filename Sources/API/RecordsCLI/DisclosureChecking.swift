@@ -30,7 +30,8 @@ enum DisclosureChecking {
         _ path: String, _ trust: String, _ witnesses: [NoteKey], notBeforeMs: UInt64?
     ) throws -> DisclosureReport {
         let verifier = DisclosureVerifier(
-            trust: try SnapshotChecking.trust(trust), contracts: Installation.contracts, witnesses: witnesses)
+            trust: try SnapshotChecking.trust(trust), contracts: Installation.contracts,
+            witnesses: witnesses)
         do {
             return try verifier.verify(
                 try FileWriting.read(path, bytesMax: WireLimit.proofBytes),

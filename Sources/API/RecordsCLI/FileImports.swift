@@ -237,9 +237,9 @@ struct FileImports: Sendable {
     ) {
         var message = error.message
         switch error {
-        case .unreachable: 
-                           summary.stopped = error
-                           summary.hasServerFailure = true
+        case .unreachable:
+            summary.stopped = error
+            summary.hasServerFailure = true
         case .server(let status, _):
             summary.hasServerFailure = true
             if status == 503 || status == 507 { summary.stopped = error }

@@ -27,8 +27,10 @@ struct FindCommand: AsyncParsableCommand {
         let found: PatientFinder.Found
         do {
             found = try await keepers.during {
-                try await PatientFinder(.ofNode(data), contracts: Installation.contracts, peers: keepers.peers)
-                    .find(identifier: identifier, nowMs: WallClock.nowMs())
+                try await PatientFinder(
+                    .ofNode(data), contracts: Installation.contracts, peers: keepers.peers
+                )
+                .find(identifier: identifier, nowMs: WallClock.nowMs())
             }
         } catch let error as NodeError {
             let exit: CommandStatus =

@@ -11,8 +11,10 @@ enum ProofChecking {
     ) throws -> (report: ProofReport, file: [UInt8]) {
         let trusted = try SnapshotChecking.trust(trust)
         let bytes = try FileWriting.read(proof, bytesMax: WireLimit.proofBytes)
-        let report = try ProofVerifier(trust: trusted, contracts: Installation.contracts, known: known, witnesses: witnesses)
-            .verify(ofAnyChannel: bytes, notBeforeMs: notBeforeMs)
+        let report = try ProofVerifier(
+            trust: trusted, contracts: Installation.contracts, known: known, witnesses: witnesses
+        )
+        .verify(ofAnyChannel: bytes, notBeforeMs: notBeforeMs)
         guard record == nil || record == report.record else {
             throw CommandFailure(
                 .checkFailed, "another-record",

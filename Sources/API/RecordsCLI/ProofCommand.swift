@@ -10,28 +10,30 @@ import LedgerCore
 struct ProofCommand: AsyncParsableCommand {
     private static var entryText: StateEntryText { StateEntryText(Installation.contracts) }
 
-    static var configuration: CommandConfiguration { CommandConfiguration(
-        commandName: "proof",
-        abstract:
-            "Save a proof of a record or a ledger state entry for offline verification.",
-        discussion: """
-            With --state, the proof shows the value or absence of a state entry. KIND is one of \
-            \(entryText.kinds.map(\.rawValue).joined(separator: ", ")). ID is \
-            hexadecimal, or `network` for the parameters.
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "proof",
+            abstract:
+                "Save a proof of a record or a ledger state entry for offline verification.",
+            discussion: """
+                With --state, the proof shows the value or absence of a state entry. KIND is one of \
+                \(entryText.kinds.map(\.rawValue).joined(separator: ", ")). ID is \
+                hexadecimal, or `network` for the parameters.
 
-            With --since, the proof shows that the log extends a saved checkpoint, given as a file \
-            or a number of leaves. `cairn verify --checkpoint` requires such a proof.
+                With --since, the proof shows that the log extends a saved checkpoint, given as a file \
+                or a number of leaves. `cairn verify --checkpoint` requires such a proof.
 
-            """,
-        examples: """
-              cairn proof Patient/7f3a --out patient.proof
-              cairn proof Patient/7f3a --version 1 --with-content --out patient.proof
-              cairn proof Patient/7f3a --with-state --out newest.proof
-              cairn proof --state key 9c1e… --out key.proof
-              cairn proof --state key 9c1e… --height 1200 --out then.proof
-              cairn proof Patient/7f3a --since last.note --out patient.proof
-              cairn verify --proof patient.proof --trust members.keys
-            """) }
+                """,
+            examples: """
+                  cairn proof Patient/7f3a --out patient.proof
+                  cairn proof Patient/7f3a --version 1 --with-content --out patient.proof
+                  cairn proof Patient/7f3a --with-state --out newest.proof
+                  cairn proof --state key 9c1e… --out key.proof
+                  cairn proof --state key 9c1e… --height 1200 --out then.proof
+                  cairn proof Patient/7f3a --since last.note --out patient.proof
+                  cairn verify --proof patient.proof --trust members.keys
+                """)
+    }
 
     @Argument(help: "Type/ID, or a record id of 32 hexadecimal digits.") var record: String?
 

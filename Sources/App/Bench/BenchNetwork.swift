@@ -32,9 +32,10 @@ final class BenchNetwork {
     private static let startLimit = Duration.seconds(60)
     private static let pollMs = 20
 
-    private init(folder: String, etcd: LocalEtcd?) { 
-                                                     self.folder = folder
-                                                     self.etcd = etcd }
+    private init(folder: String, etcd: LocalEtcd?) {
+        self.folder = folder
+        self.etcd = etcd
+    }
 
     /// Founds a network in a new folder, admits the other members, and runs `body`.
     static func with<Result>(

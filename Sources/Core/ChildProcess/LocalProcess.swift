@@ -163,9 +163,10 @@ package struct LocalProcessError: Error, CustomStringConvertible {
     package let hint: String
 
     /// Makes one.
-    package init(_ message: String, hint: String) { 
-                                                    self.message = message
-                                                    self.hint = hint }
+    package init(_ message: String, hint: String) {
+        self.message = message
+        self.hint = hint
+    }
 
     /// The message and the hint.
     package var description: String { "\(message); \(hint)" }

@@ -4,9 +4,10 @@ package struct ExecutionFailure: Error, Sendable, CustomStringConvertible {
     /// What the operator can do.
     package let hint: String
 
-    package init(_ message: String, hint: String) { 
-                                                    self.message = message
-                                                    self.hint = hint }
+    package init(_ message: String, hint: String) {
+        self.message = message
+        self.hint = hint
+    }
 
     package var description: String { "\(message); \(hint)" }
 }

@@ -6,13 +6,13 @@ extension WireProvenState {
         self.init()
         self.key = key.field
         switch proof.place {
-        case .present(let value): 
-                                  present = true
-                                  self.value = value.field
+        case .present(let value):
+            present = true
+            self.value = value.field
         case .empty: break
-        case .other(let path, let value): 
-                                          otherPath = path.bytes.field
-                                          otherValue = value.field
+        case .other(let path, let value):
+            otherPath = path.bytes.field
+            otherValue = value.field
         }
         path = proof.siblings.map { $0.bytes.field }
     }

@@ -94,12 +94,13 @@ struct BatchQueue: Sendable {
 
     /// Closes the queue and takes out what waits, without making a batch of it.
     mutating func drain() -> [[UInt8]] {
-        defer { 
-                entries = []
-                lines = [:]
-                taken = 0
-                queuedBytes = 0
-                isClosed = true }
+        defer {
+            entries = []
+            lines = [:]
+            taken = 0
+            queuedBytes = 0
+            isClosed = true
+        }
         return entries[taken...].map(\.bytes)
     }
 

@@ -264,9 +264,10 @@ package final class FollowedOrdering: OrderingService {
 
     /// Takes over from another service, before any batch was delivered here.
     func begin(at height: UInt64) {
-        state.withLock { 
-                         $0.nextHeight = height
-                         $0.isConnected = true }
+        state.withLock {
+            $0.nextHeight = height
+            $0.isConnected = true
+        }
     }
 
     /// Keeps entries that another service had taken, to be sent at the next `caughtUp`.

@@ -33,9 +33,10 @@ package struct UTCOffsets: Hashable, Sendable {
     package var low: Int16
     package var high: Int16
 
-    package init(low: Int16 = 0, high: Int16 = 0) { 
-                                                    self.low = low
-                                                    self.high = high }
+    package init(low: Int16 = 0, high: Int16 = 0) {
+        self.low = low
+        self.high = high
+    }
 }
 
 package enum SearchValue: Hashable, Sendable {

@@ -59,7 +59,8 @@ extension CairnNode {
     {
         let configuration = NodeConfiguration(directory: directory)
         let identity = try NodeIdentity.open(directory)
-        let recovery = try Recovery(configuration, identity, channel: channel, contracts: features.contracts)
+        let recovery = try Recovery(
+            configuration, identity, channel: channel, contracts: features.contracts)
         defer { recovery.state.store.close() }
         let tip = try await recovery.applyChain().tip
         let vault = try vault(ProvidersFile.configuration(directory), configuration, identity)

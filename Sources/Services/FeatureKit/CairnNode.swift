@@ -108,7 +108,9 @@ package final class CairnNode: Sendable {
                     hint: "start it with --join again")
             }
             try directory.requireNothingCommitted()
-            _ = try Founding.found(configuration.founding, contracts: features.contracts, in: directory, nowMs: clock())
+            _ = try Founding.found(
+                configuration.founding, contracts: features.contracts, in: directory, nowMs: clock()
+            )
         }
         try directory.create()
         let identity = try NodeIdentity.open(directory)
@@ -134,7 +136,8 @@ package final class CairnNode: Sendable {
         let directory = configuration.directory
         let network = identity.genesis.digest
         let channel = CairnNode.channel
-        let recovery = try Recovery(configuration, identity, channel: channel, contracts: features.contracts)
+        let recovery = try Recovery(
+            configuration, identity, channel: channel, contracts: features.contracts)
         let state = recovery.state
         let chain = recovery.chain
         let (tip, headerBytes, replayed) = try await recovery.applyChain()

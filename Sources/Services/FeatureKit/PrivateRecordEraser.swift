@@ -37,9 +37,10 @@ package final class PrivateRecordEraser: Sendable {
 
     /// Called when a record was written whose source is already erased.
     func lookAgain() {
-        state.withLock { 
-                         $0.settled = []
-                         $0.round = $0.round + 1 }
+        state.withLock {
+            $0.settled = []
+            $0.round = $0.round + 1
+        }
         wake()
     }
 

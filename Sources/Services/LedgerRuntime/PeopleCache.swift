@@ -71,9 +71,12 @@ final class PeopleCache: Sendable {
     }
 
     /// Forgets all people, after a change that no block made.
-    func clear() { state.withLock { 
-                                    $0.changes = $0.changes + 1
-                                    $0.people = [:] } }
+    func clear() {
+        state.withLock {
+            $0.changes = $0.changes + 1
+            $0.people = [:]
+        }
+    }
 
     /// Takes note of what a block wrote. Called once the state has it, before anybody is told of
     /// the block.

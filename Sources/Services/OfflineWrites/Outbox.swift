@@ -108,10 +108,11 @@ package final class Outbox: Sendable {
         if let obstacle, obstacle.code == .conflict { throw obstacle }
         activate()
         let height = engine.heads.height
-        state.change { 
-                       $0.isEnabled = true
-                       $0.obstacle = obstacle
-                       $0.publishedHeight = height }
+        state.change {
+            $0.isEnabled = true
+            $0.obstacle = obstacle
+            $0.publishedHeight = height
+        }
     }
 
     /// Returns `false` if the task was cancelled first.

@@ -95,9 +95,10 @@ package struct OutboxContents {
                     open[entry.number] = entry
                     heights[entry.number] = height
                 }
-                for number in newest.closed { 
-                                              open[number] = nil
-                                              heights[number] = nil }
+                for number in newest.closed {
+                    open[number] = nil
+                    heights[number] = nil
+                }
             }
             if let found = findings.first(where: { !$0.isHarmless && $0.kind != .unknownFile }) {
                 throw NodeError(.damaged, "\(found.file) is damaged at offset \(found.offset)")

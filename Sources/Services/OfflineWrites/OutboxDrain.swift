@@ -103,9 +103,12 @@ package struct OutboxDrain {
             return false
         }
         let limit = behind > Self.farBehindBlocks ? Self.aheadBytes : bytesMax
-        defer { outbox.state.withLock { 
-                                        $0.awaited = []
-                                        $0.refusals = [:] } }
+        defer {
+            outbox.state.withLock {
+                $0.awaited = []
+                $0.refusals = [:]
+            }
+        }
         let planned = try await outbox.exclusively { try plan(bytes: limit) }
         guard !planned.isEmpty else { return false }
         let start = ContinuousClock.now

@@ -48,9 +48,10 @@ extension Records {
 
     private func snapshot() throws -> OutboxSnapshot {
         var snapshot = OutboxSnapshot(height: try index.appliedHeight ?? 0)
-        outbox?.state.withLock { 
-                                 snapshot.queue = $0.queue
-                                 snapshot.unindexed = $0.unindexed }
+        outbox?.state.withLock {
+            snapshot.queue = $0.queue
+            snapshot.unindexed = $0.unindexed
+        }
         return snapshot
     }
 }

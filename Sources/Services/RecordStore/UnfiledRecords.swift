@@ -56,13 +56,15 @@ package final class UnfiledRecords: Sendable {
         _ work: (_ due: Set<Identifier>, _ needsSweep: Bool) async throws -> Void
     ) async rethrows {
         let (due, needsSweep) = state.withLock { state in
-            defer { 
-                    state.due = []
-                    state.needsSweep = false
-                    state.isWorking = true }
-            if state.needsSweep { 
-                                  state.waiting = [:]
-                                  state.hasOverflowed = false }
+            defer {
+                state.due = []
+                state.needsSweep = false
+                state.isWorking = true
+            }
+            if state.needsSweep {
+                state.waiting = [:]
+                state.hasOverflowed = false
+            }
             return (state.due, state.needsSweep)
         }
         defer { state.withLock { $0.isWorking = false } }

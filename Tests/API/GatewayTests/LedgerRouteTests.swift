@@ -122,7 +122,8 @@ import Testing
         let created = try await server.send(
             "POST", "/fhir/Patient", json: "{\"resourceType\":\"Patient\"}")
         let record = try #require(created.headers["cairn-record"])
-        let verifier = ProofVerifier(trust: .genesis(server.node.identity.genesis.bytes), contracts: .standard)
+        let verifier = ProofVerifier(
+            trust: .genesis(server.node.identity.genesis.bytes), contracts: .standard)
         let base = "/api/v1/ledger/main/state-proof"
         for (path, isPresent) in [
             ("record/\(record)", true), ("record/\(String(record.reversed()))", false),

@@ -83,7 +83,8 @@ struct CommandProofTests {
             let original = try Data(contentsOf: URL(filePath: proven.proof))
             let verifier = ProofVerifier(
                 trust: try ProofTrust(
-                    file: [UInt8](try Data(contentsOf: URL(filePath: proven.genesis)))), contracts: .standard)
+                    file: [UInt8](try Data(contentsOf: URL(filePath: proven.genesis)))),
+                contracts: .standard)
             for place in 0..<original.count {
                 var altered = [UInt8](original)
                 altered[place] ^= UInt8(1 << Int.random(in: 0..<8, using: &random))

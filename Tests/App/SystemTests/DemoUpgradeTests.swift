@@ -17,9 +17,10 @@ struct DemoUpgradeTests {
         }
     }
 
-    /// 0.5.0 and 0.6.0.
+    /// 0.5.0, 0.6.0 and 0.7.0.
     static let releases = [
         Release(commit: "0a93774f", wasmtime: nil), Release(commit: "13911278", wasmtime: "51.0.0"),
+        Release(commit: "de00ab33", wasmtime: "48.0.0"),
     ]
 
     private static let hasPrograms = releases.allSatisfy {

@@ -52,9 +52,10 @@ struct PackMergeTests {
         while least > Self.fragmentsMax, !end.isOver {
             try await Task.sleep(for: .milliseconds(250))
             let count = try fragments(data)
-            if count < least { 
-                               least = count
-                               end = Deadline(seconds: 120) }
+            if count < least {
+                least = count
+                end = Deadline(seconds: 120)
+            }
         }
         #expect(least <= Self.fragmentsMax)
         #expect(try await second.client().get("/metrics").text.contains("cairn_packs_merged"))

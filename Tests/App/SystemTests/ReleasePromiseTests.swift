@@ -4,7 +4,7 @@ import Testing
 /// Whatever a release stored, signed or offered must keep working (`Tests/Fixtures/README.md`).
 @Suite("A release's data and interface keep working", .serialized)
 struct ReleasePromiseTests {
-    static let releases = ["v0.4.0", "v0.5.0", "v0.6.0"]
+    static let releases = ["v0.4.0", "v0.5.0", "v0.6.0", "v0.7.0"]
 
     /// `expected.json`: paths below `/fhir`, each with the digest of its resource.
     private struct Expected: Decodable {

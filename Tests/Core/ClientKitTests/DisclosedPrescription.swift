@@ -105,7 +105,8 @@ extension DisclosedPrescription {
         /// What the verifier in Swift says, in one word.
         var found: String {
             do {
-                _ = try DisclosureVerifier(trust: try ProofTrust(file: trust), contracts: .standard).verify(file)
+                _ = try DisclosureVerifier(trust: try ProofTrust(file: trust), contracts: .standard)
+                    .verify(file)
                 return "holds"
             } catch let refusal as DisclosureRefusal {
                 return refusal.reason.rawValue

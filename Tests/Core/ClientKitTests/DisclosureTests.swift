@@ -115,7 +115,8 @@ import Testing
     @Test func contentAndElementsCannotDiffer() throws {
         let liar = try DisclosedPrescription(lines: [#"resourceType="MedicationRequest""#, "a=1"])
         #expect {
-            try ProofVerifier(trust: .genesis(liar.trust), contracts: .standard).verify(ProofFile.bytes(liar.proof))
+            try ProofVerifier(trust: .genesis(liar.trust), contracts: .standard).verify(
+                ProofFile.bytes(liar.proof))
         } throws: { error in
             (error as? ProofRefusal)?.reason == .openingMismatch
         }

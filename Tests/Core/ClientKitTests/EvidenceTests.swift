@@ -187,8 +187,9 @@ import Testing
             network: ledger.network, first: heads[0], contradiction: .header(heads[1]))
         #expect(try refusal(pair) == "evidence-not-signed")
         let proof = try ledger.proof(of: try #require(ledger.placed.last), write: 0)
-        let report = try ProofVerifier(trust: .genesis(ledger.genesis.bytes), contracts: .standard).verify(
-            ProofFile.bytes(proof))
+        let report = try ProofVerifier(trust: .genesis(ledger.genesis.bytes), contracts: .standard)
+            .verify(
+                ProofFile.bytes(proof))
         let found = try EvidenceChecking.check(
             pair.file, genesis: ledger.genesis.bytes, trust: "genesis", proof: report)
         #expect(found.node == cheat.node && found.height == 6)
@@ -209,8 +210,9 @@ import Testing
             network: ledger.network, first: heads[0], contradiction: .header(heads[1]))
         #expect(try refusal(pair) == "evidence-signer-unknown")
         let proof = try ledger.proof(of: try #require(ledger.placed.last), write: 0)
-        let report = try ProofVerifier(trust: .genesis(ledger.genesis.bytes), contracts: .standard).verify(
-            ProofFile.bytes(proof))
+        let report = try ProofVerifier(trust: .genesis(ledger.genesis.bytes), contracts: .standard)
+            .verify(
+                ProofFile.bytes(proof))
         let found = try EvidenceChecking.check(
             pair.file, genesis: ledger.genesis.bytes, trust: "genesis", proof: report)
         #expect(found.node == guest.node && found.member == guest.id)

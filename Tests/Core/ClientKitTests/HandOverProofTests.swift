@@ -31,7 +31,8 @@ import Testing
     }
 
     private func check(_ vector: ProofVector) throws -> ProofReport {
-        try ProofVerifier(trust: ProofTrust(file: vector.trust), contracts: .standard).verify(vector.proof)
+        try ProofVerifier(trust: ProofTrust(file: vector.trust), contracts: .standard).verify(
+            vector.proof)
     }
 
     @Test func everyHopIsReported() throws {

@@ -57,8 +57,9 @@ import Testing
 
     private func refusal(_ proof: WireProof, _ ledger: ProofLedger) -> ProofRefusal.Reason? {
         do {
-            _ = try ProofVerifier(trust: .genesis(ledger.genesis.bytes), contracts: .standard).verify(
-                ProofFile.bytes(proof))
+            _ = try ProofVerifier(trust: .genesis(ledger.genesis.bytes), contracts: .standard)
+                .verify(
+                    ProofFile.bytes(proof))
             return nil
         } catch {
             return error.reason

@@ -32,7 +32,8 @@ struct ProofVector {
                 try Checkpoint(note: String(decoding: $0, as: UTF8.self))
             }
             let verifier = ProofVerifier(
-                trust: try ProofTrust(file: trust), contracts: .standard, known: known, witnesses: try witnessKeys())
+                trust: try ProofTrust(file: trust), contracts: .standard, known: known,
+                witnesses: try witnessKeys())
             _ = try verifier.verify(proof, notBeforeMs: notBeforeMs)
             return "holds"
         } catch let refusal as ProofRefusal {

@@ -155,7 +155,8 @@ import struct LedgerCore.Digest
 @Suite struct ProofReportTests {
     private func report(_ name: String, _ vectors: [ProofVector]) throws -> ProofReport {
         let vector = try #require(vectors.first { $0.name == name })
-        return try ProofVerifier(trust: ProofTrust(file: vector.trust), contracts: .standard).verify(vector.proof)
+        return try ProofVerifier(trust: ProofTrust(file: vector.trust), contracts: .standard)
+            .verify(vector.proof)
     }
 
     /// "This share was in force at this checkpoint", and what else can be said of one.
@@ -188,7 +189,8 @@ import struct LedgerCore.Digest
         let scenario = try ProofScenario()
         let keys = scenario.ledger.members.map { scenario.ledger.noteKey($0).text }
         let trust = try ProofTrust(file: Array(keys.joined(separator: "\n").utf8))
-        let held = try ProofVerifier(trust: trust, contracts: .standard).verify(ProofFile.bytes(scenario.proof))
+        let held = try ProofVerifier(trust: trust, contracts: .standard).verify(
+            ProofFile.bytes(scenario.proof))
         #expect(!held.steps.contains { $0.name == "witnesses" })
     }
 }

@@ -32,18 +32,20 @@ extension RefusedCase {
             try open($0) { $0.operations = ["print"] }
         },
         .init(.malformed, "a basis that ends before it begins") {
-            try open($0) { 
-                           $0.fromMs = .max - 1
-                           $0.untilMs = .max - 1 }
+            try open($0) {
+                $0.fromMs = .max - 1
+                $0.untilMs = .max - 1
+            }
         },
         .init(.malformed, "a basis without terms") { try open($0) { $0.terms = .init() } },
         .init(.malformed, "a statute for a relationship") {
             try open($0) { $0.statute = "ifsg-7" }
         },
         .init(.malformed, "a duty without a statute") {
-            try open($0) { 
-                           $0.kind = "duty"
-                           $0.capacity = "officer" }
+            try open($0) {
+                $0.kind = "duty"
+                $0.capacity = "officer"
+            }
         },
         .init(.unknownSubject, "a basis towards nobody") { stage in
             try open(stage) { $0.grantee = stage.draw().bytes.field }

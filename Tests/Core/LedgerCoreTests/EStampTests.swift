@@ -88,9 +88,10 @@ import Testing
         stamp.signature = try signer.sign(stamp.message(intent: leaf(1)))
         #expect(try holds(stamp, leaf(1), signer))
         let changes: [(inout EStamp) -> Void] = [
-            { 
-              $0.previous = $0.receiver
-              $0.receiver = nil }, { $0.receiver = nil },
+            {
+                $0.previous = $0.receiver
+                $0.receiver = nil
+            }, { $0.receiver = nil },
             { $0.receiver = leaf(6) }, { $0.previous = leaf(6) },
         ]
         for (index, change) in changes.enumerated() {

@@ -11,9 +11,10 @@ import Testing
         for await item in Soak.cases(usual: 1, long: 50) {
             let folder = TestFolder()
             var planning = IndexPlanning()
-            if tightPlanning { 
-                               planning.manyRows = 3
-                               planning.judgesFor = .zero }
+            if tightPlanning {
+                planning.manyRows = 3
+                planning.judgesFor = .zero
+            }
             let index = try Index.open(in: folder, planning: planning)
             var fixture = IndexFixture(item.random)
             let batch = fixture.batch(300)

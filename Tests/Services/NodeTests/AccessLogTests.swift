@@ -93,7 +93,8 @@ struct AccessLogTests {
         let unread = Self.subject()
         try await Self.read(patient, 4, at: node)
         try await Self.read(other, 2, at: node)
-        let verifier = AccessListVerifier(trust: .genesis(node.node.identity.genesis.bytes), contracts: .standard)
+        let verifier = AccessListVerifier(
+            trust: .genesis(node.node.identity.genesis.bytes), contracts: .standard)
         let bytes = try await node.node.accessList(of: patient)
         let found = try verifier.verify(bytes)
         #expect(found.subject == patient && found.node == node.node.identity.node)
@@ -231,7 +232,8 @@ struct AccessLogTests {
             note.source = source
             try await node.access.log.keep(request, [note])
         }
-        let verifier = AccessListVerifier(trust: .genesis(node.identity.genesis.bytes), contracts: .standard)
+        let verifier = AccessListVerifier(
+            trust: .genesis(node.identity.genesis.bytes), contracts: .standard)
         let expected: [Bool: [String?]] = [
             true: ["duty", nil, "duty", "duty"], false: [nil, nil, nil, nil],
         ]
@@ -330,7 +332,8 @@ struct AccessLogTests {
         try FileManager.default.removeItem(atPath: path + "/access/map")
         node = try await TestNode(path, configure: { $0.accessCommitMs = 20 })
         try await Self.read(patient, 2, at: node)
-        let verifier = AccessListVerifier(trust: .genesis(node.node.identity.genesis.bytes), contracts: .standard)
+        let verifier = AccessListVerifier(
+            trust: .genesis(node.node.identity.genesis.bytes), contracts: .standard)
         let first = try verifier.verify(try await node.node.accessList(of: patient))
         try await Self.read(patient, 1, at: node)
         try await TwoNodes.eventually("the next root") { try root()?.receipts == 5 }

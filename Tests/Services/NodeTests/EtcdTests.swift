@@ -12,7 +12,8 @@ import Replication
 import Testing
 
 /// The client and the log against a real etcd.
-@Suite(.features, 
+@Suite(
+    .features,
     .timeLimit(.minutes(5)),
     .enabled(
         if: LocalEtcd.isInstalled || ProcessInfo.processInfo.environment["CI"] != nil,

@@ -9,7 +9,7 @@ private struct Forgotten: Point {}
 private struct Outsider {}
 
 /// Each `TestMember` that starts checks the registrations of its services.
-struct FeatureLookupTests {
+@Suite(.features) struct FeatureLookupTests {
     @Test func servicesAreFoundByTheirExtensionPointsAndTheirTypes() {
         let services = FeatureServices()
         services.add(Listed(), as: (any Point).self)

@@ -115,7 +115,8 @@ struct InvitationTests {
             secret: Digest.sha256([3]))
         let joining = try join(folder.path + "/guest", invitation)
         let other = try Founding.found(
-            FoundingPlan(), contracts: .standard, in: DataDirectory(folder.path + "/other"), nowMs: TestNode.clock())
+            FoundingPlan(), contracts: .standard, in: DataDirectory(folder.path + "/other"),
+            nowMs: TestNode.clock())
         let error = #expect(throws: NodeError.self) {
             try joining.finish(genesis: other.genesis.bytes)
         }

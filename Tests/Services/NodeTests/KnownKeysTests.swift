@@ -210,8 +210,11 @@ struct KnownKeysTests {
         let erased = try await stage.create("Patient")
         let copy = folder.path + "/copy"
         let keys = folder.path + "/keys"
-        _ = try BackupWriter(of: node.directory, to: copy, keys: keys, features: Installation.current, clock: TestNode.clock)
-            .run(passphrase: "backup", cost: .minimum)
+        _ = try BackupWriter(
+            of: node.directory, to: copy, keys: keys, features: Installation.current,
+            clock: TestNode.clock
+        )
+        .run(passphrase: "backup", cost: .minimum)
         let before = node.node.identity.keys.stampKeyId
         let renewal = KeyRenewal(.stamp, in: node.directory)
         try renewal.ask()
@@ -226,7 +229,8 @@ struct KnownKeysTests {
 
         func restore(_ name: String, _ keys: String) throws -> DataDirectory {
             let directory = DataDirectory("\(folder.path)/\(name)")
-            _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current).run(passphrase: "backup")
+            _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current)
+                .run(passphrase: "backup")
             return directory
         }
         let restored = try await TestNode(try restore("restored", keys).path)

@@ -243,15 +243,19 @@ struct OutboxTests {
             try await stage.cut()
             try await stage.put("a", "Saved")
             _ = try BackupWriter(
-                of: nodes.directory, to: copy, keys: copy + ".keys", features: Installation.current, clock: { TestNode.clock() }
+                of: nodes.directory, to: copy, keys: copy + ".keys", features: Installation.current,
+                clock: { TestNode.clock() }
             ).run(passphrase: "long", cost: .minimum)
             try await stage.put("a", "Lost")
             try await stage.reconnect()
             try await stage.cut()
             try await nodes.stopSecond()
             FileSystem.removeTree(nodes.directory.path)
-            _ = try Restore(from: copy, keys: copy + ".keys", to: nodes.directory, features: Installation.current)
-                .run(passphrase: "long")
+            _ = try Restore(
+                from: copy, keys: copy + ".keys", to: nodes.directory,
+                features: Installation.current
+            )
+            .run(passphrase: "long")
             try await stage.start()
             #expect(stage.outbox.status.waiting == 1)
             try await stage.reconnect()
@@ -315,7 +319,7 @@ struct OutboxTests {
             for target in targets { #expect(try await person.get(target).status == 200) }
 
             let replica = try ReplicaDraft(
-                    of: network[0].directory, at: DataDirectory(folder.path + "/other"))
+                of: network[0].directory, at: DataDirectory(folder.path + "/other"))
             var command = WireMembersCommand()
             command.addNode.node = replica.description
             try await person.stamp("members", Wire.encode(command), version: 3)

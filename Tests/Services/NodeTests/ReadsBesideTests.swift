@@ -36,7 +36,8 @@ struct ReadsBesideTests {
         let providers = (disks + [peer]).joined(separator: ", ")
         try Data(#"{"tokenIndex": "7", "providers": [\#(providers)]}"#.utf8)
             .write(to: URL(filePath: nodes.directory.providersFile))
-        return PatientFinder(nodes.directory, contracts: .standard, peers: FragmentPeers { _, _, _ in way })
+        return PatientFinder(
+            nodes.directory, contracts: .standard, peers: FragmentPeers { _, _, _ in way })
     }
 
     /// Nothing is shown before its receipt is on the disk. The node takes it over, and tells the

@@ -93,7 +93,8 @@ import struct LedgerCore.Digest
 
         let proof = try await node.node.proofs.proof(of: row.record, version: 1, opening: true)
         let trust = ProofTrust.genesis(node.node.identity.genesis.bytes)
-        #expect(try ProofVerifier(trust: trust, contracts: .standard).verify(proof).content == sealed)
+        #expect(
+            try ProofVerifier(trust: trust, contracts: .standard).verify(proof).content == sealed)
 
         // With every key of the node, and those of the people whose wallets lie with it.
         let own = Self.secrets(node.node.identity.keys)

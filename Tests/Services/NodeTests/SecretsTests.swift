@@ -199,7 +199,9 @@ struct SecretsTests {
         ).run(passphrase: "backup", cost: .minimum)
         try await node.stop()
         let restored = DataDirectory(folder.path + "/restored")
-        _ = try Restore(from: copy.data, keys: copy.keys, to: restored, features: Installation.current).run(passphrase: "backup")
+        _ = try Restore(
+            from: copy.data, keys: copy.keys, to: restored, features: Installation.current
+        ).run(passphrase: "backup")
         node = try await TestNode(restored.path)
         let id = try #require(written.row).fhirID
         _ = try await node.node.records.read(type: "Patient", id: id)

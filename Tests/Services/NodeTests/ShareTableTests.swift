@@ -37,7 +37,8 @@ struct ShareTableTests {
         var random = SystemRandomNumberGenerator()
         let member = Identifier(using: &random)
         let custodian = Identifier(using: &random)
-        let table = try ShareTable(LedgerState(store: MemoryLedgerStore(), contracts: .standard), member: member)
+        let table = try ShareTable(
+            LedgerState(store: MemoryLedgerStore(), contracts: .standard), member: member)
         var share = WireShareState()
         share.custodian = custodian.bytes.field
         share.grantee = member.bytes.field

@@ -79,7 +79,8 @@ struct SnapshotTests {
             WriteRequest(caller: running.caller))
         let row = try #require(written.row)
         let proof = try await running.node.proofs.proof(of: row.record, version: nil, opening: true)
-        let report = try ProofVerifier(trust: .genesis(stage.genesis), contracts: .standard).verify(proof)
+        let report = try ProofVerifier(trust: .genesis(stage.genesis), contracts: .standard).verify(
+            proof)
         #expect(report.record == "\(row.record)")
         #expect(report.steps.contains { $0.value.hasSuffix("of 3 members") }, "\(report.steps)")
     }
@@ -164,7 +165,8 @@ struct SnapshotTests {
         let bytes = try await SnapshotStage.export(node.node)
         try await node.stop()
         let trust = ProofTrust.genesis(node.node.identity.genesis.bytes)
-        _ = try SnapshotVerifier(trust: trust, contracts: .standard).verify(read: SnapshotParts.reader(bytes))
+        _ = try SnapshotVerifier(trust: trust, contracts: .standard).verify(
+            read: SnapshotParts.reader(bytes))
 
         let copy = try SnapshotStage.copy(
             of: node.directory, beginningWith: bytes, at: folder.path + "/from-snapshot")
@@ -173,7 +175,8 @@ struct SnapshotTests {
         #expect(try other.reader.block(begun - 1) == nil)
         let proof = try await other.proofs.proof(ofState: StateKey.parameters.bytes)
         #expect(try ProofFile.read(proof).activations.count == 1)
-        #expect(try ProofVerifier(trust: trust, contracts: .standard).verify(proof).state?.value != nil)
+        #expect(
+            try ProofVerifier(trust: trust, contracts: .standard).verify(proof).state?.value != nil)
         try other.close()
     }
 
@@ -205,7 +208,8 @@ struct SnapshotTests {
         #expect(light.count >= 60 && whole.count < 20)
 
         let trust = ProofTrust.genesis(node.node.identity.genesis.bytes)
-        let report = try SnapshotVerifier(trust: trust, contracts: .standard).verify(read: SnapshotParts.reader(bytes))
+        let report = try SnapshotVerifier(trust: trust, contracts: .standard).verify(
+            read: SnapshotParts.reader(bytes))
         #expect(report.membership >= 60)
         let copy = try SnapshotStage.copy(
             of: node.directory, beginningWith: bytes, at: folder.path + "/from-snapshot")
@@ -213,7 +217,8 @@ struct SnapshotTests {
             NodeConfiguration(directory: copy), clock: { clock.now() })
         let proof = try await other.proofs.proof(ofState: StateKey.parameters.bytes)
         #expect(try ProofFile.read(proof).membership.count == report.membership)
-        #expect(try ProofVerifier(trust: trust, contracts: .standard).verify(proof).state?.value != nil)
+        #expect(
+            try ProofVerifier(trust: trust, contracts: .standard).verify(proof).state?.value != nil)
         try other.close()
     }
 
@@ -286,7 +291,8 @@ struct SnapshotTests {
         // By a running clock, a seal ends a second after it began, and a write may take longer.
         let nowMs = Mutex(TestNode.clock())
         let node = try await TestNode(folder.path + "/busy", clock: { nowMs.withLock { $0 } })
-        let verifier = SnapshotVerifier(trust: .genesis(node.node.identity.genesis.bytes), contracts: .standard)
+        let verifier = SnapshotVerifier(
+            trust: .genesis(node.node.identity.genesis.bytes), contracts: .standard)
         let bytes = try await betweenTwoSteps(node) { nowMs.withLock { $0 += 1_000 } }
         let manifest = try verifier.verify(read: SnapshotParts.reader(bytes)).summary.manifest
         try #require(manifest.rootHeight > manifest.stateHeight)

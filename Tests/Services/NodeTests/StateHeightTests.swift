@@ -63,7 +63,8 @@ struct StateHeightTests {
             let memory = MemoryLedgerStore()
             try memory.load(rows, head: try store.head())
             let reader = LedgerReader(
-                state: LedgerState(store: memory, contracts: .standard), chain: node.node.reader.chain)
+                state: LedgerState(store: memory, contracts: .standard),
+                chain: node.node.reader.chain)
             return (memory, StateProofMaker(reader: reader))
         }
     }

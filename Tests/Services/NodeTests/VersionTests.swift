@@ -113,7 +113,8 @@ struct VersionTests {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         let first = try nodes.first.wallet()
-        let second = try WalletFile.read(nodes.directory.administratorWallet).unlock(passphrase: nil)
+        let second = try WalletFile.read(nodes.directory.administratorWallet).unlock(
+            passphrase: nil)
         let height = nodes.first.node.engine.head.tip.height + 8
         let node = nodes.first.node
         let caller = nodes.first.caller

@@ -128,8 +128,9 @@ struct HolderFinding: Sendable {
                     let unasked = try holder.check(bytes, nonce: answer.nonce)
                     if unasked == 0 {
                         standing = .absent
-                        words = "\(answer.server) reports that nothing is left"
-                                + (holder.keysOnly.isEmpty ? "" : " outside IPFS")
+                        words =
+                            "\(answer.server) reports that nothing is left"
+                            + (holder.keysOnly.isEmpty ? "" : " outside IPFS")
                     } else {
                         standing = .undetermined
                         words =

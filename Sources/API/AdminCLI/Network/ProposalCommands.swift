@@ -26,7 +26,9 @@ struct NetworkProposalsCommand: AsyncParsableCommand {
                 list: proposals.map {
                     JSONObject.report([
                         "id": "\($0.id)", "standing": $0.standing,
-                        "does": $0.intent.map { ActWords.text($0, contracts: Installation.contracts) },
+                        "does": $0.intent.map {
+                            ActWords.text($0, contracts: Installation.contracts)
+                        },
                     ])
                 })
         }
@@ -34,7 +36,9 @@ struct NetworkProposalsCommand: AsyncParsableCommand {
 
     static func words(_ proposal: Proposal, _ labels: MemberLabels) -> String {
         var parts = ["\(proposal.id)", proposal.standing]
-        if let intent = proposal.intent { parts.append(ActWords.text(intent, contracts: Installation.contracts)) }
+        if let intent = proposal.intent {
+            parts.append(ActWords.text(intent, contracts: Installation.contracts))
+        }
         let approved = proposal.stamps.count { $0.refusal == nil }
         parts.append("\(approved) for, \(proposal.stamps.count - approved) against")
         if let policy = proposal.policy { parts.append("also needs \(labels.text(policy))") }
@@ -58,7 +62,10 @@ struct NetworkApproveCommand: AsyncParsableCommand {
         try await answer.server.withClient { client, wallet in
             let proposal = try await client.proposal(id, channel: answer.channel.channel)
             if let intent = proposal.intent {
-                Output.error(TerminalText.escaped("approving: \(ActWords.text(intent, contracts: Installation.contracts))") + "\n")
+                Output.error(
+                    TerminalText.escaped(
+                        "approving: \(ActWords.text(intent, contracts: Installation.contracts))")
+                        + "\n")
                 try await check.run(intent, client)
                 try await NodeReleases.warn(of: intent, client)
             }
@@ -112,7 +119,9 @@ struct NetworkStampCommand: AsyncParsableCommand {
                 "the transaction and the wallet belong to different networks",
                 hint: "use a wallet from the transaction's network")
         }
-        Output.error(TerminalText.escaped("signing: \(ActWords.text(act.intent, contracts: Installation.contracts))") + "\n")
+        Output.error(
+            TerminalText.escaped(
+                "signing: \(ActWords.text(act.intent, contracts: Installation.contracts))") + "\n")
         try act.stamp(with: wallet)
         try FileWriting.write(act.bytes, to: file)
         guard output.json else {

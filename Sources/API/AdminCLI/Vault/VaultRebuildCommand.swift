@@ -22,7 +22,9 @@ struct VaultRebuildCommand: AsyncParsableCommand {
         let outcome: LostCatalogue.Outcome
         do {
             outcome = try await keepers.during {
-                try await LostCatalogue(.ofNode(data), contracts: Installation.contracts, peers: keepers.peers).rebuild()
+                try await LostCatalogue(
+                    .ofNode(data), contracts: Installation.contracts, peers: keepers.peers
+                ).rebuild()
             }
         } catch let error as NodeError {
             let isUsage = [.conflict, .notFound].contains(error.code)

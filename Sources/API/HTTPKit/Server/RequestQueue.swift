@@ -45,9 +45,10 @@ final class RequestQueue: Sendable {
     /// Ends the input after the queued parts.
     func close(isMalformed: Bool = false) {
         state.withLock { state in
-            if !state.isClosed { 
-                                 state.isClosed = true
-                                 state.isMalformed = isMalformed }
+            if !state.isClosed {
+                state.isClosed = true
+                state.isMalformed = isMalformed
+            }
             state.wake()
         }
     }

@@ -59,9 +59,10 @@ final class LedgerLink: Sendable {
             }
             isSlow = start + Self.slowGreeting < .now
         }
-        state.withLock { 
-                         $0.seemsSlow = isSlow
-                         $0.isPeerOld = false }
+        state.withLock {
+            $0.seemsSlow = isSlow
+            $0.isPeerOld = false
+        }
         if isSlow {
             let tail = partial.map { "&tail=\($0.missingBytes)" } ?? ""
             let target = "\(base)/compressed-blocks?from=\(height)\(tail)&proxy=\(isProxied)"

@@ -18,7 +18,9 @@ struct StatusWatch {
         var machine = MachineStatusLogger(logger: logger)
         var backends = BackendStatusLogger(logger: logger)
         var scrub = ScrubStatusLogger(logger: logger)
-        let checks = node.features.all((any ServingFeature.Type).self).map { $0.statusCheck(node, logger) }
+        let checks = node.features.all((any ServingFeature.Type).self).map {
+            $0.statusCheck(node, logger)
+        }
         var retries = RetryStatusLogger(logger: logger, node)
         while !Task.isCancelled {
             ordering.logChanges(node)
@@ -42,7 +44,9 @@ struct StatusWatch {
             FailureLog.attempt("reading the status of timestamps") {
                 try outside.logChanges(node, &problems)
             }
-            FailureLog.attempt("reading the status of the ledger's time") { try machine.logChanges(node) }
+            FailureLog.attempt("reading the status of the ledger's time") {
+                try machine.logChanges(node)
+            }
             backends.logChanges(node)
             scrub.logChanges(node, &problems)
             for check in checks { check(&problems) }

@@ -12,9 +12,10 @@ struct DemoResearch: DemoSetup {
     /// The members that approve it.
     static let sites = [DemoMember.hospital, .clinic, .institute]
 
-    init(layout: DemoLayout) throws { 
-                                      self.layout = layout
-                                      start = try layout.start() }
+    init(layout: DemoLayout) throws {
+        self.layout = layout
+        start = try layout.start()
+    }
 
     /// Must precede the officer's enrolment.
     func defineRole() async throws {

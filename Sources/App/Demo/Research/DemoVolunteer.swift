@@ -15,9 +15,10 @@ struct DemoVolunteer {
     private let id: String
     private let setup: DemoResearch
 
-    init(_ number: Int, _ setup: DemoResearch) { 
-                                                 id = Self.id(number)
-                                                 self.setup = setup }
+    init(_ number: Int, _ setup: DemoResearch) {
+        id = Self.id(number)
+        self.setup = setup
+    }
 
     /// Entries of a transaction.
     var entries: [JSONObject] {

@@ -84,10 +84,12 @@ package struct CairnHTTPClient: Sendable {
     /// Runs `body` with a new client, then shuts the client down.
     package static func with<Result: Sendable>(
         server: HTTPURL, credentials: Credentials = .none,
-        contracts: ContractRegistry = .core(), connections: Int = connectionsUsual, body: (CairnHTTPClient) async throws -> Result
+        contracts: ContractRegistry = .core(), connections: Int = connectionsUsual,
+        body: (CairnHTTPClient) async throws -> Result
     ) async throws -> Result {
         let client = CairnHTTPClient(
-            server: server, credentials: credentials, contracts: contracts, connections: connections)
+            server: server, credentials: credentials, contracts: contracts, connections: connections
+        )
         do {
             let result = try await body(client)
             await client.shutdown()

@@ -70,7 +70,8 @@ package struct NoticeClient: Sendable {
         for (name, value) in headers { request.headers.add(name: name, value: value) }
         let type = (name: "content-type", value: mediaType)
         let parts = SignedRequestParts(
-            method: method, authority: address.authority, path: address.path.isEmpty ? "/" : address.path, query: address.query,
+            method: method, authority: address.authority,
+            path: address.path.isEmpty ? "/" : address.path, query: address.query,
             headers: [type])
         request.headers.add(name: type.name, value: type.value)
         for (name, value) in try sign(parts) { request.headers.add(name: name, value: value) }

@@ -2,7 +2,8 @@ import Contracts
 import LedgerCore
 
 /// Says whose signature a command needs, for the refusal `policy-not-met`. The ledger records only
-/// that reason, so this restates the rules of the core contracts. A feature's contract states its own.
+/// that reason, so this restates the rules of the core contracts. A feature's contract states its
+/// own.
 enum RequiredRole {
     private static let administrator = "this requires the administrator role"
     private static let officer = "this requires the privacy-officer role"
@@ -11,7 +12,9 @@ enum RequiredRole {
     private static let writers = Role.recordAuthors.map(\.rawValue).joined(separator: ", ")
     private static let unknown = "your roles do not allow this; `cairn person show me` lists them"
 
-    static func hint(contract: String, command: [UInt8], among contracts: ContractRegistry) -> String {
+    static func hint(contract: String, command: [UInt8], among contracts: ContractRegistry)
+        -> String
+    {
         let name = Contracts.Name(rawValue: contract)
         return switch name {
         case .members:

@@ -151,7 +151,8 @@ extension CairnHTTPClient {
             var hint = RefusalHint.text(reason) ?? contracts.hint(for: RefusalReason(reason)) ?? ""
             if reason == "policy-not-met" {
                 let signed = try Intent(bytes: intent.intentBytes)
-                hint = RequiredRole.hint(contract: signed.contract, command: signed.command, among: contracts)
+                hint = RequiredRole.hint(
+                    contract: signed.contract, command: signed.command, among: contracts)
             }
             throw ClientError.refused(
                 status: 409,

@@ -8,7 +8,9 @@ package import LedgerCore
 package struct AccessListVerifier: Sendable {
     let proofs: ProofVerifier
 
-    package init(trust: ProofTrust, contracts: ContractRegistry) { proofs = ProofVerifier(trust: trust, contracts: contracts) }
+    package init(trust: ProofTrust, contracts: ContractRegistry) {
+        proofs = ProofVerifier(trust: trust, contracts: contracts)
+    }
 
     /// Checks the bytes of a list.
     ///

@@ -12,7 +12,9 @@ package struct ErasureVerifier: Sendable {
     /// The trusted timestamp authority; if `nil`, the certificate's timestamp is ignored.
     let authority: TimestampAuthority?
 
-    package init(trust: ProofTrust, contracts: ContractRegistry, authority: TimestampAuthority? = nil) {
+    package init(
+        trust: ProofTrust, contracts: ContractRegistry, authority: TimestampAuthority? = nil
+    ) {
         proofs = ProofVerifier(trust: trust, contracts: contracts)
         self.authority = authority
     }

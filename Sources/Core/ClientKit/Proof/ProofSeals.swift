@@ -6,7 +6,8 @@ enum GenesisSeal {
     /// Recomputes block 0 from the genesis and refuses unless the proof's header is that one and
     /// its hash is the log's first leaf.
     static func check(
-        _ proof: WireProof, _ genesis: Genesis, _ channel: WireChannelDescription, _ log: ProvenLog, contracts: ContractRegistry
+        _ proof: WireProof, _ genesis: Genesis, _ channel: WireChannelDescription, _ log: ProvenLog,
+        contracts: ContractRegistry
     ) throws(ProofRefusal) {
         let header = [UInt8](proof.genesisSeal.header)
         let founded = try founded(genesis, channel, contracts)

@@ -17,7 +17,8 @@ extension ProofVerifier {
         else { throw ProofRefusal(.stateMismatch, "the proof of main does not show an anchor") }
         let entry = try ProvenEntry(
             proof.entry, root: anchor.stateRoot, height: anchor.height, sealedMs: anchor.sealedMs,
-            place: "after block \(anchor.height) of channel \(anchor.channel)", text: StateEntryText(contracts))
+            place: "after block \(anchor.height) of channel \(anchor.channel)",
+            text: StateEntryText(contracts))
         if let notBeforeMs, entry.sealedMs < notBeforeMs {
             throw ProofRefusal(.stale, "the state is older than the required time")
         }

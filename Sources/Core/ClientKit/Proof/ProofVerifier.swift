@@ -18,7 +18,10 @@ package struct ProofVerifier: Sendable {
     /// Keys of witnesses outside of the network: each must have cosigned the checkpoint.
     let witnesses: [NoteKey]
 
-    package init(trust: ProofTrust, contracts: ContractRegistry, known: Checkpoint? = nil, witnesses: [NoteKey] = []) {
+    package init(
+        trust: ProofTrust, contracts: ContractRegistry, known: Checkpoint? = nil,
+        witnesses: [NoteKey] = []
+    ) {
         self.trust = trust
         self.contracts = contracts
         self.known = known
@@ -93,7 +96,8 @@ package struct ProofVerifier: Sendable {
         }
         if proof.hasState {
             let entry = try ProvenEntry(
-                proof.state, network: genesis.digest, channel: channel.name, log, text: StateEntryText(contracts))
+                proof.state, network: genesis.digest, channel: channel.name, log,
+                text: StateEntryText(contracts))
             if let notBeforeMs, entry.sealedMs < notBeforeMs {
                 throw ProofRefusal(.stale, "the state is older than the required time")
             }

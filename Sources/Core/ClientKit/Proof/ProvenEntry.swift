@@ -16,7 +16,8 @@ package struct ProvenEntry: Hashable, Sendable {
 
     /// Verifies the header, its inclusion in the log, and the path to its state root.
     init(
-        _ wire: WireProvenState, network: Digest, channel: String, _ log: ProvenLog, text: StateEntryText
+        _ wire: WireProvenState, network: Digest, channel: String, _ log: ProvenLog,
+        text: StateEntryText
     ) throws(ProofRefusal) {
         let header = try ProvenEntry.header(wire.seal, network, channel, log)
         guard let root = header.stateRoot else {
@@ -30,7 +31,8 @@ package struct ProvenEntry: Hashable, Sendable {
 
     /// Verifies the path to a state root that is already trusted.
     init(
-        _ wire: WireProvenState, root: Digest, height: UInt64, sealedMs: UInt64, place: String, text: StateEntryText
+        _ wire: WireProvenState, root: Digest, height: UInt64, sealedMs: UInt64, place: String,
+        text: StateEntryText
     ) throws(ProofRefusal) {
         let key = [UInt8](wire.key)
         let mismatch = ProofRefusal(

@@ -138,9 +138,10 @@ extension Evaluator {
             url = base.map { $0.root + "/" + text } ?? "\(type)/\(id)"
             version = named
         }
-        if let restful = RESTfulURL(url) { 
-                                           url = restful.unversioned
-                                           version = restful.version }
+        if let restful = RESTfulURL(url) {
+            url = restful.unversioned
+            version = restful.version
+        }
         let candidates = try resources(in: bundle)[url] ?? []
         try charge(candidates.count)
         return candidates.first {

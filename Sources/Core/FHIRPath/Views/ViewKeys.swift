@@ -44,9 +44,10 @@ package struct ViewKeys: Sendable {
             }
             var id = lastSegment()
             var type = lastSegment()
-            if type == "_history" { 
-                                    id = lastSegment()
-                                    type = lastSegment() }
+            if type == "_history" {
+                id = lastSegment()
+                type = lastSegment()
+            }
             return !id.isEmpty && TypeModel.shared[type]?.kind == .resource ? (type, id) : nil
         }
     }

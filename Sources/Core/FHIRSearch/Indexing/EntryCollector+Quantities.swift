@@ -78,9 +78,9 @@ private struct Amount {
             case "<=": high = value
             case ">": low = value.nextUp
             case ">=": low = value
-            default: 
-                     low = value
-                     high = value
+            default:
+                low = value
+                high = value
             }
         }
         guard low <= high else { return nil }

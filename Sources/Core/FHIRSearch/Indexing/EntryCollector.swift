@@ -251,12 +251,14 @@ private struct DateRange {
         let start = view["start"].flatMap { DateRange(point: $0) }
         let end = view["end"].flatMap { DateRange(point: $0) }
         guard start != nil || end != nil else { return nil }
-        if let start { 
-                       lowMs = start.lowMs
-                       offsets.low = start.offsets.low }
-        if let end { 
-                     highMs = end.highMs
-                     offsets.high = end.offsets.high }
+        if let start {
+            lowMs = start.lowMs
+            offsets.low = start.offsets.low
+        }
+        if let end {
+            highMs = end.highMs
+            offsets.high = end.offsets.high
+        }
     }
 
     /// The outer limits of its events and bounds.

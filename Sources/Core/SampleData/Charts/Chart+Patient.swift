@@ -128,7 +128,9 @@ extension Chart {
     func mergeDuplicate(at moment: Snapshot) {
         let duplicate = subject
         subject = "Patient/\(patientID)"
-        let kept: JSONValue = ["other": .reference(subject), "type": .string(PatientLink.Kind.replacedBy.rawValue)]
+        let kept: JSONValue = [
+            "other": .reference(subject), "type": .string(PatientLink.Kind.replacedBy.rawValue),
+        ]
         let gone: JSONValue = ["other": .reference(duplicate), "type": "replaces"]
         amend(duplicate, at: moment, ["active": false, "link": [kept]])
         amend(subject, at: moment, ["link": [gone]])

@@ -39,9 +39,10 @@ package struct SampleRegistrations: Sendable {
         if dice.chance(0.06) { person.birth = Self.mistyped(day: person.birth, &dice) }
         if dice.chance(0.03) { person.birth = String(person.birth.prefix(dice.pick([4, 7]))) }
         if dice.chance(0.3) { Self.move(&person, &dice) }
-        if dice.chance(0.1) { 
-                              person.street = nil
-                              person.postcode = nil }
+        if dice.chance(0.1) {
+            person.street = nil
+            person.postcode = nil
+        }
         if dice.chance(0.3) { person.phone = nil }
         if dice.chance(0.03) { person.number = person.number.map { "\($0.dropLast())X" } }
         if dice.chance(0.35) {

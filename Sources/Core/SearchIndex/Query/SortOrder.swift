@@ -77,9 +77,9 @@ struct SortOrder {
         case (.lastUpdated, _):
             source = "resources r WHERE r.type = \(type) AND r.deleted = 0"
             column = "r.last_updated"
-        case (.strings, 1): 
-                            source = "strings k \(joined) \(parameters[0])"
-                            column = "k.folded"
+        case (.strings, 1):
+            source = "strings k \(joined) \(parameters[0])"
+            column = "k.folded"
         case (.ranges, 1):
             let table = key.isDescending ? "dates k INDEXED BY dates_by_high" : "dates k"
             source = "\(table) \(joined) \(parameters[0])"

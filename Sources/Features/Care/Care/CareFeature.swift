@@ -25,11 +25,11 @@ package enum CareFeature: EndpointProvider, NodeFeature, NoticeKindProvider {
         Endpoint.form(
             "/care/register", name: "registerPatient", permission: .roles(CareRoles.reception),
             summary: "Registers a patient."
-        ) { try await CareHandler($0).register() }.translated,
+        ) { try await RegistrationPage($0).register() }.translated,
         Endpoint.form(
             "/care/requests/{id}", name: "careRequest", permission: .roles(CareRoles.doctors),
             summary: "A referral or request for an opinion, with its answers."
-        ) { try await CareHandler($0).requestPage() }, others,
+        ) { try await RequestPage($0).requestPage() }, others,
     ].flatMap { $0 }
 
     private static let others = [
@@ -37,20 +37,20 @@ package enum CareFeature: EndpointProvider, NodeFeature, NoticeKindProvider {
             "/care/requests/{id}/close", name: "closeCareRequest",
             permission: .roles(CareRoles.doctors),
             summary: "Closes a referral or request for an opinion."
-        ) { try await CareHandler($0).closeRequest() },
+        ) { try await RequestPage($0).closeRequest() },
         Endpoint.page(
             "/care/requests", name: "careRequests", permission: .roles(CareRoles.doctors),
             summary: "The caller's referrals and requests for an opinion.", problems: [404]
-        ) { try await CareHandler($0).requestsPage() },
+        ) { try await Worklists($0).requestsPage() },
         Endpoint.page(
             "/care/schedule", name: "careSchedule", permission: .roles(CareRoles.reception),
             summary: "The queue and the calendar.", problems: [404]
-        ) { try await CareHandler($0).schedulePage() },
+        ) { try await CalendarPage($0).schedulePage() },
         Endpoint.page(
-            CareHandler.medicinesPath("{id}"), name: "medicationList",
+            MedicationPage.medicinesPath("{id}"), name: "medicationList",
             permission: .roles(CareRoles.medication),
             summary: "A patient's current and past medicines, and vaccinations."
-        ) { try await CareHandler($0).medicationPage() }.translated,
+        ) { try await MedicationPage($0).medicationPage() }.translated,
     ]
 }
 
@@ -87,16 +87,16 @@ extension CareFeature: PageContributor {
     ) async throws -> PageSection? {
         guard let caller = call.caller else { return nil }
         let isStaff = !CareRoles.reception.isDisjoint(with: caller.roles)
-        func handler() throws -> CareHandler { try CareHandler(RouteContext(handlers, call)) }
+        func handler() throws -> CareReader { try CareReader(RouteContext(handlers, call)) }
         switch slot {
         case .home:
-            return isStaff ? try await handler().home() : nil
+            return isStaff ? try await Worklists(care: handler()).home() : nil
         case .patientActions:
             return nil
         case .patient(let patient):
-            return try await handler().plannedCare(.init(patient))
+            return try await PatientSections(care: handler()).plannedCare(.init(patient))
         case .record(let stored, _):
-            return try handler().panel(.init(stored))
+            return try PatientSections(care: handler()).panel(.init(stored))
         }
     }
 }
@@ -105,13 +105,13 @@ extension CareFeature: ChartContributor {
     package static func actions(for patient: StoredVersion, _ context: RouteContext) async throws
         -> [PatientAction]
     {
-        try await CareHandler(context).actions(.init(patient))
+        try await PatientSections(context).actions(.init(patient))
     }
 
     package static func layout(for patient: StoredVersion, _ context: RouteContext) async throws
         -> ChartLayout
     {
-        try await CareHandler(context).layout(for: .init(patient))
+        try await VisitPage(context).layout(for: .init(patient))
     }
 }
 

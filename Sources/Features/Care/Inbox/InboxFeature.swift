@@ -123,7 +123,9 @@ extension NoticeDelivery: PendingWriteObserver {
 }
 
 extension InboxFeature: ServingFeature {
-    package static func statusCheck(_ node: CairnNode, _ logger: Logger) -> (inout ProblemLog) -> Void {
+    package static func statusCheck(_ node: CairnNode, _ logger: Logger) -> (inout ProblemLog) ->
+        Void
+    {
         var mail = MailStatusLogger(logger: logger)
         return { _ in mail.logChanges(node) }
     }

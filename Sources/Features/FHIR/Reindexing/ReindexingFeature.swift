@@ -32,7 +32,9 @@ extension ReindexingFeature: EndpointProvider {
 }
 
 extension ReindexingFeature: ServingFeature {
-    package static func statusCheck(_ node: CairnNode, _ logger: Logger) -> (inout ProblemLog) -> Void {
+    package static func statusCheck(_ node: CairnNode, _ logger: Logger) -> (inout ProblemLog) ->
+        Void
+    {
         var status = ReindexStatusLogger(logger: logger)
         return { problems in
             FailureLog.attempt("reading the status of reindexing") {

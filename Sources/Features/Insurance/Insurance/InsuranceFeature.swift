@@ -19,10 +19,14 @@ package enum InsuranceFeature: NodeFeature, ContractProvider {
 
     package static func open(_ context: NodeContext) {
         let service = InsuranceService(context)
+        context.services.add(service)
         context.services.add(
-            service, as: (any BackgroundWorker).self, (any BlockObserver).self,
-            (any ComputedResourceSource).self, (any IntentValidator).self,
-            (any MemberCallHandler).self, (any RemainderSource).self)
+            service.worker, as: (any BackgroundWorker).self, (any BlockObserver).self)
+        context.services.add(service.calls, as: (any MemberCallHandler).self)
+        context.services.add(service.policyRegister, as: (any IntentValidator).self)
+        context.services.add(service.eraser, as: (any RemainderSource).self)
+        context.services.add(
+            ReceivedClaimSource(insurance: service), as: (any ComputedResourceSource).self)
         context.services.add(UnmigratedFiles(service: service), as: (any RemainderSource).self)
     }
 }

@@ -78,7 +78,9 @@ private struct ErasureValidator: IntentValidator {
 }
 
 extension ErasureFeature: ServingFeature {
-    package static func statusCheck(_ node: CairnNode, _ logger: Logger) -> (inout ProblemLog) -> Void {
+    package static func statusCheck(_ node: CairnNode, _ logger: Logger) -> (inout ProblemLog) ->
+        Void
+    {
         { $0.report("an erasure is pending", node.eraser.problem) }
     }
 }

@@ -89,7 +89,9 @@ extension ShareExchange: RecordHolderSource {
 }
 
 extension SharingFeature: ServingFeature {
-    package static func statusCheck(_ node: CairnNode, _ logger: Logger) -> (inout ProblemLog) -> Void {
+    package static func statusCheck(_ node: CairnNode, _ logger: Logger) -> (inout ProblemLog) ->
+        Void
+    {
         { $0.report("record sharing is delayed", node.sharing.problem) }
     }
 }

@@ -87,10 +87,15 @@ package struct Dosage: Sendable {
                 throw Fault(part: .dose, message: localized("Enter the dose, or clear its unit."))
             }
             guard isRequired, directions == nil else { return }
-            throw Fault(part: .dose, message: localized("Enter a dose, or write it out under Directions."))
+            throw Fault(
+                part: .dose, message: localized("Enter a dose, or write it out under Directions."))
         }
-        if unit == nil { throw Fault(part: .doseUnit, message: localized("Choose the unit of the dose.")) }
-        if isRequired, route == nil { throw Fault(part: .route, message: localized("Choose a route.")) }
+        if unit == nil {
+            throw Fault(part: .doseUnit, message: localized("Choose the unit of the dose."))
+        }
+        if isRequired, route == nil {
+            throw Fault(part: .route, message: localized("Choose a route."))
+        }
         if isRequired, frequency == nil {
             throw Fault(part: .frequency, message: localized("Choose a frequency."))
         }

@@ -50,7 +50,8 @@ package struct Measurement {
     ) throws -> [Measurement] {
         var all = [Measurement]()
         let resources = try versions.map { try $0.parsed() }
-        let parents = cultures.organisms(among: zip(versions, resources).map { ($0.row.reference, $1) })
+        let parents = cultures.organisms(
+            among: zip(versions, resources).map { ($0.row.reference, $1) })
         for (stored, resource) in zip(versions, resources) {
             let whole = interpret(resource)
             if let mean = mean(resource, stored, whole) {

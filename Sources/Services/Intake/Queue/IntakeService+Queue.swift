@@ -125,9 +125,10 @@ extension IntakeService {
         }
         var input = try await input(of: item, reader)
         let changed = correction.content.flatMap { $0 == input.bytes ? nil : $0 }
-        if let changed { 
-                         input.bytes = changed
-                         input.large = nil }
+        if let changed {
+            input.bytes = changed
+            input.large = nil
+        }
         input.patient = correction.patient
         var filing = Filing(input, importer, reader, self)
         filing.waiting = item

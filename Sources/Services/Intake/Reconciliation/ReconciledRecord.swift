@@ -66,9 +66,10 @@ package final class ReconciledRecord {
             stated[name] = before[name].map(JSONValue.init(copying:))
         }
         // Otherwise staff have changed the status since.
-        if reason.applied(to: stated) == resource { 
-                                                    content = stated
-                                                    withdrawal = reason }
+        if reason.applied(to: stated) == resource {
+            content = stated
+            withdrawal = reason
+        }
     }
 
     /// The resource as readers get it.
@@ -215,9 +216,10 @@ package final class ReconciledRecord {
     }
 
     /// Undoes its withdrawal.
-    package func reinstate() { 
-                               withdrawal = nil
-                               times["#withdrawn"] = nil }
+    package func reinstate() {
+        withdrawal = nil
+        times["#withdrawn"] = nil
+    }
 
     /// Takes over what was stated of a record that turned out to be the same one.
     package func absorb(_ other: ReconciledRecord) {

@@ -19,9 +19,10 @@ package final class ClockGuard: Sendable {
                 whereSeparator: \.isWhitespace
             )
             .compactMap { UInt64($0) }
-            if numbers.count == 2 { 
-                                    trustedMs = numbers[0]
-                                    ledgerUntilMs = numbers[1] }
+            if numbers.count == 2 {
+                trustedMs = numbers[0]
+                ledgerUntilMs = numbers[1]
+            }
         }
 
         /// Replaces the file.

@@ -31,7 +31,8 @@ struct ChannelCheck {
         }
         var own = VerificationReport()
         var replay = Replay(
-            identity: main.identity, directory: directory, contracts: main.contracts, channel: name, founding: founding)
+            identity: main.identity, directory: directory, contracts: main.contracts, channel: name,
+            founding: founding)
         try await replay.run(&own)
         if let size = replay.tip?.log.size, !replay.broken {
             if size < anchor.size {

@@ -24,7 +24,7 @@ struct Replay {
 
     init(
         identity: NodeIdentity, directory: DataDirectory, contracts: ContractRegistry,
- channel: String = NodeIdentity.channel,        founding: WireChannelFounding? = nil
+        channel: String = NodeIdentity.channel, founding: WireChannelFounding? = nil
     ) {
         self.identity = identity
         self.directory = directory

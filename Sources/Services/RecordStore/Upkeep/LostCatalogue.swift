@@ -53,7 +53,8 @@ package struct LostCatalogue: Sendable {
         let identity = try NodeIdentity.open(directory)
         let state = try RocksLedgerStore(directory: directory.state, readOnly: true)
         defer { state.close() }
-        let ties = ProviderTies(directory, identity, LedgerState(store: state, contracts: contracts), peers)
+        let ties = ProviderTies(
+            directory, identity, LedgerState(store: state, contracts: contracts), peers)
         do {
             let outcome = try await CatalogueRebuild.run(
                 try ties.connect(try ProvidersFile.configuration(directory)),

@@ -173,14 +173,16 @@ package final class Consortium: Sendable {
             let ordering = EtcdOrdering(
                 client: client, prefix: prefix, secret: secret, queue: catchUp.queue,
                 ledger: AppliedLedger(source: catchUp, finality: finality), clock: clock)
-            shared.withLock { 
-                              $0.ordering = ordering
-                              $0.client = client }
+            shared.withLock {
+                $0.ordering = ordering
+                $0.client = client
+            }
             var failure: (any Error)?
             do { try await order(ordering, client) } catch { failure = error }
-            shared.withLock { 
-                              $0.ordering = nil
-                              $0.client = nil }
+            shared.withLock {
+                $0.ordering = nil
+                $0.client = nil
+            }
             await client.shutdown()
             if let failure { throw failure }
             try Task.checkCancellation()

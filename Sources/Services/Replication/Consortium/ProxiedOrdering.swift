@@ -99,10 +99,11 @@ final class ProxiedOrdering: Sendable {
 
     /// - Returns: whether to try the same peer again.
     private func use(_ proxy: PeerAddress, _ dialer: PeerDialer) async -> Bool {
-        shared.withLock { 
-                          $0.heard = 0
-                          $0.owesBlock = false
-                          $0.status.endpoint = proxy.url }
+        shared.withLock {
+            $0.heard = 0
+            $0.owesBlock = false
+            $0.status.endpoint = proxy.url
+        }
         do {
             try await race(
                 { try await self.follow(proxy, dialer) }, { try await self.resend() },
@@ -148,9 +149,10 @@ final class ProxiedOrdering: Sendable {
             guard announced <= height else { return source.queue.beginCatchingUp() }
             try await source.waitUntilApplied(height)
             source.queue.resume()
-            shared.withLock { 
-                              $0.status.isConnected = true
-                              $0.status.problem = nil }
+            shared.withLock {
+                $0.status.isConnected = true
+                $0.status.problem = nil
+            }
         }
     }
 

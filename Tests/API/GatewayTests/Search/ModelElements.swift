@@ -107,19 +107,19 @@ extension Dice {
             low: value, high: value, system: ModelQuantity.ucum, code: code)
         var comparator: String?
         switch isPlain ? 0 : number(1...10) {
-        case 1: 
-                quantity.system = "urn:test:units"
-                quantity.unit = "units"
-        case 2: 
-                quantity.system = nil
-                quantity.code = nil
-                quantity.unit = code
-        case 3: 
-                comparator = "<="
-                quantity.low = -ModelQuantity.infinity
-        case 4: 
-                comparator = ">="
-                quantity.high = ModelQuantity.infinity
+        case 1:
+            quantity.system = "urn:test:units"
+            quantity.unit = "units"
+        case 2:
+            quantity.system = nil
+            quantity.code = nil
+            quantity.unit = code
+        case 3:
+            comparator = "<="
+            quantity.low = -ModelQuantity.infinity
+        case 4:
+            comparator = ">="
+            quantity.high = ModelQuantity.infinity
         default: break
         }
         let rest = object([

@@ -23,9 +23,10 @@ import struct LedgerCore.Digest
             planning.fewRows = 1
             planning.manyRows = 3
             if self == .abandonedWalks { planning.walkMax = 2 }
-            if self == .nothingCollected { 
-                                           planning.walkMax = 2
-                                           planning.collectMax = 4 }
+            if self == .nothingCollected {
+                planning.walkMax = 2
+                planning.collectMax = 4
+            }
             return planning
         }
     }

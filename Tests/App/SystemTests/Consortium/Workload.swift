@@ -246,7 +246,8 @@ extension MemberNode {
             return answer.status == 200 ? (true, "") : (false, "\(answer)\n\(log.suffix(3_000))")
         }
         let proof = try ProofFile.read(file)
-        _ = try ProofVerifier(trust: .genesis([UInt8](proof.genesis)), contracts: .standard).verify(file)
+        _ = try ProofVerifier(trust: .genesis([UInt8](proof.genesis)), contracts: .standard).verify(
+            file)
         let header = try Header(bytes: [UInt8](proof.seal.header))
         return WriteHistory.Position(
             height: Int(header.height),

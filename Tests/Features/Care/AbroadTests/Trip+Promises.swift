@@ -110,14 +110,17 @@ extension Trip {
         let withdrawn = try await visit(by: cem)
         let forgotten = try await visit(by: cem)
         _ = try BackupWriter(
-            of: clinic.directory, to: path, keys: path + ".keys", features: Installation.current, clock: { clinic.clock.now() }
+            of: clinic.directory, to: path, keys: path + ".keys", features: Installation.current,
+            clock: { clinic.clock.now() }
         ).run(passphrase: "long", cost: .minimum)
         try await summary(forgotten, with: "Lakeview")
         let officer = try await clinic.enrol(.privacyOfficer)
         #expect(try await officer.send("DELETE", "\(passes)/\(withdrawn.pass)").status == 200)
         try await home.stop(clinic)
         try FileManager.default.removeItem(atPath: clinic.directory.path)
-        _ = try Restore(from: path, keys: path + ".keys", to: clinic.directory, features: Installation.current).run(
+        _ = try Restore(
+            from: path, keys: path + ".keys", to: clinic.directory, features: Installation.current
+        ).run(
             passphrase: "long")
         try await home.start(clinic)
         try await home.eventually("the clinic takes new passes") {

@@ -2,7 +2,7 @@ import CairnKit
 @testable import NodeTestSupport
 import Testing
 
-struct ConsultationTests {
+@Suite(.features) struct ConsultationTests {
     @Test(
         arguments: [
             ("500mg PO tds x 7d; with food", "500 mg by mouth 3 times a day for 7 days; with food"),

@@ -2,7 +2,7 @@ import CairnKit
 @testable import NodeTestSupport
 import Testing
 
-struct FrontDeskTests {
+@Suite(.features) struct FrontDeskTests {
     @Test func aSlotIsBookedOnceMovedAndCancelled() async throws {
         try await Clinic.with { clinic in
             let clerk = clinic.clerk

@@ -2,7 +2,7 @@ import CairnKit
 @testable import NodeTestSupport
 import Testing
 
-struct PreventionTests {
+@Suite(.features) struct PreventionTests {
     @Test func aChildIsComparedWithWHOAndTheSchedule() async throws {
         try await Clinic.with { clinic in
             let doctor = clinic.doctor

@@ -2,7 +2,7 @@ import CairnKit
 @testable import NodeTestSupport
 import Testing
 
-struct WardTests {
+@Suite(.features) struct WardTests {
     @Test func aBedHasOnePatientAndASecondDoseIsQuestioned() async throws {
         try await Clinic.with { clinic in
             let nurse = clinic.nurse

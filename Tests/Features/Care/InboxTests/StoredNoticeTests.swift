@@ -98,10 +98,14 @@ extension SubscriptionTests {
         }
         let copy = folder.path + "/copy"
         let keys = folder.path + "/keys"
-        _ = try BackupWriter(of: test.directory, to: copy, keys: keys, features: Installation.current, clock: { TestNode.clock() })
-            .run(passphrase: "long", cost: .minimum)
+        _ = try BackupWriter(
+            of: test.directory, to: copy, keys: keys, features: Installation.current,
+            clock: { TestNode.clock() }
+        )
+        .run(passphrase: "long", cost: .minimum)
         let directory = DataDirectory(folder.path + "/restored")
-        _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current).run(passphrase: "long")
+        _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current).run(
+            passphrase: "long")
 
         let mails = Mutex(Set<String>())
         var outside = Line().transport
@@ -137,7 +141,8 @@ extension SubscriptionTests {
         let keys = folder.path + "/keys"
         func backUp(to name: String) throws {
             _ = try BackupWriter(
-                of: test.directory, to: folder.path + name, keys: keys, features: Installation.current, clock: { TestNode.clock() }
+                of: test.directory, to: folder.path + name, keys: keys,
+                features: Installation.current, clock: { TestNode.clock() }
             ).run(passphrase: "long", cost: .minimum)
         }
         try backUp(to: "/old")
@@ -148,7 +153,8 @@ extension SubscriptionTests {
         try await test.stop()
 
         let directory = DataDirectory(folder.path + "/restored")
-        _ = try Restore(from: old, keys: keys, to: directory, features: Installation.current).run(passphrase: "long")
+        _ = try Restore(from: old, keys: keys, to: directory, features: Installation.current).run(
+            passphrase: "long")
         test = try await TestNode(directory.path)
         #expect(test.node.subscriptions.ids == others.sorted())
         #expect(

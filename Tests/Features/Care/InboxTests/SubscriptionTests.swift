@@ -304,15 +304,19 @@ struct SubscriptionTests {
         try await TwoNodes.eventually("she was told") {
             test.node.subscriptions.all(of: ada.person).first?.kept.confirmed == 1
         }
-        _ = try BackupWriter(of: test.directory, to: copy, keys: keys, features: Installation.current, clock: { TestNode.clock() })
-            .run(passphrase: "long", cost: .minimum)
+        _ = try BackupWriter(
+            of: test.directory, to: copy, keys: keys, features: Installation.current,
+            clock: { TestNode.clock() }
+        )
+        .run(passphrase: "long", cost: .minimum)
         try await Self.write(2, at: hospital)
         try await TwoNodes.eventually("she is told again") { line.events == [1, 2] }
         try await test.stop()
         #expect(line.greetings == 1)
 
         let directory = DataDirectory(folder.path + "/restored")
-        _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current).run(passphrase: "long")
+        _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current).run(
+            passphrase: "long")
         for number in 2...3 {
             test = try await TestNode(directory.path, outside: line.transport)
             hospital = try SharingParty(test.node, test.caller)

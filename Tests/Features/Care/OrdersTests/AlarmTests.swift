@@ -5,7 +5,7 @@ import Testing
 @testable import NodeTestSupport
 @testable import Orders
 
-struct AlarmTests {
+@Suite(.features) struct AlarmTests {
     private let subject = #","subject":{"reference":"Patient/41"}"#
     private let headline = "Critical vital signs await"
 

@@ -5,7 +5,7 @@ import LedgerCore
 @testable import Orders
 import Testing
 
-struct ResultSafetyTests {
+@Suite(.features) struct ResultSafetyTests {
     @Test func criticalResultsWithoutAnOrderAreAcknowledgedPerVersion() async throws {
         try await OrderStage.with { stage in
             let doctor = try await stage.hospital.staff(.practitioner, "Dr. Solberg")

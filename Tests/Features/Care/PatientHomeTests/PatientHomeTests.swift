@@ -282,7 +282,9 @@ private struct HomeStage {
         let start = NoticePlace(height: 0, receipts: 0, seenMs: 0)
         let stream = try await access.news(after: start, for: listener).news.map(\.notice.about)
         #expect(!stream.isEmpty && !note.records.contains { stream.contains("\($0)") })
-        let verifier = AccessListVerifier(trust: .genesis(hospital.node.identity.genesis.bytes), contracts: Installation.contracts)
+        let verifier = AccessListVerifier(
+            trust: .genesis(hospital.node.identity.genesis.bytes), contracts: Installation.contracts
+        )
         let list = try await ada.get(log + "/list").bytes
         _ = try verifier.verify(list)
         #expect(note.records.contains { list.contains($0.bytes) })

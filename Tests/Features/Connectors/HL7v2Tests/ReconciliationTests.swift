@@ -23,9 +23,10 @@ private struct Message {
     let body: [String]
     var sender = "LIS|ELM"
 
-    init(_ type: String, _ body: String...) { 
-                                              self.type = type
-                                              self.body = body }
+    init(_ type: String, _ body: String...) {
+        self.type = type
+        self.body = body
+    }
 
     /// Each result is OBX-1, code, value, status and perhaps the hour of OBX-14.
     static func report(_ status: String, drawn: String = "06", _ results: String...) -> Message {

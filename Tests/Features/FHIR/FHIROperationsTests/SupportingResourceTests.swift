@@ -3,7 +3,7 @@ import Testing
 
 @testable import NodeTestSupport
 
-struct SupportingResourceTests {
+@Suite(.features) struct SupportingResourceTests {
     private let subject = #","subject":{"reference":"Patient/41"}"#
 
     @Test func aPatientReadsWhatHerRecordsNameAndNothingOfOthers() async throws {

@@ -12,7 +12,7 @@ import RecordStore
 import Testing
 
 /// `$everything` and `$export` omit nothing of a patient's, and add nothing of another's.
-struct WholeRecordTests {
+@Suite(.features) struct WholeRecordTests {
     private static func finding(_ patient: String, _ more: String = "") -> String {
         #","status":"final","code":{"text":"x"},"subject":{"reference":"Patient/\#(patient)"}"#
             + more

@@ -7,7 +7,8 @@ import Testing
 @testable import NodeTestSupport
 @testable import Profiles
 
-@Suite(.features, .enabled(if: SharedData.isPresent, "\(SharedData.absence)")) struct PublishedPackageTests {
+@Suite(.features, .enabled(if: SharedData.isPresent, "\(SharedData.absence)"))
+struct PublishedPackageTests {
     private static let examples = Result {
         try (Published.usCore.get().examples + Published.ips.get().examples)
             .map { try JSONDocument(input: $0).root }

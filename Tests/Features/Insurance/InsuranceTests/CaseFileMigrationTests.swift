@@ -17,7 +17,7 @@ import Vault
 @testable import NodeTestSupport
 
 /// An insurer's file of release 0.5.0 holds the cited records in every version.
-struct CaseFileMigrationTests {
+@Suite(.features) struct CaseFileMigrationTests {
     private typealias Stage = InsuranceStage
 
     @Test func anEarlierFileLosesItsRecordsAndStillShows() async throws {
@@ -119,7 +119,7 @@ struct CaseFileMigrationTests {
             file.record = try #require(row).record.bytes.field
             file.isInsurers = true
             erasure.files = [file]
-            let refusal = try await insurer.insurance.attempt(
+            let refusal = try await insurer.insurance.ledger.attempt(
                 .erase(erasure), on: claim, for: insurer.identity.node)
             #expect(refusal == .caseClosed)
         }

@@ -21,7 +21,7 @@ import VaultSharing
 @testable import NodeTestSupport
 
 /// The records that a claim cites keep the patient's labels, objections, access log and erasure.
-struct ClaimDisclosureTests {
+@Suite(.features) struct ClaimDisclosureTests {
     private typealias Stage = InsuranceStage
 
     @Test func citedRecordsFollowThePatientsWishes() async throws {

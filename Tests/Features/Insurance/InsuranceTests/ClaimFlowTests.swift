@@ -16,7 +16,7 @@ import Testing
 @testable import NodeTestSupport
 
 /// Claims between a hospital and two insurers, over HTTP.
-struct ClaimFlowTests {
+@Suite(.features) struct ClaimFlowTests {
     private typealias Stage = InsuranceStage
 
     @Test func aClaimGoesFromPolicyToPayment() async throws {
@@ -288,8 +288,8 @@ struct ClaimFlowTests {
 
             // The insurer has written a payment into its file, and the ledger has not got it.
             let service = insurer.node.insurance
-            let (id, entry) = try service.entry(second.id, isPolicy: false)
-            var file = try #require(try await service.file(id, entry))
+            let (id, entry) = try service.ledger.entry(second.id, isPolicy: false)
+            var file = try #require(try await service.decider.file(id, entry))
             var outcome: ClaimOutcome = try file.outcome.decoded()
             outcome.events.append(ClaimEvent(kind: .paid, atMs: 1, amount: 16_00))
             file.outcome = try JSONEncoder().encode(outcome)

@@ -6,7 +6,7 @@ import Testing
 @testable import NodeTestSupport
 
 /// Claims as the FHIR clients of providers and insurers see them.
-struct ClaimInterfaceTests {
+@Suite(.features) struct ClaimInterfaceTests {
     private typealias Stage = InsuranceStage
 
     @Test func providersGetBundlesAndInsurersReadTheirClaims() async throws {

@@ -12,7 +12,7 @@ import Testing
 @testable import NodeTestSupport
 
 /// Claims that depend on earlier ones, and claims that name their patient indirectly.
-struct ClaimRevisionTests {
+@Suite(.features) struct ClaimRevisionTests {
     private typealias Stage = InsuranceStage
 
     @Test func laterDecisionsRespectEarlierOnes() async throws {
@@ -119,8 +119,10 @@ struct ClaimRevisionTests {
             try await stage.network.eventually("the pharmacy's claims are erased") {
                 try names.map { try insurer.node.insurance.store.row($0) != nil }
                     == [false, false, true] && pharmacy.node.engine.state.openErasures().isEmpty
-                    && pharmacy.node.insurance.entries(where: pharmacy.node.insurance.isErased)
-                        .count == 4
+                    && pharmacy.node.insurance.ledger.entries(
+                        where: pharmacy.node.insurance.ledger.isErased
+                    )
+                    .count == 4
             }
             for type in ["Claim", "ClaimResponse", "ExplanationOfBenefit"] {
                 let left = try await pharmacy.administrator.find(type)

@@ -75,9 +75,9 @@ struct ClaimsContractTests {
                 command.decide.isPayable = (command.decide.status != .denied) != rarely()
                 command.decide.services = Array(services.shuffled(using: &random).prefix(1))
                 command.decide.turn = rarely() ? Digest.zero.bytes.field : fresh()
-            case 7..<12: 
-                         command.pay.file = file
-                         command.pay.approval = approval
+            case 7..<12:
+                command.pay.file = file
+                command.pay.approval = approval
             case 12..<15: command.confirm = approval
             case 15..<17: command.appeal = file
             case 17..<19: command.dispute = file

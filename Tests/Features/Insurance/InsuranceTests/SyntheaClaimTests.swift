@@ -11,7 +11,7 @@ import TestSupport
 import Testing
 
 /// Synthea's claims through `$submit` and `cairn claim submit`.
-struct SyntheaClaimTests {
+@Suite(.features) struct SyntheaClaimTests {
     /// The smallest patient, and all of them in the long version.
     @Test(.enabled(if: !SharedData.files("synthea-r4").isEmpty, "needs the shared Synthea bundles"))
     func syntheasClaimsAdjudicate() async throws {

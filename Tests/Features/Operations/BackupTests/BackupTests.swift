@@ -29,8 +29,11 @@ struct BackupTests {
 
     private func restore(_ folder: TestFolder, to name: String) throws -> DataDirectory {
         let directory = DataDirectory(folder.path + "/" + name)
-        _ = try Restore(from: folder.path + "/copy", keys: folder.path + "/keys", to: directory, features: Installation.current)
-            .run(passphrase: Self.passphrase)
+        _ = try Restore(
+            from: folder.path + "/copy", keys: folder.path + "/keys", to: directory,
+            features: Installation.current
+        )
+        .run(passphrase: Self.passphrase)
         return directory
     }
 

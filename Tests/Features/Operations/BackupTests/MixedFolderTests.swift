@@ -60,7 +60,8 @@ struct MixedFolderTests {
         chown(node.directory.path, user, user)
         let copy = folder.path + "/copy"
         _ = try BackupWriter(
-            of: node.directory, to: copy, keys: folder.path + "/keys", features: Installation.current, clock: { TestNode.clock() }
+            of: node.directory, to: copy, keys: folder.path + "/keys",
+            features: Installation.current, clock: { TestNode.clock() }
         ).run(passphrase: "long", cost: .minimum)
         // With `--escrow` a backup writes there as well, and the node has to read it.
         _ = try EscrowFiles(node.directory).plan(["a", "b", "c"], threshold: 2, nowMs: 1)

@@ -163,7 +163,8 @@ struct RestoredChannelTests {
     private func backUp(_ member: TestMember, as name: String) throws {
         let path = "\(member.directory.path)-\(name)"
         _ = try BackupWriter(
-            of: member.directory, to: path, keys: path + ".keys", features: Installation.current, clock: { member.clock.now() }
+            of: member.directory, to: path, keys: path + ".keys", features: Installation.current,
+            clock: { member.clock.now() }
         )
         .run(passphrase: "long", cost: .minimum)
     }
@@ -171,7 +172,9 @@ struct RestoredChannelTests {
     private func restore(_ member: TestMember, from name: String) throws {
         let path = "\(member.directory.path)-\(name)"
         try FileManager.default.removeItem(atPath: member.directory.path)
-        _ = try Restore(from: path, keys: path + ".keys", to: member.directory, features: Installation.current).run(
+        _ = try Restore(
+            from: path, keys: path + ".keys", to: member.directory, features: Installation.current
+        ).run(
             passphrase: "long")
     }
 }

@@ -36,15 +36,19 @@ struct RestoredFollowerTests {
         let changed = try await patient("Before")
         let copy = nodes.folder.path + "/copy"
         let keys = nodes.folder.path + "/keys"
-        _ = try BackupWriter(of: nodes.directory, to: copy, keys: keys, features: Installation.current, clock: { TestNode.clock() })
-            .run(passphrase: "long", cost: .minimum)
+        _ = try BackupWriter(
+            of: nodes.directory, to: copy, keys: keys, features: Installation.current,
+            clock: { TestNode.clock() }
+        )
+        .run(passphrase: "long", cost: .minimum)
         let lost = try await patient("Lost")
         try await update(changed, "After")
         try await nodes.agree()
         try await nodes.stopSecond()
 
         let directory = DataDirectory(nodes.folder.path + "/restored")
-        _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current).run(passphrase: "long")
+        _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current).run(
+            passphrase: "long")
         let restored = try await TwoNodes.open(directory, nodes.link, nodes.clocks)
         nodes.second.withLock { $0 = restored }
         try await TwoNodes.eventually("it has caught up") { restored.node.sealedRecords == nil }
@@ -66,10 +70,14 @@ struct RestoredFollowerTests {
         #expect(try await nodes.node.records.read(type: "Patient", id: changed).row.version == 3)
         try await nodes.stop()
         // A backup of it says so, too.
-        _ = try BackupWriter(of: directory, to: copy, keys: keys, features: Installation.current, clock: { TestNode.clock() })
-            .run(passphrase: "long", cost: .minimum)
+        _ = try BackupWriter(
+            of: directory, to: copy, keys: keys, features: Installation.current,
+            clock: { TestNode.clock() }
+        )
+        .run(passphrase: "long", cost: .minimum)
         let again = DataDirectory(nodes.folder.path + "/again")
-        _ = try Restore(from: copy, keys: keys, to: again, features: Installation.current).run(passphrase: "long")
+        _ = try Restore(from: copy, keys: keys, to: again, features: Installation.current).run(
+            passphrase: "long")
         #expect(
             FileManager.default.contentsEqual(atPath: again.lost, andPath: directory.lost))
         let report = try await DataVerifier(directory).run()
@@ -117,8 +125,11 @@ struct RestoredFollowerTests {
         let patient = try await clinic.create("Patient")
         let copy = nodes.folder.path + "/copy"
         let keys = nodes.folder.path + "/keys"
-        _ = try BackupWriter(of: nodes.directory, to: copy, keys: keys, features: Installation.current, clock: { TestNode.clock() })
-            .run(passphrase: "long", cost: .minimum)
+        _ = try BackupWriter(
+            of: nodes.directory, to: copy, keys: keys, features: Installation.current,
+            clock: { TestNode.clock() }
+        )
+        .run(passphrase: "long", cost: .minimum)
         var grant = WirePeopleCommand()
         grant.grantRole.person = clinic.wallet.person.bytes.field
         grant.grantRole.role = Role.privacyOfficer.rawValue
@@ -132,7 +143,8 @@ struct RestoredFollowerTests {
         try? FileManager.default.removeItem(atPath: copy + "/erased")
 
         let directory = DataDirectory(nodes.folder.path + "/restored")
-        _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current).run(passphrase: "long")
+        _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current).run(
+            passphrase: "long")
         let restored = try await TwoNodes.open(directory, nodes.link, nodes.clocks)
         nodes.second.withLock { $0 = restored }
         try await TwoNodes.eventually("it has caught up") { restored.node.sealedRecords == nil }

@@ -36,7 +36,9 @@ enum Echo: BridgePort {
 /// A copy is a fork.
 struct BridgedState {
     let id: Digest
-    var state = StateOverlay(contracts: ContractRegistry([Echo.self, CrossBorderContract.self]), base: { _ in nil }, members: { [] })
+    var state = StateOverlay(
+        contracts: ContractRegistry([Echo.self, CrossBorderContract.self]), base: { _ in nil },
+        members: { [] })
     var timeMs: UInt64 = 1_000
     private var leaves = [Digest.zero]
     private var members = [UInt8]()

@@ -35,7 +35,8 @@ struct OfflineProofTests {
         let path = "/api/v1/ledger/trade/state-proof/person/"
         #expect(try await admin.get(path + "\(maker.id)").status == 404)
         let file = try await admin.get(path + "\(admin.id)").bytes
-        let verifier = ProofVerifier(trust: .genesis(maker.node.identity.genesis.bytes), contracts: Installation.contracts)
+        let verifier = ProofVerifier(
+            trust: .genesis(maker.node.identity.genesis.bytes), contracts: Installation.contracts)
         let report = try verifier.verify(ofAnyChannel: file)
         #expect(report.channel == "trade" && report.state?.key == StateKey.person(admin.id).bytes)
         // Erasure certificates and access lists must not rest on a channel's word.
@@ -57,7 +58,8 @@ struct OfflineProofTests {
             #expect(no?.reason == reason)
         }
         #expect(throws: ProofRefusal.self) {
-            try ProofVerifier(trust: .genesis([1]), contracts: Installation.contracts).verify(ofAnyChannel: file)
+            try ProofVerifier(trust: .genesis([1]), contracts: Installation.contracts).verify(
+                ofAnyChannel: file)
         }
     }
 

@@ -27,7 +27,8 @@ struct EscrowTests {
                 done.resume(
                     with: Result {
                         _ = try BackupWriter(
-                            of: directory, to: target, keys: "", features: Installation.current, clock: { TestNode.clock() }
+                            of: directory, to: target, keys: "", features: Installation.current,
+                            clock: { TestNode.clock() }
                         ).runEscrowed()
                     })
             }
@@ -324,8 +325,11 @@ struct EscrowTests {
         let key = try OfflineKey.generate()
         let copy = folder.path + "/copy"
         let keys = folder.path + "/keys"
-        _ = try BackupWriter(of: node.directory, to: copy, keys: keys, features: Installation.current, clock: { TestNode.clock() })
-            .run(offline: key.publicKey)
+        _ = try BackupWriter(
+            of: node.directory, to: copy, keys: keys, features: Installation.current,
+            clock: { TestNode.clock() }
+        )
+        .run(offline: key.publicKey)
         try await node.stop()
         let directory = DataDirectory(folder.path + "/restored")
         let restore = Restore(from: copy, keys: keys, to: directory, features: Installation.current)

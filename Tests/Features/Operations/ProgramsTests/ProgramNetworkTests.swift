@@ -37,8 +37,11 @@ struct ProgramNetworkTests {
                 #expect(events.map { [UInt8]($0.data) } == [[1]])
             }
             let snapshot = try await SnapshotStage.export(network[0].node)
-            _ = try SnapshotVerifier(trust: .genesis(network[0].node.identity.genesis.bytes), contracts: Installation.contracts)
-                .verify(read: SnapshotParts.reader(snapshot))
+            _ = try SnapshotVerifier(
+                trust: .genesis(network[0].node.identity.genesis.bytes),
+                contracts: Installation.contracts
+            )
+            .verify(read: SnapshotParts.reader(snapshot))
             try await aNodeWithoutWasmtimeHaltsAfterTheVote(network)
             try await aChannelHasItsOwnVotesAndState(network)
             try await network.stop(network[2])

@@ -12,7 +12,7 @@ import TestSupport
 import Testing
 
 /// Ada of Northside, insured by Meridian, takes her prescriptions to Olivo.
-struct CrossBorderTests {
+@Suite(.features) struct CrossBorderTests {
     @Test func aPrescriptionIsDispensedAbroadOnceAndBilled() async throws {
         try await TestNetwork.bridged(["Meridian", "Northside"], ["Olivo"]) { home, abroad in
             let trip = try await Trip(home, abroad)

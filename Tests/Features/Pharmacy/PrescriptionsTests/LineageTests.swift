@@ -3,7 +3,7 @@ import CairnKit
 import Testing
 
 /// Access, labels and erasure follow a record into what is made from it.
-struct LineageTests {
+@Suite(.features) struct LineageTests {
     private let subject = #","subject":{"reference":"Patient/41"}"#
 
     @Test func quotesOfAnotherMembersMedicineFollowIt() async throws {

@@ -4,7 +4,7 @@ import LedgerCore
 import Testing
 
 /// A DetectedIssue repeats what it implicates, and goes no further than that.
-struct OverrideSharingTests {
+@Suite(.features) struct OverrideSharingTests {
     private let own = #","patient":{"reference":"Patient/41"}"#
     private let path = "/fhir/DetectedIssue"
 

@@ -6,7 +6,7 @@ import Foundation
 import Testing
 
 /// The check knows the patient, and holds on every path.
-struct PatientContextTests {
+@Suite(.features) struct PatientContextTests {
     private static func result(_ code: String, _ value: String, _ unit: String) -> (String, String)
     {
         (

@@ -12,7 +12,7 @@ import Testing
 @testable import NodeTestSupport
 @testable import Prescriptions
 
-struct PrescriptionSafetyTests {
+@Suite(.features) struct PrescriptionSafetyTests {
     @Test func overridesSubstitutesChangesAndDeath() async throws {
         try await PrescriptionStage.with(["Linden"]) { stage in
             try await stage.overrideWhatWasShown()

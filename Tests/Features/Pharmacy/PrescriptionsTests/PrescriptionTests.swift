@@ -20,7 +20,7 @@ import Vault
 @testable import NodeTestSupport
 @testable import Prescriptions
 
-struct PrescriptionTests {
+@Suite(.features) struct PrescriptionTests {
     @Test func pharmaciesShareOneQuantityAndOneWinsARace() async throws {
         try await PrescriptionStage.with(["Linden", "Birch"]) { stage in
             let own = stage.pharmacists[0]
@@ -298,9 +298,10 @@ struct PrescriptionTests {
             }
             let product = PackToken.product(gtin).bytes.field
             let expiry = try #require(ExpiryDate("991231"))
-            try await step { 
-                             $0.register.product = product
-                             $0.register.facts = product }
+            try await step {
+                $0.register.product = product
+                $0.register.facts = product
+            }
             try await step {
                 $0.commission.product = product
                 $0.commission.expiryDay = expiry.day

@@ -2,7 +2,7 @@ import CairnKit
 @testable import NodeTestSupport
 import Testing
 
-struct SharedHoldTests {
+@Suite(.features) struct SharedHoldTests {
     @Test func anHL7OrderAgainstAnAllergyIsOnHoldAtBothMembers() async throws {
         try await TestNetwork.with(["Clinic", "Hospital"]) { net in
             let doctor = net[0].administrator

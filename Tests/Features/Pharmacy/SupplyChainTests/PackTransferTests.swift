@@ -226,18 +226,18 @@ import Testing
             kind = "ship"
             step.ship.units = unit
             step.ship.recipient = PackLedger.members[pick(members)].bytes.field
-        case 79..<94: 
-                      kind = "receive"
-                      step.receive = unit
-        case 94: 
-                 kind = "dispense"
-                 step.dispense = unit
-        case 95: 
-                 kind = "destroy"
-                 step.destroy = unit
-        case 96: 
-                 kind = "recall"
-                 step.recall = pick(Self.lots).bytes.field
+        case 79..<94:
+            kind = "receive"
+            step.receive = unit
+        case 94:
+            kind = "dispense"
+            step.dispense = unit
+        case 95:
+            kind = "destroy"
+            step.destroy = unit
+        case 96:
+            kind = "recall"
+            step.recall = pick(Self.lots).bytes.field
         default:
             kind = "spoil"
             step.breakColdChain.units = unit

@@ -8,7 +8,7 @@ import Testing
 @testable import NodeTestSupport
 
 /// What each staff role reads in a new network. The steps share one.
-struct LeastPrivilegeTests {
+@Suite(.features) struct LeastPrivilegeTests {
     private static let about = #","subject":{"reference":"Patient/ann"}"#
     private static let visit = about + #","status":"finished","class":{"code":"AMB"}"#
     private static let diagnosis = #"{"coding":[{"code":"E11","display":"Zymosis"}]}"#

@@ -23,7 +23,9 @@ struct ErasureCertificateTests {
         _ bytes: [UInt8], _ trust: ProofTrust, _ authority: TimestampAuthority? = nil
     ) async -> String? {
         do {
-            _ = try await ErasureVerifier(trust: trust, contracts: Installation.contracts, authority: authority).verify(bytes)
+            _ = try await ErasureVerifier(
+                trust: trust, contracts: Installation.contracts, authority: authority
+            ).verify(bytes)
             return nil
         } catch let refusal as ErasureRefusal {
             return refusal.reason.rawValue
@@ -38,7 +40,8 @@ struct ErasureCertificateTests {
             let (id, bytes) = try await stage.erase(.record("Observation/\(observations[0])"))
             let (_, others) = try await stage.erase(.record("Observation/\(observations[1])"))
             let trust = ProofTrust.genesis(stage.node.node.identity.genesis.bytes)
-            let proven = try await ErasureVerifier(trust: trust, contracts: Installation.contracts).verify(bytes)
+            let proven = try await ErasureVerifier(trust: trust, contracts: Installation.contracts)
+                .verify(bytes)
             #expect(proven.id == id)
             #expect(proven.state.ground == "unlawful" && proven.state.reason == "checked")
             #expect(proven.holders.map(\.receipt.versions.count) == [2])
@@ -75,7 +78,8 @@ struct ErasureCertificateTests {
             let (_, observations) = try await stage.patient()
             let (id, bytes) = try await stage.erase(.record("Observation/\(observations[0])"))
             let trust = ProofTrust.genesis(stage.node.node.identity.genesis.bytes)
-            let holder = try await ErasureVerifier(trust: trust, contracts: Installation.contracts).verify(bytes).holders[0]
+            let holder = try await ErasureVerifier(trust: trust, contracts: Installation.contracts)
+                .verify(bytes).holders[0]
             let nonce = Fresh.identifier()
             let answer = try await stage.node.node.certificates.answer(id, nonce: nonce)
             try holder.check(answer, nonce: nonce)
@@ -158,10 +162,14 @@ struct ErasureCertificateTests {
 
         let trust = ProofTrust.genesis(node.identity.genesis.bytes)
         let authority = try TimestampAuthority(pem: line.authority.root())
-        let proven = try await ErasureVerifier(trust: trust, contracts: Installation.contracts, authority: authority).verify(bytes)
+        let proven = try await ErasureVerifier(
+            trust: trust, contracts: Installation.contracts, authority: authority
+        ).verify(bytes)
         #expect(try #require(proven.stampedMs) + 60_000 > TestNode.clock())
         // Who names no authority believes none.
-        #expect(try await ErasureVerifier(trust: trust, contracts: Installation.contracts).verify(bytes).stampedMs == nil)
+        #expect(
+            try await ErasureVerifier(trust: trust, contracts: Installation.contracts).verify(bytes)
+                .stampedMs == nil)
 
         func refused(_ change: (inout WireErasureCertificate) -> Void) async -> String? {
             var certificate = whole

@@ -55,7 +55,9 @@ struct ErasureTests {
             let record = try #require(Identifier(hex: other.observations[0]))
             let proof = try await stage.node.node.proofs.proof(
                 of: record, version: 1, opening: true)
-            #expect(try ProofVerifier(trust: trust, contracts: Installation.contracts).verify(proof).content != nil)
+            #expect(
+                try ProofVerifier(trust: trust, contracts: Installation.contracts).verify(proof)
+                    .content != nil)
             let erased = try #require(Identifier(hex: observations[0]))
             await #expect(throws: NodeError.self) {
                 try await stage.node.node.proofs.proof(of: erased, version: nil, opening: false)
@@ -266,12 +268,14 @@ struct ErasureTests {
         let first = try await ErasureStage(folder.path + "/data")
         let id = try await first.create("Patient")
         _ = try BackupWriter(
-            of: first.node.directory, to: copy, keys: keys, features: Installation.current, clock: { TestNode.clock() }
+            of: first.node.directory, to: copy, keys: keys, features: Installation.current,
+            clock: { TestNode.clock() }
         ).run(passphrase: "long", cost: .minimum)
         try await first.node.stop()
         func restore(_ name: String) async throws -> ErasureStage {
             let directory = DataDirectory("\(folder.path)/\(name)")
-            _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current).run(passphrase: "long")
+            _ = try Restore(from: copy, keys: keys, to: directory, features: Installation.current)
+                .run(passphrase: "long")
             return try await ErasureStage(directory.path)
         }
         let second = try await restore("second")

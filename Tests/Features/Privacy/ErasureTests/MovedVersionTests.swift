@@ -5,7 +5,7 @@ import LedgerCore
 import RecordStore
 import Testing
 
-struct MovedVersionTests {
+@Suite(.features) struct MovedVersionTests {
     @Test func theOutcomeListsVersionsThatAnUpdateLeftBehind() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let hospital = network[0]

@@ -18,7 +18,7 @@ import Testing
 import struct LedgerCore.Digest
 
 /// Erasing a patient whom several members know.
-struct WholePatientTests {
+@Suite(.features) struct WholePatientTests {
     private typealias Stage = WholePatientStage
 
     @Test func eachHolderSignsAndWhatRemainsIsNamed() async throws {
@@ -103,7 +103,9 @@ struct WholePatientTests {
             "\(id)", "--out", folder.path + "/cert", "--server", stage.hospital.url, "--wallet",
             stage.hospital.directory.administratorWallet,
         ]).run()
-        let verifier = ErasureVerifier(trust: .genesis(stage.hospital.node.identity.genesis.bytes), contracts: Installation.contracts)
+        let verifier = ErasureVerifier(
+            trust: .genesis(stage.hospital.node.identity.genesis.bytes),
+            contracts: Installation.contracts)
         var destroyed: [String: Int] = [:]
         for receipt in outcome.receipts {
             let suffix = receipt.erasure == "\(id)" ? "" : ".\(receipt.erasure.prefix(8))"

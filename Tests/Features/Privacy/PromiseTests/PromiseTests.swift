@@ -13,7 +13,7 @@ import SearchIndex
 import Testing
 
 /// Consent, labels, the access log, erasure, backup and failover hold for every feature's data.
-struct PromiseTests {
+@Suite(.features) struct PromiseTests {
     private static let canRun =
         LocalEtcd.isInstalled && LocalProcess.find("bcftools") != nil
         || ProcessInfo.processInfo.environment["CI"] != nil

@@ -88,7 +88,7 @@ extension Story {
 }
 
 /// A new way to send or to derive fails these until it takes part.
-struct BypassTests {
+@Suite(.features) struct BypassTests {
     /// The features that have one of these texts outside their commands.
     private func features(with texts: [String]) throws -> Set<String> {
         let root = URL(filePath: #filePath).appending(path: "../../../../../Sources/Features")

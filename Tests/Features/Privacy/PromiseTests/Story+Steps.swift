@@ -139,7 +139,8 @@ extension Story {
             }
             _ = try Restore(
                 from: "\(folder)/\(place)-old", keys: "\(folder)/\(place).keys",
-                to: member.directory, features: Installation.current).run(passphrase: "passphrase")
+                to: member.directory, features: Installation.current
+            ).run(passphrase: "passphrase")
             try await member.start()
             try await network.eventually("the \(place) serves records again") {
                 member.node.sealedRecords == nil && member.node.records.hearing.silence == nil

@@ -203,8 +203,11 @@ struct RelationshipTests {
         let share = try #require(try stage.opened().first)
         let data = nodes.folder.path + "/copy"
         let keys = nodes.folder.path + "/keys"
-        _ = try BackupWriter(of: nodes.directory, to: data, keys: keys, features: Installation.current, clock: { TestNode.clock() })
-            .run(passphrase: "long", cost: .minimum)
+        _ = try BackupWriter(
+            of: nodes.directory, to: data, keys: keys, features: Installation.current,
+            clock: { TestNode.clock() }
+        )
+        .run(passphrase: "long", cost: .minimum)
         var objection = ConsentDraft()
         objection.forbids = true
         objection.grantee = stage.clinic.member
@@ -215,7 +218,8 @@ struct RelationshipTests {
         try await nodes.stopSecond()
 
         let directory = DataDirectory(nodes.folder.path + "/restored")
-        _ = try Restore(from: data, keys: keys, to: directory, features: Installation.current).run(passphrase: "long")
+        _ = try Restore(from: data, keys: keys, to: directory, features: Installation.current).run(
+            passphrase: "long")
         let restored = try await TwoNodes.open(directory, nodes.link, nodes.clocks)
         nodes.second.withLock { $0 = restored }
         try await TwoNodes.eventually("it has caught up") {

@@ -292,10 +292,12 @@ struct SharingTests {
         _ = try await hospital.stamp("erasure", decision.bytes)
         let trust = ProofTrust.genesis(hospital.node.identity.genesis.bytes)
         let certificate = try await hospital.node.certificates.certificate(id)
-        let proven = try await ErasureVerifier(trust: trust, contracts: Installation.contracts).verify(certificate)
+        let proven = try await ErasureVerifier(trust: trust, contracts: Installation.contracts)
+            .verify(certificate)
         #expect(proven.holders.map(\.member) == [hospital.member])
         let snapshot = try await SnapshotStage.export(hospital.node)
-        _ = try SnapshotVerifier(trust: trust, contracts: Installation.contracts).verify(read: SnapshotParts.reader(snapshot))
+        _ = try SnapshotVerifier(trust: trust, contracts: Installation.contracts).verify(
+            read: SnapshotParts.reader(snapshot))
     }
 
     /// An erasure reaches the copies, and its certificate has both members' receipts.
@@ -323,8 +325,8 @@ struct SharingTests {
         _ = try await hospital.stamp("erasure", decision.bytes)
         let certificate = try await hospital.node.certificates.certificate(id)
         let proven = try await ErasureVerifier(
-            trust: .genesis(hospital.node.identity.genesis.bytes)
-        , contracts: Installation.contracts).verify(certificate)
+            trust: .genesis(hospital.node.identity.genesis.bytes), contracts: Installation.contracts
+        ).verify(certificate)
         #expect(
             proven.holders.map(\.member) == [hospital.member, clinic.member].sorted())
         #expect(proven.holders.allSatisfy { $0.receipt.versions.count == 1 })

@@ -3,7 +3,7 @@ import CairnKit
 import Testing
 
 /// What one person, one key or one link must not be enough for.
-struct SinglePowerTests {
+@Suite(.features) struct SinglePowerTests {
     private let subject = #","subject":{"reference":"Patient/41"}"#
 
     private func put(_ reference: String, _ more: String, as person: TestPerson) async throws -> Int

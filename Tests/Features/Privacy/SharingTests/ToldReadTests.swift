@@ -244,7 +244,8 @@ struct ToldReadTests {
         let shown = list.entries.map { !$0.receipt.isEmpty }
         #expect(shown.count == 5_121 && shown[0] && !shown[1] && shown[5_120])
         let trust = ProofTrust.genesis(node.identity.genesis.bytes)
-        _ = try AccessListVerifier(trust: trust, contracts: Installation.contracts).verify(AccessListFile.bytes(list))
+        _ = try AccessListVerifier(trust: trust, contracts: Installation.contracts).verify(
+            AccessListFile.bytes(list))
         try await test.stop()
     }
 

@@ -73,8 +73,11 @@ import Testing
         #expect(try await DataVerifier(stage.node.directory).run().findings.isEmpty)
 
         let restored = DataDirectory(folder.path + "/restored")
-        _ = try Restore(from: folder.path + "/old", keys: folder.path + "/keys", to: restored, features: Installation.current)
-            .run(passphrase: "long")
+        _ = try Restore(
+            from: folder.path + "/old", keys: folder.path + "/keys", to: restored,
+            features: Installation.current
+        )
+        .run(passphrase: "long")
         stage = try await ErasureStage(restored.path)
         #expect(try values(of: [ann, bob], stage) == [0, Self.valuesEach - 3])
         #expect(try await texts(ann, stage) == [])
@@ -201,6 +204,8 @@ import Testing
     private func found(recordsVersion: UInt32) throws {
         var plan = FoundingPlan()
         plan.earlierVersions[.records] = recordsVersion
-        _ = try Founding.found(plan, contracts: Installation.contracts, in: DataDirectory(path), nowMs: TestNode.clock())
+        _ = try Founding.found(
+            plan, contracts: Installation.contracts, in: DataDirectory(path),
+            nowMs: TestNode.clock())
     }
 }

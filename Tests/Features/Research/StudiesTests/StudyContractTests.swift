@@ -168,9 +168,10 @@ struct StudyContractTests {
         ledger.state.set(.contracts, table)
         let over: RefusalReason? = version == 2 ? .yearlyBudgetExceeded : nil
         func propose(_ budget: UInt64, at place: UInt8 = 1) throws -> RefusalReason? {
-            let terms = ledger.terms { 
-                                       $0.budget = budget
-                                       $0.untilMs = StudyContract.timeMsMax }
+            let terms = ledger.terms {
+                $0.budget = budget
+                $0.untilMs = StudyContract.timeMsMax
+            }
             return try ledger.refusal(.propose(terms), by: Party(place: place, role: .researcher))
         }
         func decide(_ study: Int, at place: UInt8, _ approves: Bool = true) throws -> RefusalReason?
@@ -225,9 +226,10 @@ struct StudyContractTests {
                 for key in some.map({ StateKey.choice($0, of: person.member) }) where refusal == nil
                 {
                     let kept = answer == .unspecified ? nil : answer
-                    if !isRecorded { 
-                                     own[key] = kept
-                                     recorded[key] = nil }
+                    if !isRecorded {
+                        own[key] = kept
+                        recorded[key] = nil
+                    }
                     if isRecorded, own[key] == nil { recorded[key] = kept }
                 }
                 for member in ledger.members {
@@ -246,9 +248,10 @@ struct StudyContractTests {
             { $0.title = "" }, { $0.title = "a\u{1b}[2J" }, { $0.title = "a\u{202e}b" },
             { $0.purpose = String(repeating: "é", count: 1_001) }, { $0.budget = 0 },
             { $0.budget = .max }, { $0.untilMs = .max }, { $0.untilMs = $0.fromMs },
-            { 
-              $0.fromMs = 0
-              $0.untilMs = 1 }, { $0.members = [] }, { $0.members.reverse() },
+            {
+                $0.fromMs = 0
+                $0.untilMs = 1
+            }, { $0.members = [] }, { $0.members.reverse() },
             { $0.types = ["Patient", "Patient"] }, { $0.types = ["a b"] },
             { $0.classes = ["none"] }, { $0.protocolDigest = Data([1]) },
         ]

@@ -16,7 +16,7 @@ import Testing
 @testable import Studies
 
 /// A hospital and a research institute, over HTTP.
-struct StudyFlowTests {
+@Suite(.features) struct StudyFlowTests {
     private struct Stage {
         let network: TestNetwork
         let researcher, nurse, ann: TestPerson

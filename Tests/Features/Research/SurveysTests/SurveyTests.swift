@@ -243,13 +243,16 @@ private struct SurveyStage {
         let next = try await JSONDecoder().decode(Survey.self, from: Data(create("Stay").bytes))
         let path = member.directory.path + "-backup"
         _ = try BackupWriter(
-            of: member.directory, to: path, keys: path + ".keys", features: Installation.current, clock: { member.clock.now() }
+            of: member.directory, to: path, keys: path + ".keys", features: Installation.current,
+            clock: { member.clock.now() }
         ).run(passphrase: "long", cost: .minimum)
         let forgotten = try await signed(Token(for: next), next, as: 1)
         #expect(try await counts(forgotten, "1"))
         try await network.stop(member)
         try FileManager.default.removeItem(atPath: member.directory.path)
-        _ = try Restore(from: path, keys: path + ".keys", to: member.directory, features: Installation.current).run(
+        _ = try Restore(
+            from: path, keys: path + ".keys", to: member.directory, features: Installation.current
+        ).run(
             passphrase: "long")
         try await network.start(member)
         try await expectClosed(next, forgotten)

@@ -13,7 +13,8 @@ extension CairnNode {
         let authors = try whole.hasSubject ? signers(of: UnverifiedTransaction(bytes: subject)) : []
         // An administrator can leave only while there is another, who need not sign that.
         let administrators = changes.filter(\.makesAdministrator).compactMap(\.person)
-        let verifier = ProofVerifier(trust: .genesis(identity.genesis.bytes), contracts: engine.state.registry)
+        let verifier = ProofVerifier(
+            trust: .genesis(identity.genesis.bytes), contracts: engine.state.registry)
         for people in [authors, authors.union(administrators)] {
             var proof = whole
             proof.membership = try needed(changes, for: people)

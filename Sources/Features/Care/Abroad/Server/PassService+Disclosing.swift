@@ -67,7 +67,9 @@ extension PassService {
             base: "https://\(access.member).invalid/fhir", gap: Self.caveat
         ) { try grant.covered($0.row.record) != nil }
         // A member's name can tell of an illness whose records are withheld.
-        guard try grant.delegation == nil || summary.tables(Cultures(access.services)).contains(where: { !$0.rows.isEmpty })
+        guard
+            try grant.delegation == nil
+                || summary.tables(Cultures(access.services)).contains(where: { !$0.rows.isEmpty })
         else { throw Self.refusal }
         try track(copy, grant) { $0.sources.formUnion(summary.entries.map(\.record)) }
         return summary

@@ -51,8 +51,10 @@ extension PassService: PrimaryWorker {
         let certificate: Data = try await access.services[BridgeCalls.self].ask(
             provider.id, in: provider.network, RecallCall.name,
             RecallCall(visitor: copy.visitor, record: copy.record))
-        let proven = try await ErasureVerifier(trust: provider.trust(access.state), contracts: access.state.registry)
-            .verify([UInt8](certificate))
+        let proven = try await ErasureVerifier(
+            trust: provider.trust(access.state), contracts: access.state.registry
+        )
+        .verify([UInt8](certificate))
         guard proven.proof.network == "\(provider.network)",
             Identifier(proven.state.member) == provider.id,
             proven.state.records.contains(copy.record.bytes.field)

@@ -123,7 +123,9 @@ extension VisitorService {
                 .proofFile
         else { throw NodeError(.notFound, "the patient's providers sent no proof of this record") }
         let home = entry.value.home
-        let report = try? ProofVerifier(trust: home.trust(access.state), contracts: access.state.registry).verify([UInt8](file))
+        let report = try? ProofVerifier(
+            trust: home.trust(access.state), contracts: access.state.registry
+        ).verify([UInt8](file))
         guard report?.network == "\(home.network)", report?.record == "\(record)" else {
             throw Self.unconfirmed
         }

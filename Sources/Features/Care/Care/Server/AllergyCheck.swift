@@ -28,7 +28,7 @@ extension Chart {
                     localized("Not checked against current medicines: \(error.message)."),
                     style: "alert")
             }
-            html.buttonRow(localized("Review medicines"), CareHandler.medicinesPath(patient.id))
+            html.buttonRow(localized("Review medicines"), MedicationPage.medicinesPath(patient.id))
             html.buttonRow(localized("Back to the chart"), "/patients/\(patient.id)")
         }
     }

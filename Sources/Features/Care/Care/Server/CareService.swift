@@ -27,7 +27,7 @@ final class CareService: RecordNoticeSource {
                 parameter: "date",
                 anyOf: [DateMatch(.greaterOrEqual, lowMs: now - leadMs, highMs: now - leadMs)]),
         ]
-        let found = try reader.find("Appointment", clauses, limit: CareHandler.listMax)
+        let found = try reader.find("Appointment", clauses, limit: CareReader.listMax)
         return try await reader.readable(found.map(\.row)).versions.compactMap { stored in
             let record = try CareRecord(stored)
             guard let startMs = LocalTime(record.json["start"]?.string)?.ms,

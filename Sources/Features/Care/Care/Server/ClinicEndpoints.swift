@@ -14,85 +14,85 @@ extension CareFeature {
         Endpoint.page(
             "/care/book", name: "findPatientToBook", permission: desk,
             summary: "Finds the patient for a slot."
-        ) { try await CareHandler($0).bookingPage() },
+        ) { try await CalendarPage($0).bookingPage() },
         Endpoint.post(
             "/care/sessions/{id}", name: "closeCareSession", permission: desk,
             summary: "Closes a session to bookings."
-        ) { try await CareHandler($0).closeSession() },
+        ) { try await SessionsPage($0).closeSession() },
         Endpoint.post(
             "/care/appointments/{id}/check-in", name: "checkIn", permission: desk,
             summary: "Puts a booked patient on the queue."
-        ) { try await CareHandler($0).checkIn() },
+        ) { try await PatientQueue($0).checkIn() },
         Endpoint.page(
             "/care/queue", name: "careQueue", permission: desk, summary: "Who is waiting."
-        ) { try await CareHandler($0).queuePage() },
+        ) { try await PatientQueue($0).queuePage() },
         Endpoint.post(
             "/care/visits/{id}/start", name: "callIn", permission: doctors,
             summary: "Calls a waiting patient in."
-        ) { try await CareHandler($0).callIn() },
+        ) { try await PatientQueue($0).callIn() },
         Endpoint.post(
             "/care/visits/{id}/draft", name: "saveConsultationDraft", permission: doctors,
             summary: "Saves an unsigned consultation."
-        ) { try await CareHandler($0).consult(isDraft: true) }.translated,
+        ) { try await ConsultationHandler($0).consult(isDraft: true) }.translated,
         Endpoint.post(
             "/care/visits/{id}/consultation", name: "signConsultation", permission: doctors,
             summary: "Reviews, then signs a consultation."
-        ) { try await CareHandler($0).consult(isDraft: false) }.translated,
+        ) { try await ConsultationHandler($0).consult(isDraft: false) }.translated,
         Endpoint.page(
             "/care/visits/{id}/summary", name: "visitSummary", permission: clinicians,
             summary: "A visit with its work."
-        ) { try await CareHandler($0).visitPage() }.translated,
+        ) { try await VisitPage($0).visitPage() }.translated,
         Endpoint.page(
             "/care/documents/{id}", name: "printNote", permission: clinicians,
             summary: "A note, to print."
-        ) { try await CareHandler($0).documentPage() }.translated,
+        ) { try await Letters($0).documentPage() }.translated,
         Endpoint.page(
             "/care/invoices", name: "cashDesk", permission: desk,
             summary: "Unbilled visits, and unpaid and paid invoices."
-        ) { try await CareHandler($0).cashDeskPage() },
+        ) { try await CashDesk($0).cashDeskPage() },
         Endpoint.page(
             "/care/patients/{id}/prevention", name: "growthAndVaccines", permission: clinicians,
             summary: "Growth charts and due vaccines."
-        ) { try await CareHandler($0).preventionPage() },
+        ) { try await PreventionPage($0).preventionPage() },
         Endpoint.page(
             "/care/ward", name: "ward", permission: clinicians, summary: "Beds and inpatients."
-        ) { try await CareHandler($0).wardPage() },
+        ) { try await WardPages($0).wardPage() },
         Endpoint.post(
             "/patients/{id}/appointments/{appointment}", name: "cancelOwnAppointment",
             permission: patients, summary: "Cancels one's appointment."
-        ) { try await CareHandler($0).cancelOwnAppointment() }.translated,
+        ) { try await OwnAppointments($0).cancelOwnAppointment() }.translated,
     ]
 
     private static let forms: [[Endpoint]] = [
         Endpoint.form(
             "/care/sessions", name: "careSessions", permission: desk,
             summary: "Clinicians' sessions."
-        ) { try await CareHandler($0).sessionsPage() },
+        ) { try await SessionsPage($0).sessionsPage() },
         Endpoint.form(
             "/care/prices", name: "priceList", permission: desk, summary: "The price list."
-        ) { try await CareHandler($0).pricesPage() },
+        ) { try await PriceList($0).pricesPage() },
         Endpoint.form(
             "/care/invoices/{id}", name: "cashInvoice", permission: desk,
             summary: "An invoice, its payment and its receipt."
-        ) { try await CareHandler($0).invoicePage() },
+        ) { try await CashDesk($0).invoicePage() },
         Endpoint.form(
             "/care/beds", name: "beds", permission: clinicians, summary: "Adds and removes beds."
-        ) { try await CareHandler($0).bedsPage() },
+        ) { try await WardPages($0).bedsPage() },
         Endpoint.form(
             "/care/vaccine-schedule", name: "vaccineSchedule", permission: doctors,
             summary: "The site's vaccine schedule."
-        ) { try await CareHandler($0).vaccineSchedulePage() },
+        ) { try await VaccineSchedule($0).vaccineSchedulePage() },
         Endpoint.form(
             "/care/recalls", name: "recallLists", permission: clinicians,
             summary: "The recall lists."
-        ) { try await CareHandler($0).recallsPage() },
+        ) { try await RecallLists($0).recallsPage() },
         Endpoint.form(
             "/care/recalls/{id}", name: "recallList", permission: clinicians,
             summary: "The patients of a recall list."
-        ) { try await CareHandler($0).recallPage() },
+        ) { try await RecallLists($0).recallPage() },
         Endpoint.form(
             "/patients/{id}/appointments", name: "ownAppointments", permission: patients,
             summary: "One's appointments, and free times."
-        ) { try await CareHandler($0).ownAppointmentsPage() }.translated,
+        ) { try await OwnAppointments($0).ownAppointmentsPage() }.translated,
     ]
 }

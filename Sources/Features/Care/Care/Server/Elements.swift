@@ -49,9 +49,10 @@ struct LocalTime {
     /// How far a workstation's clock may be from the node's.
     static let toleranceMs = Duration.minutes(15).signedMs
 
-    init(ms: Int64, offsetMinutes: Int = 0) { 
-                                              self.ms = ms
-                                              self.offsetMinutes = offsetMinutes }
+    init(ms: Int64, offsetMinutes: Int = 0) {
+        self.ms = ms
+        self.offsetMinutes = offsetMinutes
+    }
 
     init?(_ text: String?) {
         guard let span = text.flatMap({ FHIRTime.span(Array($0.utf8)[...]) }) else { return nil }
@@ -85,21 +86,6 @@ struct LocalTime {
             return text.map(Local.date)
         }
         return Local.minute(time.ms)
-    }
-}
-
-extension CareHandler {
-    var now: String { LocalTime(ms: nowMs).text }
-
-    /// The value of a date or dateTime field that must not lie in the future.
-    func past(_ name: String, _ values: FormValues) throws -> String? {
-        guard let text = values[name], let time = LocalTime(text) else { return nil }
-        // A day begins up to 14 hours before it does in UTC.
-        let slackMs = text.contains("T") ? LocalTime.toleranceMs : Duration.hours(14).signedMs
-        guard time.ms <= nowMs + slackMs else {
-            throw FormError(name, localized("This must not be in the future."))
-        }
-        return text
     }
 }
 

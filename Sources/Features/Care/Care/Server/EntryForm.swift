@@ -36,11 +36,11 @@ struct EntryForm: Sendable {
     var endpoints: [Endpoint] {
         let routes = Endpoint.form(
             path("{id}"), name: "\(name)Form", permission: .roles(roles), summary: "\(title)."
-        ) { try await answer(CareHandler($0)) }
+        ) { try await answer(CareReader($0)) }
         return isTranslated ? routes.translated : routes
     }
 
-    private func answer(_ handler: CareHandler) async throws -> Response {
+    private func answer(_ handler: CareReader) async throws -> Response {
         let call = handler.call
         try handler.parameters.requireOnly(query)
         let chart = try await Chart(handler, patient: try call.resourceID(0))
@@ -49,7 +49,7 @@ struct EntryForm: Sendable {
         }
         let back =
             returnsToMedicines
-            ? CareHandler.medicinesPath(chart.patient.id) : "/patients/\(chart.patient.id)"
+            ? MedicationPage.medicinesPath(chart.patient.id) : "/patients/\(chart.patient.id)"
         let visit = ["appointment", "move", "details"].contains(name) ? nil : chart.visit
         let form = Form(
             localized(key: title),
@@ -95,7 +95,7 @@ struct EntryForm: Sendable {
 
 /// What every entry for one of this member's patients refers to.
 struct Chart {
-    let handler: CareHandler
+    let handler: CareReader
     let patient: CareRecord
     var visit: CareRecord?
     let author: JSONObject
@@ -106,7 +106,7 @@ struct Chart {
         var details: PageSection?
     }
 
-    init(_ handler: CareHandler, patient id: String) async throws {
+    init(_ handler: CareReader, patient id: String) async throws {
         self.handler = handler
         patient = try await handler.read("Patient", id)
         // A copy is destroyed when its share ends, and would leave the entries without a patient.
@@ -161,22 +161,11 @@ extension CareRecord {
     var summary: String { line(reading.shownTitle, LocalTime.words(reading.time.start)) }
 }
 
-extension CareHandler {
-    /// The newest, if other systems have left several open.
-    func openVisit(of patient: CareRecord) async throws -> CareRecord? {
-        try await ownRecords(
-            "Encounter", of: patient,
-            [("status", StatusChange.visit.states.joined(separator: ",")), ("_sort", "-date")]
-        ).first
-    }
-}
-
 extension Field {
     /// When something happened.
     static func time(_ label: String) -> Field {
         Field("time", label, .dateTime, isRequired: true, initial: "now")
     }
-
 }
 
 extension FormValues {

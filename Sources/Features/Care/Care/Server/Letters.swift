@@ -1,16 +1,20 @@
 import CairnKit
 
 /// What leaves on paper.
-extension CareHandler {
+struct Letters: CareHandler {
+    let care: CareReader
+
     /// A sheet about a record's patient, from the member that keeps the record.
     func letter(
         _ title: String, about record: CareRecord, _ facts: [(String, String?)],
         isOnScreen: Bool = true, _ body: @escaping PageSection
     ) async throws -> PageSection {
-        let sender = try memberName(record.stored.sidecar.origin?.custodian ?? caller.member) ?? ""
-        var named = try await patient(of: record)
+        let sender =
+            try care.staff.memberName(record.stored.sidecar.origin?.custodian ?? caller.member)
+            ?? ""
+        var named = try await care.patient(of: record)
         if let merged = named, merged.isReplaced {
-            named = try await localPatient(for: merged) ?? merged
+            named = try await care.localPatient(for: merged) ?? merged
         }
         let patient = named?.nameAndBirth
         let void = record.reading.mistake ?? record.reading.ending(nowMs: nowMs)
@@ -30,7 +34,7 @@ extension CareHandler {
     /// GET /care/documents/{id}
     func documentPage() async throws -> Response {
         try requireNoQuery()
-        let note = try await read("DocumentReference", call.resourceID(0))
+        let note = try await care.read("DocumentReference", call.resourceID(0))
         let sheet = try await letter(
             note.reading.shownTitle, about: note,
             [(localized("Date"), LocalTime.words(note.reading.time.start))]
@@ -46,10 +50,11 @@ extension CareHandler {
 
     /// The current allergies and medicines at all members, if exportable and not sensitive.
     private func essentials(of request: CareRecord) async throws -> [CareRecord] {
-        guard let patient = try await patient(of: request) else { return [] }
-        let allergies = try await search("AllergyIntolerance", [("patient", patient.id)]).filter {
-            ClinicalState.isCurrent(allergy: $0.json)
-        }
+        guard let patient = try await care.patient(of: request) else { return [] }
+        let allergies = try await care.search("AllergyIntolerance", [("patient", patient.id)])
+            .filter {
+                ClinicalState.isCurrent(allergy: $0.json)
+            }
         let medicines = try await MedicationList(of: patient.stored.row.record, in: reader).current
             .filter { $0.reportedStop == nil }.map { try CareRecord($0.stored) }
         // Only a referral with a summary has a note.

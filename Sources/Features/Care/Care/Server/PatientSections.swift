@@ -1,7 +1,9 @@
 import CairnKit
 
 /// What this feature adds to a patient's page.
-extension CareHandler {
+struct PatientSections: CareHandler {
+    let care: CareReader
+
     /// Appointments, and requests, that the page lists.
     private static let plannedMax = 12
     /// The forms that have a rank, or another group than `record`.
@@ -17,27 +19,29 @@ extension CareHandler {
     /// On a copy, the forms are those of this member's record of the patient, or registration.
     func actions(_ shown: CareRecord) async throws -> [PatientAction] {
         let list = PatientAction(
-            localized("Medication list"), Self.medicinesPath(shown.id), group: .medication, rank: 7)
-        var pages = may(CareRoles.medication) ? [list] : []
-        if may(CareRoles.clinicians) {
+            localized("Medication list"), MedicationPage.medicinesPath(shown.id),
+            group: .medication, rank: 7)
+        var pages = care.may(CareRoles.medication) ? [list] : []
+        if care.may(CareRoles.clinicians) {
             pages.append(
                 PatientAction(
                     localized("Growth and vaccines"), "/care/patients/\(shown.id)/prevention",
                     group: .record))
         }
-        guard may(CareRoles.reception) else { return pages }
-        guard let patient = try await localPatient(for: shown) else {
+        guard care.may(CareRoles.reception) else { return pages }
+        guard let patient = try await care.localPatient(for: shown) else {
             let register = PatientAction(
                 localized("Register here to add records"), "/care/register?from=\(shown.id)",
                 group: .administration, rank: 0)
             return shown.isCopy ? pages + [register] : pages
         }
-        let visit = try await openVisit(of: patient)
+        let visit = try await care.openVisit(of: patient)
         return pages
-            + EntryForm.all.filter { may($0.roles) && $0.name != EntryForm.move.name }.map { form in
+            + EntryForm.all.filter { care.may($0.roles) && $0.name != EntryForm.move.name }.map {
+                form in
                 var (group, rank) = Self.places[form.name] ?? (.record, nil)
                 // Notes, prescriptions and orders then stand beside the chart.
-                if visit != nil, may(CareRoles.doctors),
+                if visit != nil, care.may(CareRoles.doctors),
                     ["vitals", "allergy", "referral"].contains(form.name)
                 {
                     rank = 0
@@ -55,7 +59,7 @@ extension CareHandler {
     /// Coming appointments, and for doctors the open requests.
     func plannedCare(_ patient: CareRecord) async throws -> PageSection? {
         let since = Instant.format(nowMs - Duration.hours(12).signedMs)
-        var items = try await search(
+        var items = try await care.search(
             "Appointment",
             [
                 ("patient", patient.id), ("status", "booked"), ("date", "ge\(since)"),
@@ -63,16 +67,16 @@ extension CareHandler {
             ],
             atMost: Self.plannedMax
         ).map { found in
-            let isManaged = may(CareRoles.reception) && !found.isCopy
+            let isManaged = care.may(CareRoles.reception) && !found.isCopy
             return WorkItem(
                 localized("Appointment"),
                 path: isManaged ? StatusChange.appointment.path(found.id) : "#\(found.reference)",
                 detail: found.appointmentLine,
                 badge: found.meetingLink == nil ? nil : localized("Remote"))
         }
-        if may(CareRoles.doctors) {
+        if care.may(CareRoles.doctors) {
             var seen: Set<String> = []
-            items += try await search(
+            items += try await care.search(
                 "ServiceRequest", RequestKind.open() + [("patient", patient.id)],
                 atMost: Self.plannedMax
             ).filter { seen.insert($0.isCopy ? $0.id : $0.requisition ?? $0.id).inserted }.map {
@@ -92,10 +96,10 @@ extension CareHandler {
     func panel(_ record: CareRecord) -> PageSection? {
         let notes = record.notes
         let page = ownPage(of: record)
-        let change = StatusChange.all.first { may($0.roles) && $0.applies(to: record) }
-        let isRequest = may(CareRoles.doctors) && RequestKind(record) != nil
+        let change = StatusChange.all.first { care.may($0.roles) && $0.applies(to: record) }
+        let isRequest = care.may(CareRoles.doctors) && RequestKind(record) != nil
         let isMedicine = ["MedicationRequest", "MedicationStatement"].contains(record.type)
-        let list = isMedicine && may(CareRoles.medication) ? record.patientID : nil
+        let list = isMedicine && care.may(CareRoles.medication) ? record.patientID : nil
         let hasButtons =
             page != nil || list != nil || change != nil || isRequest || record.meetingLink != nil
         guard hasButtons || !notes.isEmpty else { return nil }
@@ -110,7 +114,8 @@ extension CareHandler {
                     html.linkButton(localized(key: change.label), change.path(record.id))
                 }
                 if let list {
-                    html.linkButton(localized("Medication list"), Self.medicinesPath(list))
+                    html.linkButton(
+                        localized("Medication list"), MedicationPage.medicinesPath(list))
                 }
                 if isRequest {
                     html.linkButton(localized("Request and answers"), "/care/requests/\(record.id)")
@@ -121,10 +126,10 @@ extension CareHandler {
 
     private func ownPage(of record: CareRecord) -> String? {
         switch record.type {
-        case "Encounter" where may(CareRoles.clinicians): record.visitPath + "/summary"
-        case "DocumentReference" where may(CareRoles.clinicians) && !record.notes.isEmpty:
+        case "Encounter" where care.may(CareRoles.clinicians): record.visitPath + "/summary"
+        case "DocumentReference" where care.may(CareRoles.clinicians) && !record.notes.isEmpty:
             "/care/documents/\(record.id)"
-        case "Invoice" where may(CareRoles.reception): "/care/invoices/\(record.id)"
+        case "Invoice" where care.may(CareRoles.reception): "/care/invoices/\(record.id)"
         default: nil
         }
     }
@@ -137,10 +142,10 @@ extension CareHandler {
                 [("class", "button"), ("href", link), ("target", "_blank"), ("rel", "noreferrer")],
                 localized("Join meeting"))
         }
-        guard may(CareRoles.reception), StatusChange.appointment.applies(to: record),
+        guard care.may(CareRoles.reception), StatusChange.appointment.applies(to: record),
             let patient = record.patientID
         else { return }
-        if isToday(record) {
+        if PatientQueue(care: care).isToday(record) {
             html.postButton(
                 localized("Check in"),
                 action: StatusChange.appointment.path(record.id) + "/check-in", isPrimary: true)

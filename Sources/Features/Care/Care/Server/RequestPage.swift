@@ -13,7 +13,9 @@ struct Consultation {
 }
 
 /// /care/requests/{id}
-extension CareHandler {
+struct RequestPage: CareHandler {
+    let care: CareReader
+
     private static let outcomes: [Field.Option] = [
         ("accepted", "Accepted"), ("declined", "Declined"), ("report", "Final report"),
     ]
@@ -21,7 +23,8 @@ extension CareHandler {
     func consultations(_ requests: [CareRecord]) async throws -> [Consultation] {
         var all: [Consultation] = []
         for request in requests {
-            let answers = try await search("DiagnosticReport", [("based-on", request.reference)])
+            let answers = try await care.search(
+                "DiagnosticReport", [("based-on", request.reference)])
             all.append(
                 Consultation(
                     request: request, answers: answers.filter { $0.reading.mistake == nil }))
@@ -31,12 +34,12 @@ extension CareHandler {
 
     func requestPage() async throws -> Response {
         let (request, kind) = try await namedRequest()
-        let patient = try await patient(of: request)
+        let patient = try await care.patient(of: request)
         let all = try await consultations(try await group(of: request))
         var attachments = [WorkItem]()
         var attached = [CareRecord]()
         for link in ["supportingInfo", "reasonReference"].flatMap(request.json.references) {
-            guard let record = try await resolve(link.literal), let patient else {
+            guard let record = try await care.resolve(link.literal), let patient else {
                 attachments.append(
                     WorkItem("Attachment", path: nil, detail: "Not available to you"))
                 continue
@@ -52,12 +55,12 @@ extension CareHandler {
         }
         let sender = line(
             request.json.reference("requester")?.display,
-            try memberName(request.stored.sidecar.origin?.custodian))
+            try care.staff.memberName(request.stored.sidecar.origin?.custodian))
         let isOwn = try isRequester(request)
         let hasAnswers = all.contains { !$0.answers.isEmpty }
         let letter =
             isOwn && kind == .referral
-            ? try await referralLetter(request, attaching: attached) : nil
+            ? try await Letters(care: care).referralLetter(request, attaching: attached) : nil
         let content: PageSection = { html in
             html.styleSheet("care.css")
             Self.question(request, from: sender, &html)
@@ -68,7 +71,7 @@ extension CareHandler {
                 Self.answers(all, isVisible: isOwn || request.isCopy, &html)
             }
             if let letter {
-                letter(&html)
+                Letters(care: care).letter(&html)
                 html.element("p", [("class", "buttons")]) { $0.printButton("Print the letter") }
             }
             guard isOwn, all.contains(where: \.isOpen) else { return }
@@ -104,7 +107,7 @@ extension CareHandler {
 
     private func namedRequest() async throws -> (CareRecord, RequestKind) {
         try requireNoQuery()
-        let request = try await read("ServiceRequest", try call.resourceID(0))
+        let request = try await care.read("ServiceRequest", try call.resourceID(0))
         guard let kind = RequestKind(request) else {
             throw NodeError(.notFound, "this order is neither a referral nor an opinion request")
         }
@@ -117,7 +120,7 @@ extension CareHandler {
             return [request]
         }
         let criteria = [("requisition", searchLiteral(key)), ("patient", patient)]
-        return try await search("ServiceRequest", criteria).filter {
+        return try await care.search("ServiceRequest", criteria).filter {
             try isRequester($0) == isRequester(request) && !$0.isCopy && RequestKind($0) != nil
         }
     }
@@ -159,7 +162,7 @@ extension CareHandler {
                     Systems.loinc, "11488-4",
                     text: kind == .referral ? "Answer to a referral" : "Specialist's opinion"),
                 "subject": JSONObject.reference(patient.reference, display: patient.name),
-                "effectiveDateTime": now, "issued": now,
+                "effectiveDateTime": care.now, "issued": care.now,
                 "performer": [try await author()], "conclusion": values["answer"],
                 "conclusionCode": JSONObject.texts(Self.outcomes.label(of: values["outcome"])),
             ])

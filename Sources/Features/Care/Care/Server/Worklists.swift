@@ -1,7 +1,9 @@
 import CairnKit
 
 /// The lists of the home page and the page of requests.
-extension CareHandler {
+struct Worklists: CareHandler {
+    let care: CareReader
+
     private typealias Criteria = [(name: String, value: String)]
 
     /// Each line is an audited read of a patient's record, so the home page shows few.
@@ -9,15 +11,16 @@ extension CareHandler {
 
     /// Doctors see their own appointments; nurses and clerks the whole member's.
     func home() async throws -> PageSection {
-        let isDoctor = may(CareRoles.doctors)
-        let mine = isDoctor ? [try namingCaller("practitioner")] : []
+        let isDoctor = care.may(CareRoles.doctors)
+        let mine = isDoctor ? [try care.staff.namingCaller("practitioner")] : []
         let booked = try await appointments(mine)
-        let queue = try await queue()
-        let drafts = isDoctor ? try await unsignedConsultations() : []
+        let queue = try await PatientQueue(care: care).queue()
+        let drafts =
+            isDoctor ? try await UnsignedConsultations(care: care).unsignedConsultations() : []
         let requests =
             isDoctor ? try await received().filter(\.isWaiting).map(\.item) + sent() : nil
         return { html in
-            queue(&html)
+            PatientQueue(care: care).queue(&html)
             html.section("Unsigned consultations", id: "drafts", listing: drafts)
             html.section(
                 "Today's appointments", id: "appointments", listing: booked,
@@ -44,17 +47,6 @@ extension CareHandler {
         }
     }
 
-    /// The date in the reader's time zone, or else in that of the nearest appointment.
-    func today() async throws -> String {
-        if zone.isKnown { return zone.local(LocalTime(ms: nowMs)).day }
-        let since = Instant.format(nowMs - Duration.days(1).signedMs)
-        let nearest = try await search(
-            "Appointment", [("date", "ge\(since)"), ("status", "booked"), ("_sort", "date")],
-            atMost: 1)
-        return (LocalTime(nearest.first?.json["start"]?.string)?.at(nowMs) ?? LocalTime(ms: nowMs))
-            .day
-    }
-
     private func appointments(_ more: Criteria) async throws -> [WorkItem] {
         let now = zone.local(LocalTime(ms: nowMs))
         let midnightMs = now.date.startMs - Duration.minutes(now.offsetMinutes).signedMs
@@ -63,17 +55,18 @@ extension CareHandler {
             ? [
                 "ge" + Instant.format(midnightMs),
                 "lt" + Instant.format(midnightMs + Duration.days(1).signedMs),
-            ] : [try await today()]
+            ] : [try await care.today()]
         let open: Criteria = [
             ("status", StatusChange.appointment.states.joined(separator: ",")), ("_sort", "date"),
         ]
-        let found = try await search(
+        let found = try await care.search(
             "Appointment", more + dates.map { ("date", $0) } + open, atMost: Self.homeMax)
         var items: [WorkItem] = []
         for record in found where !record.isCopy {
             items.append(
                 WorkItem(
-                    try await patientName(record), path: StatusChange.appointment.path(record.id),
+                    try await care.patientName(record),
+                    path: StatusChange.appointment.path(record.id),
                     detail: record.appointmentLine,
                     badge: record.meetingLink == nil ? nil : "Remote"))
         }
@@ -89,21 +82,21 @@ extension CareHandler {
             (RequestKind.opinion, "\(Records.personSystem)|\(caller.person)"),
             (.referral, "\(Systems.member)|\(caller.member)"),
         ] {
-            let page = try await searchPage(
+            let page = try await care.searchPage(
                 "ServiceRequest", RequestKind.open([kind]) + [("performer:identifier", performer)])
             requests += try page.versions.map(CareRecord.init)
             gap = gap ?? page.withheld?.message
-            if !page.unread.isEmpty { gap = Self.unreadable.message }
-            if page.nextCursor != nil { gap = "only the newest \(Self.listMax) are listed" }
+            if !page.unread.isEmpty { gap = CareReader.unreadable.message }
+            if page.nextCursor != nil { gap = "only the newest \(CareReader.listMax) are listed" }
         }
         requests = requests.filter(isRecipient)
         var items: [(item: WorkItem, isWaiting: Bool)] = []
-        for one in try await consultations(
+        for one in try await RequestPage(care: care).consultations(
             requests.filter(\.isUrgent) + requests.filter { !$0.isUrgent })
         {
             let request = one.request
             let isWaiting = one.answers.isEmpty
-            let sender = try memberName(request.stored.sidecar.origin?.custodian)
+            let sender = try care.staff.memberName(request.stored.sidecar.origin?.custodian)
             let badge = !isWaiting ? "Answered" : request.isUrgent ? "Urgent" : "To answer"
             items.append(
                 (
@@ -121,9 +114,9 @@ extension CareHandler {
 
     /// One line for each requisition.
     private func sent() async throws -> [WorkItem] {
-        let requests = try await search(
-            "ServiceRequest", RequestKind.open() + [try namingCaller("requester")])
-        let all = try await consultations(requests.filter { !$0.isCopy })
+        let requests = try await care.search(
+            "ServiceRequest", RequestKind.open() + [try care.staff.namingCaller("requester")])
+        let all = try await RequestPage(care: care).consultations(requests.filter { !$0.isCopy })
         let groups = Dictionary(grouping: all) { $0.request.requisition ?? $0.request.id }
         var items: [WorkItem] = []
         for one in all {
@@ -145,7 +138,7 @@ extension CareHandler {
         _ request: CareRecord, _ party: String?, _ badge: String, _ isUrgent: Bool
     ) async throws -> WorkItem {
         WorkItem(
-            try await patientName(request), path: "/care/requests/\(request.id)",
+            try await care.patientName(request), path: "/care/requests/\(request.id)",
             detail: line(RequestKind(request)?.label, request.reading.title, party), badge: badge,
             isUrgent: isUrgent)
     }

@@ -25,9 +25,10 @@ struct QuestionSchedule {
     }
 
     /// The member has written records.
-    mutating func noteWrite() { 
-                                dueMs = 0
-                                intervalMs = Self.pauseMs }
+    mutating func noteWrite() {
+        dueMs = 0
+        intervalMs = Self.pauseMs
+    }
 
     /// The member has answered a question of that time.
     mutating func noteAnswer(at nowMs: UInt64) {

@@ -87,9 +87,10 @@ extension Subscriptions {
             return ones[person, default: 0] <= Subscriptions.onesSendingMax
         }.prefix(max(0, free)).map(\.0)
         for id in due {
-            changeInMemory(id) { 
-                                 $0.isSending = true
-                                 $0.round = round }
+            changeInMemory(id) {
+                $0.isSending = true
+                $0.round = round
+            }
         }
         return due
     }

@@ -3,20 +3,24 @@ import CairnKit
 extension Notice.Kind {
     /// A result of one's order awaits acknowledgement: the ServiceRequest's id.
     static let resultAwaits = Notice.Kind(
-        "result-awaits", isAwaited: true, headline: "A result awaits your acknowledgement", aboutType: "ServiceRequest"
+        "result-awaits", isAwaited: true, headline: "A result awaits your acknowledgement",
+        aboutType: "ServiceRequest"
     ) { "a result awaits your acknowledgement in the console: /orders/\($0)" }
     static let criticalResult = Notice.Kind(
         "critical-result", isAwaited: true,
-        headline: "A critical result awaits your acknowledgement", urgency: .criticalResult, aboutType: "ServiceRequest"
+        headline: "A critical result awaits your acknowledgement", urgency: .criticalResult,
+        aboutType: "ServiceRequest"
     ) { "a critical result awaits your acknowledgement in the console: /orders/\($0)" }
     /// For every doctor who may read it: the result's `Type/id`.
     static let unrequestedResult = Notice.Kind(
         "unrequested-critical-result", isAwaited: true,
-        headline: "A critical result without a requester, or its correction, awaits a doctor", urgency: .unrequestedResult
+        headline: "A critical result without a requester, or its correction, awaits a doctor",
+        urgency: .unrequestedResult
     ) { "a critical result without a requester awaits a doctor in the console: /results/\($0)" }
     /// For the responsible doctors: the `Type/id` of a set's gravest Observation.
     static let criticalVitals = Notice.Kind(
-        "critical-vital-signs", isAwaited: true, headline: "Critical vital signs await a doctor", urgency: .vitalSigns
+        "critical-vital-signs", isAwaited: true, headline: "Critical vital signs await a doctor",
+        urgency: .vitalSigns
     ) { "critical vital signs await a doctor in the console: /results/\($0)" }
     /// Somebody for whom one is responsible has left a critical result: the record id of its
     /// order or, without one, its own.

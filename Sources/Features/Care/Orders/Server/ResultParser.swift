@@ -8,9 +8,10 @@ struct ResultParser {
     private var rows: [String: VersionRow?] = [:]
     private var patients: [VersionRow: JSONView] = [:]
 
-    init(_ access: AccessControl) { 
-                                    catalogue = access.testCatalogue
-                                    records = access.records }
+    init(_ access: AccessControl) {
+        catalogue = access.testCatalogue
+        records = access.records
+    }
 
     mutating func row(ofPatient id: String?) throws -> VersionRow? {
         guard let id else { return nil }

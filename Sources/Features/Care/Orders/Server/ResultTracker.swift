@@ -92,9 +92,10 @@ final class ResultTracker: Sendable {
         let start = ContinuousClock.now
         guard start >= before.freshUntil else { return before.pending }
         next.catalogue = access.testCatalogue.digest
-        if next.catalogue != before.catalogue { 
-                                                before.orders = [:]
-                                                before.results = [:] }
+        if next.catalogue != before.catalogue {
+            before.orders = [:]
+            before.results = [:]
+        }
         let orders = try candidates(beside: before.pending)
         for first in stride(from: 0, to: orders.count, by: ResultTracker.batchOrders) {
             let batch = orders[first...].prefix(ResultTracker.batchOrders)

@@ -19,9 +19,10 @@ final class Conversations: Sendable {
     /// By author, while their conversations are counted.
     private let authorLocks = KeyedMutex()
 
-    init(_ context: NodeContext) { 
-                                   store = PatientRecordStore(context)
-                                   access = context.access }
+    init(_ context: NodeContext) {
+        store = PatientRecordStore(context)
+        access = context.access
+    }
 
     /// What lets the caller read a conversation; `nil` if nothing does.
     ///

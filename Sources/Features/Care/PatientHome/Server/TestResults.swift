@@ -118,7 +118,9 @@ struct TestResults {
     }
 
     private func values(in versions: [StoredVersion]) throws -> [TestResult] {
-        try Measurement.all(in: versions.filter { $0.row.type == "Observation" }, cultures, interpret).map {
+        try Measurement.all(
+            in: versions.filter { $0.row.type == "Observation" }, cultures, interpret
+        ).map {
             TestResult(
                 title: $0.title, path: "\(account.path)/test-results/\($0.reference)",
                 status: $0.status, timeMs: $0.timeMs,

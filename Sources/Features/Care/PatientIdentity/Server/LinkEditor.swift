@@ -133,7 +133,9 @@ package struct LinkEditor {
         _ kind: PatientLink.Kind, _ other: ShownPatient, to patient: ShownPatient, active: Bool?
     ) async throws {
         let links = patient.resource.items("link")
-        let isThere = patient.resource.patientLinks.contains { $0.kind == kind && $0.patientID == other.id }
+        let isThere = patient.resource.patientLinks.contains {
+            $0.kind == kind && $0.patientID == other.id
+        }
         guard !isThere else { return }
         let link = JSONObject([
             "other": JSONObject.reference(other.stored.row.reference), "type": kind.rawValue,

@@ -34,13 +34,17 @@ final class LinkFilter: Sendable {
         if let known { return known }
         let linkable = try index.linkable()
         let lifetime = max(.seconds(1), (ContinuousClock.now - now) * Self.lifetimeFactor)
-        state.withLock { 
-                         $0.linkable = linkable
-                         $0.validUntil = .now + lifetime }
+        state.withLock {
+            $0.linkable = linkable
+            $0.validUntil = .now + lifetime
+        }
         return linkable.contains(record)
     }
 
-    func forget() { state.withLock { 
-                                     $0.linkable = []
-                                     $0.validUntil = .now } }
+    func forget() {
+        state.withLock {
+            $0.linkable = []
+            $0.validUntil = .now
+        }
+    }
 }

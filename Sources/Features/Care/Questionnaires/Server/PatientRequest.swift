@@ -13,9 +13,10 @@ struct PatientRequest {
     static let code = "complete-questionnaire"
     static let criterion = (name: "code", value: "\(system)|\(code)")
 
-    init(_ stored: StoredVersion) throws { 
-                                           self.stored = stored
-                                           json = try stored.parsed() }
+    init(_ stored: StoredVersion) throws {
+        self.stored = stored
+        json = try stored.parsed()
+    }
 
     static func path(_ id: String) -> String { "/questionnaire-requests/\(id)" }
 

@@ -56,7 +56,9 @@ package struct DICOMOptions: ParsableArguments, Sendable {
     }
 
     /// The listener, which listens from now on.
-    package func services(_ plan: Plan?, _ node: CairnNode, _ logger: Logger) throws -> [any Service] {
+    package func services(_ plan: Plan?, _ node: CairnNode, _ logger: Logger) throws
+        -> [any Service]
+    {
         guard let plan else { return [] }
         var settings = plan.settings
         if plan.address.isLoopback, settings.guest == nil {

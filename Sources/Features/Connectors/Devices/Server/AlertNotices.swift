@@ -3,7 +3,8 @@ package import CairnKit
 extension Notice.Kind {
     /// A device raised an alert that nobody has acknowledged: the Task's id.
     static let deviceAlert = Notice.Kind(
-        "device-alert", isAwaited: true, headline: "A monitoring device has raised an alert", urgency: .monitorAlert, aboutType: "Task"
+        "device-alert", isAwaited: true, headline: "A monitoring device has raised an alert",
+        urgency: .monitorAlert, aboutType: "Task"
     ) { _ in "a monitoring device has raised an alert: cairn device alerts" }
 }
 

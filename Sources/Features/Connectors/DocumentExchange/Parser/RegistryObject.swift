@@ -8,9 +8,10 @@ package struct Slot {
     package let name: String
     package let values: [String]
 
-    package init(name: String, values: [String]) { 
-                                                   self.name = name
-                                                   self.values = values }
+    package init(name: String, values: [String]) {
+        self.name = name
+        self.values = values
+    }
 
     /// The slots of an element, without empty values.
     package static func all(in element: XMLTree) -> [Slot] {
@@ -112,9 +113,10 @@ package struct RegistryObject {
     package var classifications: [Classification] = []
     package var identifiers: [Scheme: String] = [:]
 
-    package init(id: String, isDocument: Bool) { 
-                                                 self.id = id
-                                                 self.isDocument = isDocument }
+    package init(id: String, isDocument: Bool) {
+        self.id = id
+        self.isDocument = isDocument
+    }
 
     package subscript(scheme: Scheme) -> [Classification] {
         classifications.filter { $0.scheme == scheme }

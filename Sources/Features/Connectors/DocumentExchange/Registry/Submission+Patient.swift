@@ -123,9 +123,9 @@ extension Submission {
             switch try PatientResolver(reader).identify(described) {
             case .unknown: return link
             case .unclear(let reason): throw unknownPatient(reason)
-            case .known(let known): 
-                                    found = known
-                                    entries[place].existing = known.row
+            case .known(let known):
+                found = known
+                entries[place].existing = known.row
             }
         } else if case .relative("Patient", let id, _) = ReferenceTarget(link ?? "") {
             found = try reader.records.index.found(type: "Patient", fhirID: id)

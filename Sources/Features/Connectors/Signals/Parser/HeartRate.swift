@@ -56,9 +56,10 @@ package struct HeartRate: Sendable {
 
     /// Analyses what was added. Call it at each gap and at the end: no interval spans two blocks.
     package mutating func endBlock() {
-        defer { 
-                block = []
-                pending = (0, 0) }
+        defer {
+            block = []
+            pending = (0, 0)
+        }
         guard Double(block.count) >= 2 * rateHz else { return }
         let found = QRSDetector(block, rateHz: rateHz).beats().map {
             blockStart + Double($0) / rateHz

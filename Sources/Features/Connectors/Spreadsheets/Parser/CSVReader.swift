@@ -17,9 +17,10 @@ package struct CSVReader {
     private static let quote = UInt8(ascii: "\"")
 
     /// At the first row.
-    package init(_ utf8: [UInt8], separator: UInt8) { 
-                                                      bytes = utf8
-                                                      self.separator = separator }
+    package init(_ utf8: [UInt8], separator: UInt8) {
+        bytes = utf8
+        self.separator = separator
+    }
 
     /// The next row that has any content.
     package mutating func next() throws(RegisterError) -> Row? {

@@ -123,9 +123,10 @@ private struct RowReader {
         entry.patient[.sex] = try sex()
         entry.patient[.birthDate] = try date(.birthDate)?.day
         entry.patient[.deathDate] = try date(.deathDate)?.day
-        if let (day, time) = try date(.date) { 
-                                               entry.date = day
-                                               entry.time = time }
+        if let (day, time) = try date(.date) {
+            entry.date = day
+            entry.time = time
+        }
         if let text = cell(.time), entry.time == nil {
             entry.time = ClockTime(text.trimmingPrefix(entry.date ?? ""))
             guard entry.time != nil, entry.date?.utf8.count == today.utf8.count else {

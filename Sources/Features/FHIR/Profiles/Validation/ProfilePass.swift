@@ -124,9 +124,10 @@ final class ProfilePass {
         pass.first = owner
         pass.start = start
         pass.depth = depth
-        defer { 
-                pass.depth = outerDepth
-                excess = excess ?? pass.excess }
+        defer {
+            pass.depth = outerDepth
+            excess = excess ?? pass.excess
+        }
         return pass.trial { pass.check(pass.root, againstOneOf: links) }
     }
 

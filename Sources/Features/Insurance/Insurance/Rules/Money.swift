@@ -16,14 +16,16 @@ package struct Money: Sendable, Hashable, Codable, CustomStringConvertible, JSON
     /// An ISO 4217 code.
     package let currency: String
 
-    package init(minor: Int64, currency: String) { 
-                                                   self.minor = minor
-                                                   self.currency = currency }
+    package init(minor: Int64, currency: String) {
+        self.minor = minor
+        self.currency = currency
+    }
 
     /// Reads "129.16". Refuses negative amounts and fractions of the minor unit.
     package init(parsing text: String, currency: String) throws(RuleError) {
         let places = Self.places(of: currency)
-        guard let rounded = ExactDecimal(amount: text)?.rounded(places: places), rounded.isExact else {
+        guard let rounded = ExactDecimal(amount: text)?.rounded(places: places), rounded.isExact
+        else {
             throw RuleError(
                 "expected an amount from 0 to \(Self(minor: Self.minorMax, currency: currency)) "
                     + "with at most \(places) decimal places")

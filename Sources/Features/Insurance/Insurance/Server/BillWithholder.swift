@@ -19,7 +19,9 @@ struct BillWithholder: InsurancePart {
         from reader: RecordReader
     ) async throws -> [Identifier: WithheldRecord.Reason] {
         guard parties.isOfficer(reader) else { return [:] }
-        let own = try claims.filter { try ledger.isOwn($0.entry.insurer) && !ledger.isErased($0.entry) }
+        let own = try claims.filter {
+            try ledger.isOwn($0.entry.insurer) && !ledger.isErased($0.entry)
+        }
         let filed = own.filter { $0.entry.fileVersion > 0 }.prefix(limit)
         let permitted = await Dictionary(grouping: filed, by: \.entry.member).concurrentMap {
             await self.ask($0.key, aboutBills: $0.value.map { "\($0.id)" })
@@ -60,7 +62,8 @@ struct BillWithholder: InsurancePart {
         try insurance.disclosures.requireAllObjections()
         let stored = try await insurance.submitter.submitted(entry)
         let claim = try JSONDocument(parsing: stored.content).root
-        let classes = try await insurance.classifier.classes(of: try claim.bill, in: claim, record, stored)
+        let classes = try await insurance.classifier.classes(
+            of: try claim.bill, in: claim, record, stored)
         if try insurance.discloser.permits(record, as: classes, to: entry.insurer) { return true }
         // A shared copy of the Claim has the same lines.
         try await insurance.disclosures.end(topic: record.row.record, because: "superseded")

@@ -29,10 +29,14 @@ struct CaseEraser: InsurancePart {
         }
         .compactMap { Identifier(hex: String($0)) }
         var intake = ClaimIntake(reader)
-        let policy = try insurance.sender.policyNumber(in: claim, coverage: try await intake.coverage(of: claim))
-            .flatMap { Identifier(try ledger.entry($0, isPolicy: true).1.record) }
+        let policy = try insurance.sender.policyNumber(
+            in: claim, coverage: try await intake.coverage(of: claim)
+        )
+        .flatMap { Identifier(try ledger.entry($0, isPolicy: true).1.record) }
         return try Set(patients + [policy].compactMap { $0 })
-            .filter { try state.record($0).map { !ledger.isOwn($0.custodian) } == true }.map { "\($0)" }
+            .filter { try state.record($0).map { !ledger.isOwn($0.custodian) } == true }.map {
+                "\($0)"
+            }
     }
 
     static func searchKeys(_ sources: [String]) -> [String] {
@@ -84,7 +88,8 @@ struct CaseEraser: InsurancePart {
     }
 
     private func orphan(_ name: String) async throws -> WireInsuranceOrphan? {
-        let (id, entry) = try ledger.entry(String(name.split(separator: "-").last ?? ""), isPolicy: false)
+        let (id, entry) = try ledger.entry(
+            String(name.split(separator: "-").last ?? ""), isPolicy: false)
         guard let claim = Identifier(entry.record), try isErasable(claim),
             let report: ClaimReport = try await store.read(name),
             let source = try erased(among: report.sources ?? [])
@@ -175,8 +180,11 @@ extension CaseEraser: RemainderSource {
     /// responses.
     private func claims(knowing sources: Set<Identifier>) throws -> [[Identifier]] {
         try store.names(withAnyOf: sources.map { "\($0)" }).compactMap { name in
-            let (id, entry) = try ledger.entry(String(name.suffix(2 * Identifier.size)), isPolicy: false)
-            guard let claim = Identifier(entry.record), try !ledger.isErased(entry) else { return nil }
+            let (id, entry) = try ledger.entry(
+                String(name.suffix(2 * Identifier.size)), isPolicy: false)
+            guard let claim = Identifier(entry.record), try !ledger.isErased(entry) else {
+                return nil
+            }
             return try [claim] + responses(to: id)
         }
     }

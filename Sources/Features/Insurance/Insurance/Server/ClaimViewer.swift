@@ -69,7 +69,8 @@ struct ClaimViewer: InsurancePart {
             if let reason = bills[id] {
                 try found?.withholdServices(because: reason)
             } else if fetches {
-                let (claim, cited) = try await insurance.citedCopies.openings(id, entry, file, by: reader)
+                let (claim, cited) = try await insurance.citedCopies.openings(
+                    id, entry, file, by: reader)
                 found?.claim = claim.content
                 found?.cited = cited.map {
                     CitedRecord(reference: $0.reference, json: $0.content, isVerified: $1)
@@ -84,11 +85,16 @@ struct ClaimViewer: InsurancePart {
             var report: ClaimReport? = try await store.read(id.fileName(isInsurers: false))
             if fetches, report?.revision != entry.revision, entry.status != .submitted {
                 // The worker tries again, and reports what fails.
-                do { report = try await insurance.policyRegister.catchUp(claim: id) } catch { insurance.worker.putOff(id) }
+                do { report = try await insurance.policyRegister.catchUp(claim: id) } catch {
+                    insurance.worker.putOff(id)
+                }
                 entry = try await self.ledger.entry(id)
             }
             found = try view(id, entry, claim: Data(claim.content), outcome: report?.outcome)
-            if fetches { found?.withheld = try await insurance.discloser.withheld(claim, entry, report, reader) }
+            if fetches {
+                found?.withheld = try await insurance.discloser.withheld(
+                    claim, entry, report, reader)
+            }
             if !parties.isStaff(reader) {
                 let plain = found?.adjudication?.withoutIndicators
                 found?.adjudication = plain
@@ -103,7 +109,8 @@ struct ClaimViewer: InsurancePart {
 
     /// This member's Claim or Coverage, if the caller is staff or its patient and may read it.
     func source(of entry: WireInsuranceEntry, _ reader: RecordReader) throws -> FoundRecord? {
-        guard ledger.isOwn(entry.member), let record = Identifier(entry.record), try !ledger.isErased(entry),
+        guard ledger.isOwn(entry.member), let record = Identifier(entry.record),
+            try !ledger.isErased(entry),
             let found = try records.index.found(record: record),
             parties.isStaff(reader) || found.data.subject.map(reader.request.own.contains) == true,
             try reader.judge(found, .read).decision.isPermitted, try reader.note(.opening, found)
@@ -154,9 +161,11 @@ struct ClaimViewer: InsurancePart {
         }
         let subjects = try subjects(patient, reader)
         let all =
-            try subjects.map { try entries(about: $0, isPolicy: false) } ?? ledger.entries(where: isWanted)
+            try subjects.map { try entries(about: $0, isPolicy: false) }
+            ?? ledger.entries(where: isWanted)
         let wanted = all.filter { isWanted($0.entry) }
-        let bills = try await insurance.withholder.withheldBills(among: wanted, atMost: limit, from: reader)
+        let bills = try await insurance.withholder.withheldBills(
+            among: wanted, atMost: limit, from: reader)
         var views = [ClaimView]()
         for (id, entry) in wanted where views.count < limit {
             if let view = try await localView(id, entry, reader, withheld: bills) {
@@ -225,7 +234,8 @@ struct ClaimViewer: InsurancePart {
     func claims(_ asked: InsuranceCall.PolicyClaims, for asker: Identifier) async throws
         -> [ClaimView]
     {
-        let (policy, _) = try await insurance.calls.addressed(asked.policy, by: asker, isPolicy: true)
+        let (policy, _) = try await insurance.calls.addressed(
+            asked.policy, by: asker, isPolicy: true)
         let all = try await insurance.accountBook.account("\(policy)").claims.keys
             .filter { asked.claim == nil || asked.claim == "\($0)" }
             .compactMap { id in try state.overlay.insurance(id).map { (id, $0) } }
@@ -277,7 +287,8 @@ struct ClaimViewer: InsurancePart {
         let (id, entry) = try providers(text, reader)
         if entry.status != .cancelled {
             guard entry.isCancellable else {
-                throw ClaimDecider.conflict(entry, "a claim that was paid or disputed cannot be cancelled")
+                throw ClaimDecider.conflict(
+                    entry, "a claim that was paid or disputed cannot be cancelled")
             }
             try await ledger.act(.cancel(true), on: id, for: reader.request.caller.person)
         }
@@ -293,7 +304,8 @@ struct ClaimViewer: InsurancePart {
                 throw ClaimDecider.conflict(entry, "the insurer has signed no payment")
             }
             try await insurance.escrowPayments.requireOutOfEscrow(id, entry)
-            try await ledger.act(.confirm(entry.approval), on: id, for: reader.request.caller.person)
+            try await ledger.act(
+                .confirm(entry.approval), on: id, for: reader.request.caller.person)
         }
         return try await claim(reader, text)
     }
@@ -303,7 +315,9 @@ struct ClaimViewer: InsurancePart {
     {
         try parties.requireStaff(reader)
         let (id, entry) = try ledger.entry(text, isPolicy: false)
-        guard try source(of: entry, reader) != nil else { throw InsuranceLedger.missing(isPolicy: false) }
+        guard try source(of: entry, reader) != nil else {
+            throw InsuranceLedger.missing(isPolicy: false)
+        }
         return (id, entry)
     }
 
@@ -311,9 +325,13 @@ struct ClaimViewer: InsurancePart {
     func proof(_ reader: RecordReader, _ text: String, number: Int) async throws -> [UInt8] {
         try parties.requireOfficer(reader)
         let (id, entry) = try ledger.entry(text, isPolicy: false)
-        guard let file = try await insurance.decider.file(id, entry) else { throw InsuranceLedger.missing(isPolicy: false) }
+        guard let file = try await insurance.decider.file(id, entry) else {
+            throw InsuranceLedger.missing(isPolicy: false)
+        }
         try insurance.citedCopies.note(.opening, of: entry, reader)
-        if let reason = try await insurance.withholder.withheldBills(among: [(id, entry)], from: reader)[id] {
+        if let reason = try await insurance.withholder.withheldBills(
+            among: [(id, entry)], from: reader)[id]
+        {
             throw NodeError(
                 reason == .billWithdrawn ? .notFound : .unavailable,
                 "withheld: " + WithheldRecord("Claim/\(id)", reason).words)

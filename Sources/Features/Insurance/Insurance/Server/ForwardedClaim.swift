@@ -109,7 +109,8 @@ package struct ForwardedClaim: Sendable {
         } else {
             try await cancel(by: reader.request.caller.person)
         }
-        _ = try await service.submitter.submit(reader, body: claim.bytes, idempotencyKey: "\(earlier.count)")
+        _ = try await service.submitter.submit(
+            reader, body: claim.bytes, idempotencyKey: "\(earlier.count)")
     }
 
     /// Withdraws the claim, unless it was paid or disputed.

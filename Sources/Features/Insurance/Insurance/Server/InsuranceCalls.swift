@@ -56,32 +56,44 @@ struct InsuranceCalls: InsurancePart, MemberCallHandler {
         switch name {
         case .plans: return try await insurance.planCatalogue.ownPlans().map { Data($0.json) }
         case .enrol:
-            try await insurance.policyRegister.enrol(call.question(as: PolicyFile.self), from: asker)
+            try await insurance.policyRegister.enrol(
+                call.question(as: PolicyFile.self), from: asker)
             return true
         case .eligibility:
-            return try await insurance.planCatalogue.eligibility(call.question(as: InsuranceCall.Eligibility.self))
+            return try await insurance.planCatalogue.eligibility(
+                call.question(as: InsuranceCall.Eligibility.self))
         case .shares:
-            return try await insurance.batcher.progress(call.question(as: InsuranceCall.NewShares.self), from: asker)
+            return try await insurance.batcher.progress(
+                call.question(as: InsuranceCall.NewShares.self), from: asker)
         case .copies:
             try await insurance.exchange.take(call.question(as: [Data].self), from: asker)
             return true
         case .submit:
-            return try await insurance.decider.receive(call.question(as: [ClaimSubmission].self), from: asker)
+            return try await insurance.decider.receive(
+                call.question(as: [ClaimSubmission].self), from: asker)
         case .report:
             let (id, entry) = try await addressed(call.question(as: String.self), by: asker)
             return try await insurance.decider.report(id, entry)
         case .claims:
-            return try await insurance.viewer.claims(call.question(as: InsuranceCall.PolicyClaims.self), for: asker)
+            return try await insurance.viewer.claims(
+                call.question(as: InsuranceCall.PolicyClaims.self), for: asker)
         case .object:
-            return try await insurance.settler.take(call.question(as: InsuranceCall.Objection.self), from: asker)
+            return try await insurance.settler.take(
+                call.question(as: InsuranceCall.Objection.self), from: asker)
         case .proof: return try await proof(call.question(as: InsuranceCall.Proof.self), for: asker)
         case .cover:
             let asked = try call.question(as: InsuranceCall.Cover.self)
             let found = try await insurance.policyRegister.policy(of: asked.insured, on: asked.day)
             return [found].compactMap { $0 }.filter { $0.covers(asked.day) }.map { "\($0.id)" }
-        case .evidence: return try await insurance.discloser.evidence(call.question(as: String.self), for: asker)
-        case .bills: return await insurance.withholder.permittedBills(try call.question(as: [String].self), for: asker)
-        case .grants: return try await insurance.coordinator.grants(call.question(as: String.self), for: asker)
+        case .evidence:
+            return try await insurance.discloser.evidence(
+                call.question(as: String.self), for: asker)
+        case .bills:
+            return await insurance.withholder.permittedBills(
+                try call.question(as: [String].self), for: asker)
+        case .grants:
+            return try await insurance.coordinator.grants(
+                call.question(as: String.self), for: asker)
         }
     }
 
@@ -89,9 +101,12 @@ struct InsuranceCalls: InsurancePart, MemberCallHandler {
     func addressed(_ text: String, by asker: Identifier, isPolicy: Bool = false) async throws
         -> (Identifier, WireInsuranceEntry)
     {
-        guard let id = Identifier(hex: text) else { throw InsuranceLedger.missing(isPolicy: isPolicy) }
+        guard let id = Identifier(hex: text) else {
+            throw InsuranceLedger.missing(isPolicy: isPolicy)
+        }
         let entry = try await ledger.entry(id)
-        guard entry.isPolicy == isPolicy, Identifier(entry.member) == asker, ledger.isOwn(entry.insurer),
+        guard entry.isPolicy == isPolicy, Identifier(entry.member) == asker,
+            ledger.isOwn(entry.insurer),
             try !ledger.isErased(entry)
         else { throw InsuranceLedger.missing(isPolicy: isPolicy) }
         return (id, entry)
@@ -103,6 +118,7 @@ struct InsuranceCalls: InsurancePart, MemberCallHandler {
         guard let record = Identifier(hex: asked.record), try state.isOwn(record, member),
             let proofs = insurance.proofs.withLock({ $0 })
         else { throw InsuranceLedger.missing(isPolicy: false) }
-        return Data(try await insurance.proofs.proof(of: record, version: asked.version, opening: false))
+        return Data(
+            try await proofs.proof(of: record, version: asked.version, opening: false))
     }
 }

@@ -63,7 +63,8 @@ struct InsuranceLedger: InsurancePart {
             let left = (end - .now).wholeMilliseconds
             guard left > 0, await heads.wait(above: height, atMostMs: left) else {
                 throw NodeError(
-                    .unavailable, "the node of \(try parties.name(of: member)) is behind the ledger",
+                    .unavailable,
+                    "the node of \(try parties.name(of: member)) is behind the ledger",
                     hint: "try again later")
             }
         }

@@ -12,7 +12,9 @@ struct InsuranceParties: InsurancePart {
 
     private func officersByMember() throws -> [Identifier: [Identifier]] {
         let changes = people.changes
-        if let known = insurance.officers.withLock({ $0 }), known.changes == changes { return known.byMember }
+        if let known = insurance.officers.withLock({ $0 }), known.changes == changes {
+            return known.byMember
+        }
         let all = try people.staff(and: []).filter { $0.knownRoles.contains(.insurerOfficer) }
         let byMember = Dictionary(grouping: all, by: \.member).mapValues { $0.map(\.id) }
         insurance.officers.withLock { $0 = (changes, byMember) }

@@ -3,7 +3,8 @@ import FoundationEssentials
 import InsuranceContract
 import Sharing
 
-/// A member's side of insurance: as a provider, as a patient's member and as an insurer.
+/// The state that a member's insurance work shares: as a provider, as a patient's member and as an
+/// insurer. Each job is an `InsurancePart`.
 ///
 /// A step commits its records together with the ledger command that names them.
 /// The provider's records follow from the ledger, and its worker completes them after a crash.

@@ -42,7 +42,9 @@ struct InsuranceWorker: InsurancePart, BlockObserver {
                 ledger.isOwn(entry.member) || ledger.isOwn(entry.insurer)
             else { continue }
             insurance.citedCopies.expectAuditEvents(with: entry)
-            if ledger.isOwn(entry.member), !insurance.submitting.withLock({ $0.contains(id) }) { putOff(id) }
+            if ledger.isOwn(entry.member), !insurance.submitting.withLock({ $0.contains(id) }) {
+                putOff(id)
+            }
         }
     }
 }
@@ -70,7 +72,8 @@ extension InsuranceWorker: PrimaryWorker {
                 try await insurance.eraser.eraseFiles()
             case .catchUp(let id):
                 insurance.outbox.withLock { _ = $0.held.remove(id) }
-                guard let entry = try state.overlay.insurance(id), try !ledger.isErased(entry) else {
+                guard let entry = try state.overlay.insurance(id), try !ledger.isErased(entry)
+                else {
                     return
                 }
                 if let known = unreachable[entry.insurer], .now < known.until { throw known.error }
@@ -115,6 +118,7 @@ extension InsuranceWorker: PrimaryWorker {
         if let report: ClaimReport = try await store.read(name), report.revision == entry.revision {
             return report
         }
-        return try await insurance.submitter.update(id, try await insurance.submitter.submitted(entry), try parties.reader(for: entry))
+        return try await insurance.submitter.update(
+            id, try await insurance.submitter.submitted(entry), try parties.reader(for: entry))
     }
 }

@@ -118,7 +118,8 @@ struct PolicyRegister: InsurancePart {
         command.insurer = insurer.bytes.field
         command.terms = file.terms.commitment
         command.record = draft.record.bytes.field
-        try await ledger.act(.request(command), on: id, for: caller.person, writing: (writes, caller))
+        try await ledger.act(
+            .request(command), on: id, for: caller.person, writing: (writes, caller))
     }
 
     private static func coverage(
@@ -189,7 +190,11 @@ struct PolicyRegister: InsurancePart {
             let terms: PolicyTerms = try? file.terms.decoded()
         else { throw NodeError(.badRequest, "the policy does not match its commitment") }
         let officer = try parties.responsibleOfficer(Data())
-        guard try await insurance.planCatalogue.ownPlans().contains(where: { Data($0.json) == terms.plan }) else {
+        guard
+            try await insurance.planCatalogue.ownPlans().contains(where: {
+                Data($0.json) == terms.plan
+            })
+        else {
             // The plan was replaced meanwhile.
             _ = try await ledger.attempt(.end(true), on: id, for: officer.person)
             return
@@ -210,7 +215,8 @@ struct PolicyRegister: InsurancePart {
         var found = [Policy]()
         for text in Set(matching + [kept, insured.policy].compactMap { $0 }) {
             guard let (id, entry) = try ledger.find(text, isPolicy: true), entry.isSigned,
-                ledger.isOwn(entry.insurer), let policy = try await policy(id, entry, isInsurers: true)
+                ledger.isOwn(entry.insurer),
+                let policy = try await policy(id, entry, isInsurers: true)
             else { continue }
             if text == kept { return policy }
             guard let holder = policy.file.insured,
@@ -266,7 +272,9 @@ struct PolicyRegister: InsurancePart {
         -> [PolicyView]
     {
         let all =
-            try insurance.viewer.subjects(patient, reader).map { try insurance.viewer.entries(about: $0, isPolicy: true) }
+            try insurance.viewer.subjects(patient, reader).map {
+                try insurance.viewer.entries(about: $0, isPolicy: true)
+            }
             ?? ledger.entries(where: \.isPolicy)
         var views = [PolicyView]()
         for (id, entry) in all where views.count < limit {

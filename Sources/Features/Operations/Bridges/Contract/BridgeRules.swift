@@ -104,9 +104,10 @@ package enum BridgeRules: GovernedContract {
             bridge.clearRemote()
             bridge.remote.validators = validators
         }
-        if terms.hasValidators { 
-                                 bridge.doubted = []
-                                 bridge.doubtedAt = 0 }
+        if terms.hasValidators {
+            bridge.doubted = []
+            bridge.doubtedAt = 0
+        }
         if bridge.isFrozen {
             bridge.size = 0
             bridge.height = 0

@@ -78,9 +78,9 @@ package struct EntryCopier {
         var table = WireContractsState()
         for var row in main.contracts {
             switch Contracts.Name(rawValue: row.name) {
-            case .members: 
-                           row.oldest = 1
-                           row.paused = true
+            case .members:
+                row.oldest = 1
+                row.paused = true
             case .channels: row.paused = false
             case let name where name.runsOnChannels: row.paused = row.paused || isClosed
             default: continue
@@ -113,9 +113,10 @@ package struct EntryCopier {
         }
         entry.description_p = main.description_p
         entry.administrators = main.administrators
-        if main.isStruck, !entry.isStruck { 
-                                            entry.until = height
-                                            entry.untilMs = timeMs }
+        if main.isStruck, !entry.isStruck {
+            entry.until = height
+            entry.untilMs = timeMs
+        }
         state.set(.member(id), entry)
         var roll = try state.value(.roll, as: WireMembersRoll.self) ?? WireMembersRoll()
         let others = roll.members.compactMap { Identifier($0) }.filter { $0 != id }

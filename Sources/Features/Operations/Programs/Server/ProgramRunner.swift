@@ -55,7 +55,9 @@ final class ProgramRunner: BackgroundWorker, ChannelWorker {
     {
         try await compile(name, in: state)
         return try await perform(on: .queries) {
-            try Self.readConsistently(state.store, state.registry) { try $0.queryProgram(name, call) }
+            try Self.readConsistently(state.store, state.registry) {
+                try $0.queryProgram(name, call)
+            }
         }
     }
 
@@ -86,7 +88,8 @@ final class ProgramRunner: BackgroundWorker, ChannelWorker {
     /// Repeats `body` until all that it has read is the state after one and the same block.
     /// Until then it may see parts of two states, on which it MUST NOT trap.
     static func readConsistently<Value>(
-        _ store: any LedgerStore, _ contracts: ContractRegistry, _ body: (StateOverlay) throws -> Value
+        _ store: any LedgerStore, _ contracts: ContractRegistry,
+        _ body: (StateOverlay) throws -> Value
     ) throws -> Value {
         var seen: [[UInt8]: [UInt8]?] = [:]
         func read(_ key: [UInt8]) throws -> [UInt8]? {

@@ -175,7 +175,7 @@ final class AnchorService: PrimaryWorker {
         let isFinal = round.final.covers(seconds: last?.seconds ?? round.latest.seconds)
         let known = try account().deployment
         let latest = AnchorAccount.Deployment(
-                chain: round.chain, contract: contract.address, size: size, root: last?.root)
+            chain: round.chain, contract: contract.address, size: size, root: last?.root)
         if isFinal
             ? known != latest
             : known != nil && (known?.chain, known?.contract) != (latest.chain, latest.contract)

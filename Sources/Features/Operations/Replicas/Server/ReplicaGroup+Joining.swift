@@ -19,9 +19,10 @@ extension ReplicaGroup {
         let wasReplica = FileSystem.exists(directory.replicaMarker)
         guard wasReplica || standing.withLock({ !$0.others.isEmpty }) else { return }
         let followed = try follower.storedHeight()
-        standing.change { 
-                          $0.role = .replica
-                          $0.followed = followed ?? 0 }
+        standing.change {
+            $0.role = .replica
+            $0.followed = followed ?? 0
+        }
         indexer.vault.attach(self)
         indexer.follower.withLock { $0 = self }
         var settings = configuration.etcd
@@ -55,9 +56,10 @@ extension ReplicaGroup {
                 problem = reason
             } catch {
                 if !hasEtcd, !wasReplica, ContinuousClock.now > patience {
-                    return standing.change { 
-                                             $0.isOffline = true
-                                             $0.isEtcdAway = true }
+                    return standing.change {
+                        $0.isOffline = true
+                        $0.isEtcdAway = true
+                    }
                 }
                 problem = ReplicaGroup.words(error)
             }

@@ -79,10 +79,11 @@ extension ReplicaGroup {
             }
         }
         guard isHeld else { return }
-        standing.change { 
-                          $0.hasTerm = true
-                          $0.confirmed = began
-                          $0.isEtcdAway = false }
+        standing.change {
+            $0.hasTerm = true
+            $0.confirmed = began
+            $0.isEtcdAway = false
+        }
     }
 
     /// Whether no other node has taken over. If one has, this one restarts.

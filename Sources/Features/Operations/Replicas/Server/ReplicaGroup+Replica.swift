@@ -77,9 +77,10 @@ extension ReplicaGroup {
                 let now = standing.withLock { $0 }
                 if let link = now.link, !now.mustRestart {
                     let answer = try await follower.pull(from: link, published: now.published)
-                    standing.change { 
-                                      $0.pulled = .now
-                                      $0.hasPullFailed = false }
+                    standing.change {
+                        $0.pulled = .now
+                        $0.hasPullFailed = false
+                    }
                     noteFollowed()
                     if let sealed = answer.keys {
                         try parts.withLock { $0 }?.secrets.importRotated(

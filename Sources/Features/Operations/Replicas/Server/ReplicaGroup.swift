@@ -138,9 +138,10 @@ final class ReplicaGroup: Sendable {
     /// Has the node stopped, so that it is opened again and compares its keys with the primary's.
     func restart(because reason: String) {
         let before = standing.change { standing in
-            defer { 
-                    standing.mustRestart = true
-                    standing.isStopping = true }
+            defer {
+                standing.mustRestart = true
+                standing.isStopping = true
+            }
             return standing
         }
         guard !before.mustRestart else { return }

@@ -29,7 +29,8 @@ package final class CertificateWatch: BackgroundWorker, HealthSource {
     /// Watches nothing yet.
     package init(clock: @escaping @Sendable () -> UInt64) { self.clock = clock }
 
-    /// Makes a value now, and again when a file that `make` has read through `WatchedFiles` changes.
+    /// Makes a value now, and again when a file that `make` has read through `WatchedFiles`
+    /// changes.
     ///
     /// - Returns: gives the last value that could be made.
     @discardableResult package func load<Value: Sendable>(
@@ -69,7 +70,8 @@ package final class CertificateWatch: BackgroundWorker, HealthSource {
         var next = group
         for path in group.seen.keys {
             do {
-                next.seen[path] = Digest.sha256(try FileWriting.read(path, bytesMax: WatchedFiles.bytesMax))
+                next.seen[path] = Digest.sha256(
+                    try FileWriting.read(path, bytesMax: WatchedFiles.bytesMax))
             } catch { next.seen[path] = .some(nil) }
         }
         next.isLoaded = next.seen == group.seen

@@ -19,9 +19,10 @@ final class HealthMetrics: BackgroundWorker {
     private let state = Watched(State())
 
     func install(_ handlers: Handlers) {
-        state.change { 
-                       $0.handlers = handlers
-                       $0.isWanted = true }
+        state.change {
+            $0.handlers = handlers
+            $0.isWanted = true
+        }
         handlers.metrics.onScrape { [self, node = handlers.node] registry in
             let (checks, age) = state.change { state in
                 state.isWanted = true
@@ -41,10 +42,11 @@ final class HealthMetrics: BackgroundWorker {
     /// Runs the checks, and keeps their results for the metrics.
     func check(with doctor: Doctor) async -> [Check] {
         let checks = await doctor.all()
-        state.withLock { 
-                         $0.checks = checks
-                         $0.checkedAt = .now
-                         $0.isWanted = false }
+        state.withLock {
+            $0.checks = checks
+            $0.checkedAt = .now
+            $0.isWanted = false
+        }
         return checks
     }
 

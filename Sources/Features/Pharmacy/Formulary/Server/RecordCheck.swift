@@ -230,8 +230,9 @@ package struct RecordCheck {
                 name, "\(title) \(quantity?.displayText ?? "") (\(FHIRTime.date(atMs)))",
                 stored.row.record)
             let bound = value * factor
-            found.value = quantity?.comparator == "<"
-                    ? bound.nextDown : quantity?.comparator == ">" ? bound.nextUp : bound
+            found.value =
+                quantity?.comparator == "<"
+                ? bound.nextDown : quantity?.comparator == ">" ? bound.nextUp : bound
             found.atMs = atMs
             facts.append(found)
         }
@@ -249,8 +250,8 @@ package struct RecordCheck {
             }
             // Without a sex, the lower estimate.
             var rate = KidneyFunction.adult(
-                    creatinine: creatinine, years: (months / 12).rounded(.down),
-                    isFemale: profile.isFemale ?? true)
+                creatinine: creatinine, years: (months / 12).rounded(.down),
+                isFemale: profile.isFemale ?? true)
             var records = found.records
             if months < 18 * 12 {
                 // Without a height, that of a tall child: the rate is then at most this.

@@ -4,13 +4,15 @@ import SupplyChainContract
 extension Notice.Kind {
     /// For a pharmacist: the id of the MedicationDispense.
     static let dispenseRecalled = Notice.Kind(
-        "dispense-recalled", headline: "A pack that your pharmacy dispensed has been recalled", aboutType: "MedicationDispense"
+        "dispense-recalled", headline: "A pack that your pharmacy dispensed has been recalled",
+        aboutType: "MedicationDispense"
     ) { "a dispensed pack was recalled; contact the patient: /pharmacy/dispenses/\($0)" }
 
     /// For a patient or a guardian: the same.
     static let medicineRecalled = Notice.Kind(
         "medicine-recalled",
-        headline: translatable("A medicine that you received has been recalled"), aboutType: "MedicationDispense"
+        headline: translatable("A medicine that you received has been recalled"),
+        aboutType: "MedicationDispense"
     ) { _ in "a medicine that you received was recalled; contact your pharmacy" }
 }
 

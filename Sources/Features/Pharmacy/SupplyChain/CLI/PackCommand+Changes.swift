@@ -107,9 +107,10 @@ extension PackCommand {
         @OptionGroup var change: Change
 
         func call() throws -> PrintedCall {
-            try change.call(.ship) { 
-                                     $0.codes = try codes.all()
-                                     $0.to = to }
+            try change.call(.ship) {
+                $0.codes = try codes.all()
+                $0.to = to
+            }
         }
     }
 
@@ -194,9 +195,10 @@ extension PackCommand {
         @OptionGroup var change: Change
 
         func call() throws -> PrintedCall {
-            try change.call(.move) { 
-                                     $0.codes = try codes.all()
-                                     $0.to = to }
+            try change.call(.move) {
+                $0.codes = try codes.all()
+                $0.to = to
+            }
         }
     }
 
@@ -218,10 +220,11 @@ extension PackCommand {
         @OptionGroup var change: Change
 
         func call() throws -> PrintedCall {
-            try change.call(.recall) { 
-                                       $0.gtin = gtin
-                                       $0.lot = lot
-                                       $0.reason = reason }
+            try change.call(.recall) {
+                $0.gtin = gtin
+                $0.lot = lot
+                $0.reason = reason
+            }
         }
     }
 }

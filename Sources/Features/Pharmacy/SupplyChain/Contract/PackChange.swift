@@ -20,9 +20,10 @@ struct PackChange {
     /// Former holders and containers that a pack remembers, for its journey.
     static let historyMax = 16
 
-    init(member: Identifier, timeMs: UInt64) { 
-                                               self.member = member
-                                               self.timeMs = timeMs }
+    init(member: Identifier, timeMs: UInt64) {
+        self.member = member
+        self.timeMs = timeMs
+    }
 
     mutating func apply(
         _ step: WirePackStep.OneOf_Step, id: Identifier, _ state: inout StateOverlay

@@ -155,9 +155,12 @@ package struct PackCheck: Sendable {
 
     /// Takes the word of whoever can see `channels` on whether one of them has the pack.
     package mutating func confirm(_ exists: Bool) {
-        if exists { isConfirmed = true } else { 
-                                                verdict = .unknownSerial
-                                                channels = [] }
+        if exists {
+            isConfirmed = true
+        } else {
+            verdict = .unknownSerial
+            channels = []
+        }
     }
 
     /// Where a product has private lots, no contract keeps their serial numbers apart. A code

@@ -95,7 +95,8 @@ struct AccessCheckCommand: ParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() throws {
-        let verifier = AccessListVerifier(trust: try SnapshotChecking.trust(trust), contracts: Installation.contracts)
+        let verifier = AccessListVerifier(
+            trust: try SnapshotChecking.trust(trust), contracts: Installation.contracts)
         func verified(_ file: String) throws -> ProvenAccess {
             try verifier.verify(try FileWriting.read(file, bytesMax: AccessListFile.bytesMax))
         }

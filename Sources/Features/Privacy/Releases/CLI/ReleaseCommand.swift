@@ -167,7 +167,8 @@ struct HolderOptions: ParsableArguments {
                 "\(address) is not a valid server address", hint: "write it as http://host:port")
         }
         return try await CairnHTTPClient.with(
-            server: server, credentials: .wallet(wallet), contracts: Installation.contracts, body: body)
+            server: server, credentials: .wallet(wallet), contracts: Installation.contracts,
+            body: body)
     }
 }
 

@@ -170,9 +170,10 @@ package final class ShareExchange: Sendable {
         while !Task.isCancelled {
             let seen = table.news.withLock { $0.height }
             // An unreachable member is reported by the exchange of records, which does not wait.
-            if (try? await work()) == nil || seen != height { 
-                                                              height = seen
-                                                              since = .now }
+            if (try? await work()) == nil || seen != height {
+                height = seen
+                since = .now
+            }
             try? await Task.sleep(for: .seconds(1 + members() / ShareExchange.listingsPerSecond))
             // A listing changes with a block, and takes a few rounds to reach every member.
             let rest = min((.now - since) / 4, .milliseconds(ShareExchange.restMs))

@@ -123,7 +123,9 @@ final class StolenKeys: BlockObserver {
     }
 
     private static func words(_ intent: Intent) -> String {
-        guard intent.contract == Contracts.Name.basis.rawValue else { return ActWords.text(intent, contracts: state.registry) }
+        guard intent.contract == Contracts.Name.basis.rawValue else {
+            return ActWords.text(intent, contracts: state.registry)
+        }
         return switch WireBasisCommand(command: intent.command)?.command {
         case .open: "an objection"
         case .end(let end): "the withdrawal of the consent or objection \(Hex.encode(end.basis))"

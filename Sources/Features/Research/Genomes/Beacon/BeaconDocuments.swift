@@ -125,9 +125,10 @@ struct BeaconDocuments {
     func answer(_ count: CarrierCount, to request: BeaconRequest) throws -> JSONObject {
         let isBoolean = request.granularity == "boolean"
         var shown = count
-        if isBoolean { 
-                       shown.total = nil
-                       shown.interval = nil }
+        if isBoolean {
+            shown.total = nil
+            shown.interval = nil
+        }
         return JSONObject([
             "meta": meta(requested: request.granularity, returned: isBoolean ? "boolean" : "count"),
             "responseSummary": JSONObject([

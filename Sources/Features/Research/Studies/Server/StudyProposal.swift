@@ -29,9 +29,10 @@ package struct StudyProposal: Sendable {
         let field: String
         let message: String
 
-        init(_ field: String, _ message: String) { 
-                                                   self.field = field
-                                                   self.message = message }
+        init(_ field: String, _ message: String) {
+            self.field = field
+            self.message = message
+        }
     }
 
     /// The classes that a study can name.

@@ -16,7 +16,8 @@ extension Survey {
     /// - Throws: if the proof is invalid.
     func isProven(by proof: [UInt8], in network: Digest, trust: ProofTrust?) throws -> Bool {
         let trust = try trust ?? .genesis(Array(ProofFile.read(proof).genesis))
-        let report = try ProofVerifier(trust: trust, contracts: Installation.contracts).verify(proof)
+        let report = try ProofVerifier(trust: trust, contracts: Installation.contracts).verify(
+            proof)
         let record = try Self.record(numbered: number)
         let content = report.content ?? []
         guard report.network == "\(network)", report.channel == "main",

@@ -36,7 +36,8 @@ struct VisitorHandler: RouteHandler {
         let entry = try await service.entry(call.argument(0))
         let reading = try await service.read(entry, as: clinician())
         try audit(.opening, entry.row)
-        return try VisitorSummary(reading, home: entry.value.home.name, cultures: Cultures(services))
+        return try VisitorSummary(
+            reading, home: entry.value.home.name, cultures: Cultures(services))
     }
 
     func proof() async throws -> EvidenceFile {

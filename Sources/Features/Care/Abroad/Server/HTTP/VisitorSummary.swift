@@ -97,7 +97,8 @@ struct VisitorSummary: Codable, Sendable {
             items[title].map { SummaryPart(title: title, items: $0) }
         }
         let merged = try SummaryExtract.document(
-            of: zip(reading.parts, extracts).map { ($0.name, $1) }, gaps: warnings, cultures: cultures)
+            of: zip(reading.parts, extracts).map { ($0.name, $1) }, gaps: warnings,
+            cultures: cultures)
         document = String(decoding: merged, as: UTF8.self)
     }
 }

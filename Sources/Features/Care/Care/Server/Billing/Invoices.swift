@@ -21,7 +21,7 @@ extension EntryForm {
         roles: CareRoles.reception, query: ["visit"], isTranslated: false,
         next: { "/care/invoices/\($0.fhirID)" },
         fields: { chart in
-            try await chart.handler.prices().map {
+            try await PriceList(care: chart.handler).prices().map {
                 Field("item-\($0.record.id)", $0.title, .integer(0...999, unit: "× \($0.amount)"))
             }
         }, entries: { try await [$0.invoice($1)] })
@@ -29,7 +29,7 @@ extension EntryForm {
 
 extension Chart {
     fileprivate func invoice(_ values: FormValues) async throws -> JSONObject {
-        let lines = try await handler.prices().map {
+        let lines = try await PriceList(care: handler).prices().map {
             ($0, count: values["item-\($0.record.id)"].flatMap { Int($0) } ?? 0)
         }.filter { $0.count > 0 }
         guard let currency = lines.first?.0.amount.currency,
@@ -64,7 +64,9 @@ extension Chart {
 }
 
 /// The cash desk.
-extension CareHandler {
+struct CashDesk: CareHandler {
+    let care: CareReader
+
     private static let methods = ["Cash", "Card", "Mobile money", "Bank transfer"]
     private var yesterday: String { "ge" + Instant.format(nowMs - Duration.days(1).signedMs) }
     fileprivate var recentVisits: [(name: String, value: String)] {
@@ -84,13 +86,13 @@ extension CareHandler {
         func own(_ type: String, _ criteria: [(name: String, value: String)]) async throws
             -> [CareRecord]
         {
-            let found = try await search(type, criteria, atMost: SearchQuery.countMax)
+            let found = try await care.search(type, criteria, atMost: SearchQuery.countMax)
             if found.count == SearchQuery.countMax { isCut = true }
             return found.filter { !$0.isCopy }
         }
         func item(_ invoice: CareRecord) async throws -> WorkItem {
             WorkItem(
-                try await patientName(invoice), path: "/care/invoices/\(invoice.id)",
+                try await care.patientName(invoice), path: "/care/invoices/\(invoice.id)",
                 detail: line(
                     invoice.total?.description, LocalTime.words(invoice.json["date"]?.string)),
                 badge: invoice.mark(InvoiceMark.method))
@@ -103,7 +105,7 @@ extension CareHandler {
         where try !isInvoiced(visit) {
             unbilled.append(
                 WorkItem(
-                    try await patientName(visit),
+                    try await care.patientName(visit),
                     path: visit.patientID.map { EntryForm.invoice.path($0) + "?visit=\(visit.id)" },
                     detail: visit.summary))
         }
@@ -136,7 +138,7 @@ extension CareHandler {
     /// GET and POST /care/invoices/{id}: the invoice, which becomes the receipt.
     func invoicePage() async throws -> Response {
         try requireNoQuery()
-        let invoice = try await read("Invoice", call.resourceID(0))
+        let invoice = try await care.read("Invoice", call.resourceID(0))
         if call.head.method == .post { return try await settle(invoice, FormValues(call)) }
         let state = invoice.reading.state
         let title = state == "balanced" ? "Receipt" : "Invoice"
@@ -159,7 +161,7 @@ extension CareHandler {
                 .text(price?["factor"]?.numberText), .text(Money(price?["amount"])?.description),
             ]
         }
-        let sheet = try await letter(title, about: invoice, facts) { html in
+        let sheet = try await Letters(care: care).letter(title, about: invoice, facts) { html in
             html.table(["Item", "Quantity", "Amount"], rows: rows)
             html.paragraph(
                 "\(state == "issued" ? "To pay" : "Total"): "
@@ -200,10 +202,11 @@ extension CareHandler {
         var change = JSONObject(["status": "cancelled", "cancelledReason": values["reason"]])
         if let method {
             let payment = [
-                JSONObject(["url": InvoiceMark.paid, "valueDateTime": now]),
+                JSONObject(["url": InvoiceMark.paid, "valueDateTime": care.now]),
                 JSONObject(["url": InvoiceMark.method, "valueString": method]),
                 JSONObject([
-                    "url": InvoiceMark.cashier, "valueString": await clinicianName(caller.person),
+                    "url": InvoiceMark.cashier,
+                    "valueString": await care.staff.clinicianName(caller.person),
                 ]),
             ]
             change = JSONObject([

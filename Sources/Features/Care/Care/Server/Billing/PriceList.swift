@@ -24,9 +24,13 @@ extension Money {
     }
 }
 
-extension CareHandler {
+/// The clinic's price list and its page.
+struct PriceList: CareHandler {
+    let care: CareReader
+
     func prices() async throws -> [Price] {
-        try await unaudited("ChargeItemDefinition", [.status(["active"])]).compactMap { record in
+        try await care.unaudited("ChargeItemDefinition", [.status(["active"])]).compactMap {
+            record in
             guard
                 let amount = Money(
                     record.json["propertyGroup"]?.first?["priceComponent"]?.first?["amount"]),

@@ -23,7 +23,7 @@ struct Basket {
     /// The sensitivity classes of all entries.
     private var classes: Set<String> = []
 
-    private var handler: CareHandler { chart.handler }
+    private var handler: CareReader { chart.handler }
 
     /// - Parameter typed: `values` without the answers to a review.
     init(_ values: FormValues, typed: FormValues, _ panel: ConsultationPanel) async throws {

@@ -31,12 +31,15 @@ struct ConsultationDraft: PatientRecordValue {
     }
 }
 
-extension CareHandler {
+/// The drafts that a doctor has yet to sign.
+struct UnsignedConsultations: CareHandler {
+    let care: CareReader
+
     func unsignedConsultations() async throws -> [WorkItem] {
         var items = [WorkItem]()
-        for entry in try await service.drafts.all(withKey: "\(caller.person)") {
+        for entry in try await care.service.drafts.all(withKey: "\(caller.person)") {
             guard
-                let patient = try await resolve(
+                let patient = try await care.resolve(
                     records.index.current(record: entry.value.patient)?.reference)
             else { continue }
             items.append(

@@ -29,10 +29,10 @@ struct ConsultationPanel {
     private let rows: [Kind: [Field]]
     private var options = [Field("sensitivity", Field.sensitivity.label, Field.sensitivity.kind)]
 
-    private var handler: CareHandler { chart.handler }
+    private var handler: CareReader { chart.handler }
     private var action: String { visit.visitPath + "/consultation" }
 
-    init(_ visit: CareRecord, _ handler: CareHandler) async throws {
+    init(_ visit: CareRecord, _ handler: CareReader) async throws {
         guard !visit.isCopy, let named = try await handler.patient(of: visit),
             let patient = try await handler.localPatient(for: named)
         else {
@@ -43,7 +43,7 @@ struct ConsultationPanel {
         self.chart = chart
         self.visit = visit
         draftName = ConsultationDraft.name(handler.caller.person, visit)
-        title = line(visit.summary, try await handler.reason(for: visit))
+        title = line(visit.summary, try await PatientQueue(care: handler).reason(for: visit))
         rows = [
             .diagnosis: Field("problem", localized("Diagnosis")).typeAhead(.diagnosis) + [
                 Field("provisional", localized("Provisional"), .checkbox)
@@ -190,15 +190,18 @@ struct ConsultationPanel {
     }
 }
 
-extension CareHandler {
+/// Shows the consultation panel, and saves its draft or its signed records.
+struct ConsultationHandler: CareHandler {
+    let care: CareReader
+
     /// The routes of the panel's form.
     func consult(isDraft: Bool) async throws -> Response {
         try parameters.requireOnly(["patient"])
         let values = try await FormValues(call)
         let id = try await call.resourceID(0)
-        let turn = await service.turns.take(["Encounter/\(id)"])
+        let turn = await care.service.turns.take(["Encounter/\(id)"])
         defer { turn.end() }
-        let panel = try await ConsultationPanel(read("Encounter", id), self)
+        let panel = try await ConsultationPanel(care.read("Encounter", id), self)
         guard try parameters.value("patient") ?? panel.chart.patient.id == panel.chart.patient.id
         else {
             throw NodeError(
@@ -210,19 +213,19 @@ extension CareHandler {
 
     /// For the visit of a doctor's unsigned draft, or else for the open visit.
     func consultationPanel(for patient: CareRecord) async throws -> PageSection? {
-        guard may(CareRoles.doctors), !patient.isCopy, !patient.isReplaced else { return nil }
+        guard care.may(CareRoles.doctors), !patient.isCopy, !patient.isReplaced else { return nil }
         let linked = try reader.combined(patient.stored.row.record)
-        for draft in try await service.drafts.all(withKey: "\(caller.person)").map(\.value)
+        for draft in try await care.service.drafts.all(withKey: "\(caller.person)").map(\.value)
         where linked.patients.map(\.row.record).contains(draft.patient) {
             guard
-                let visit = try await resolve(
+                let visit = try await care.resolve(
                     records.index.current(record: draft.visit)?.reference),
                 visit.patientID.map(linked.ids.contains) == true
             else { continue }
             return try await ConsultationPanel(visit, self).section(
                 FormValues(draft.values.merging(["base": [draft.version]]) { $1 }))
         }
-        guard let visit = try await openVisit(of: patient) else { return nil }
+        guard let visit = try await care.openVisit(of: patient) else { return nil }
         return try await ConsultationPanel(visit, self).section(FormValues([:]))
     }
 }

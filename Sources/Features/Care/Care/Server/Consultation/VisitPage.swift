@@ -1,7 +1,9 @@
 import CairnKit
 
 /// Past and open visits, each with its work.
-extension CareHandler {
+struct VisitPage: CareHandler {
+    let care: CareReader
+
     private static let visitsMax = 20
 
     private static var visitParts: [(type: String, title: String)] {
@@ -17,7 +19,7 @@ extension CareHandler {
 
     func layout(for patient: CareRecord) async throws -> ChartLayout {
         var layout = ChartLayout()
-        guard may(CareRoles.clinicians) else { return layout }
+        guard care.may(CareRoles.clinicians) else { return layout }
         let (rows, hasOlder) = try reader.compartment(patient.stored.row.record).latest(
             types: ["Encounter"], atMost: Self.visitsMax)
         let (visits, unread) = try await reader.readable(rows)
@@ -36,31 +38,33 @@ extension CareHandler {
                 }
             }
         ]
-        layout.sidePanels = try await [consultationPanel(for: patient)].compactMap(\.self)
+        layout.sidePanels = try await [
+            ConsultationHandler(care: care).consultationPanel(for: patient)
+        ].compactMap(\.self)
         return layout
     }
 
     /// GET /care/visits/{id}/summary
     func visitPage() async throws -> Response {
         try requireNoQuery()
-        let visit = try await read("Encounter", call.resourceID(0))
+        let visit = try await care.read("Encounter", call.resourceID(0))
         var parts = [(title: String, lines: [PageSection])]()
         var list = [MedicationEntry]()
         var ids = [visit.patientID]
         var local = CareRecord?.none
         var isSensitive = visit.isSensitive
-        if let patient = try await patient(of: visit) {
+        if let patient = try await care.patient(of: visit) {
             let all = try await MedicationList(
                 of: patient.stored.row.record, in: reader, withPast: true)
             list = all.current + all.past
             ids = try reader.combined(patient.stored.row.record).ids
-            local = try await localPatient(for: patient)
+            local = try await care.localPatient(for: patient)
         }
         for (type, title) in Self.visitParts {
-            var found = try await search(type, [("encounter", visit.reference)])
-            let isCut = found.count == Self.listMax
+            var found = try await care.search(type, [("encounter", visit.reference)])
+            let isCut = found.count == CareReader.listMax
             for diagnosis in type == "Condition" ? visit.json.items("diagnosis") : [] {
-                guard let known = try await resolve(diagnosis.reference("condition")?.literal),
+                guard let known = try await care.resolve(diagnosis.reference("condition")?.literal),
                     !found.contains(where: { $0.id == known.id })
                 else { continue }
                 found.append(known)
@@ -78,8 +82,10 @@ extension CareHandler {
             (localized("Ended", context: "time"), LocalTime.words(visit.reading.time.end)),
             (localized("Responsible clinician"), visit.clinician?.display),
         ]
-        let reason = try await reason(for: visit)
-        let sheet = try await letter(localized("Visit summary"), about: visit, facts) { html in
+        let reason = try await PatientQueue(care: care).reason(for: visit)
+        let sheet = try await Letters(care: care).letter(
+            localized("Visit summary"), about: visit, facts
+        ) { html in
             html.facts(
                 [(localized("Reason"), reason)], style: isSensitive ? "facts sensitive" : "facts")
             for part in parts {
@@ -98,7 +104,7 @@ extension CareHandler {
     private func nextSteps(for patient: CareRecord?, isSensitive: Bool, _ html: inout HTML) {
         html.element("div", [("class", "buttons")]) { html in
             html.linkButton(localized("Next patient"), "/home", isPrimary: true)
-            for form in [EntryForm.sickNote, .appointment, .referral] where may(form.roles) {
+            for form in [EntryForm.sickNote, .appointment, .referral] where care.may(form.roles) {
                 if let patient {
                     html.linkButton(localized(key: form.label), form.path(patient.id))
                 }
@@ -128,7 +134,7 @@ extension CareHandler {
             let entry = medicines.first { $0.stored.row.record == record.stored.row.record }
             title = entry?.title ?? title
             detail = entry?.detail ?? record.reading.state.map(translatedTerm)
-            if !record.isCopy, may(CareRoles.doctors),
+            if !record.isCopy, care.may(CareRoles.doctors),
                 record.json["dispenseRequest"]?["quantity"] != nil
             {
                 path = "/prescriptions/\(record.id)"

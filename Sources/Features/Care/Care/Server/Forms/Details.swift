@@ -21,8 +21,12 @@ extension EntryForm {
             guard typed.keys.contains(where: { $0 != "system" }) else {
                 throw FormError(nil, localized("Enter at least one value."))
             }
-            let system = try await handler.usualSystems()["MR"] ?? handler.ownNumberSystem
-            let new = try await handler.patient(values, numberSystem: system).parsed()
+            let system =
+                try await RegistrationPage(care: handler).usualSystems()["MR"]
+                ?? RegistrationPage(care: handler).ownNumberSystem
+            let new = try await RegistrationPage(care: handler).patient(
+                values, numberSystem: system
+            ).parsed()
             func merged(_ name: String, at place: Int) -> [JSONValue] {
                 guard let added = new[name]?.first else { return [] }
                 let known = old.items(name)
@@ -51,8 +55,9 @@ extension Chart {
         func lacks(_ type: String) -> Bool {
             !patient.json.items("identifier").contains { $0["type"]?.hasCode([type]) == true }
         }
-        return CareHandler.fields(
-            patient.json, nationalSystem: try await handler.usualSystems()["NI"]
+        return RegistrationPage.fields(
+            patient.json,
+            nationalSystem: try await RegistrationPage(care: handler).usualSystems()["NI"]
         ).filter {
             switch $0.name {
             case "national", "system": lacks("NI")

@@ -2,7 +2,9 @@ import CairnKit
 import PatientIdentity
 
 /// /care/register
-extension CareHandler {
+struct RegistrationPage: CareHandler {
+    let care: CareReader
+
     /// Recent patients from whom the identifier systems in use are learned.
     private static let samplesMax = 20
     private static var genders: [Field.Option] {
@@ -19,8 +21,8 @@ extension CareHandler {
         try parameters.requireOnly(["from"])
         var copy: CareRecord?
         if let id = try parameters.value("from") {
-            let named = try await read("Patient", id)
-            if let local = try await localPatient(for: named) {
+            let named = try await care.read("Patient", id)
+            if let local = try await care.localPatient(for: named) {
                 let path = "/patients/\(local.id)"
                 return call.head.method == .post ? .saved(next: path) : .redirect(path)
             }
@@ -55,15 +57,6 @@ extension CareHandler {
             let id = try await save(patient, values)
             if let copy { try await LinkEditor(reader: context.reader).link(id, copy.id) }
             return .saved(next: "/patients/\(id)")
-        }
-    }
-
-    /// This member's current record of a patient: the one given, or one that is linked to it.
-    func localPatient(for patient: CareRecord) async throws -> CareRecord? {
-        if !patient.isCopy, !patient.isReplaced { return patient }
-        let first = try reader.combined(patient.stored.row.record).patients.first
-        return try await resolve(first?.row.reference).flatMap {
-            $0.isCopy || $0.isReplaced ? nil : $0
         }
     }
 
@@ -107,7 +100,7 @@ extension CareHandler {
 
     /// Where staff see only whom they treat, a patient without a visit would be invisible.
     private func visitField() async throws -> Field {
-        var field = try await clinicianField(localized("Open a visit now with"))
+        var field = try await care.staff.clinicianField(localized("Open a visit now with"))
         field.isRequired = try records.state.accessPolicy(of: caller.member)
             .needsRelationship
         if !field.isRequired { field.initial = "" }
@@ -145,7 +138,8 @@ extension CareHandler {
         }
         if let number = values["number"] {
             let token = "\(searchLiteral(numberSystem))|\(searchLiteral(number))"
-            guard try await search("Patient", [("identifier", token)], atMost: 1).isEmpty else {
+            guard try await care.search("Patient", [("identifier", token)], atMost: 1).isEmpty
+            else {
                 throw FormError("number", localized("Another patient has this number."))
             }
             add("MR", "Medical record number", numberSystem, number)
@@ -173,7 +167,8 @@ extension CareHandler {
         return JSONObject([
             "resourceType": "Patient", "identifier": identifiers, "active": true,
             "name": [JSONObject(["use": "official", "family": values["family"], "given": given])],
-            "telecom": contacts, "gender": values["gender"], "birthDate": try past("born", values),
+            "telecom": contacts, "gender": values["gender"],
+            "birthDate": try care.past("born", values),
             "address": address.isEmptyJSON ? nil : [address],
             "multipleBirthBoolean": values["twin"].map { _ in true },
         ])
@@ -204,7 +199,8 @@ extension CareHandler {
         let url = JSONObject.entryURL(0)
         var entries = [JSONObject.entry("POST", "Patient", resource: patient, fullURL: url)]
         if values["clinician"] != nil {
-            let visit = try await Visit.members(self, values, subject: .reference(url), start: now)
+            let visit = try await Visit.members(
+                self, values, subject: .reference(url), start: care.now)
             entries.append(.creating("Encounter", visit))
         }
         guard let row = try await save(entries, values).first?.row else {

@@ -119,7 +119,8 @@ extension Chart {
         guard kind == .opinion else {
             return members.map { Recipient(member: $0.id, memberName: $0.name) }
         }
-        return try await handler.staff(CareRoles.doctors).compactMap { person, name in
+        return try await handler.staff.people(holding: CareRoles.doctors).compactMap {
+            person, name in
             members.first { $0.id == person.member }.map {
                 Recipient(
                     member: $0.id, memberName: $0.name, doctor: (person.id, name),
@@ -163,7 +164,7 @@ extension Chart {
             }.map(\.reference)
         }
         let list = try await MedicationList(of: patient.stored.row.record, in: handler.reader)
-        guard list.unread.isEmpty else { throw CareHandler.unreadable }
+        guard list.unread.isEmpty else { throw CareReader.unreadable }
         references += try list.current.filter { try isShareable($0.stored) }.map(
             \.stored.row.reference)
         let caveat = "Sensitive records and other members' records are not included by default."

@@ -13,7 +13,7 @@ struct StatusChange: Sendable {
     var operation: String?
     var fields: @Sendable () -> [Field] = { [] }
     /// The members that change.
-    let members: @Sendable (CareHandler, CareRecord, FormValues) throws -> JSONObject
+    let members: @Sendable (CareReader, CareRecord, FormValues) throws -> JSONObject
 
     static let visit = StatusChange(
         name: "visits", type: "Encounter", label: translatable("Close visit"),
@@ -96,10 +96,10 @@ struct StatusChange: Sendable {
         Endpoint.form(
             path("{id}"), name: operation ?? "end\(type)", permission: .roles(roles),
             summary: "\(label)."
-        ) { try await answer(CareHandler($0)) }
+        ) { try await answer(CareReader($0)) }
     }
 
-    private func answer(_ handler: CareHandler) async throws -> Response {
+    private func answer(_ handler: CareReader) async throws -> Response {
         try handler.requireNoQuery()
         let record = try await handler.read(type, try handler.call.resourceID(0))
         guard applies(to: record) else {
@@ -121,7 +121,9 @@ struct StatusChange: Sendable {
             guard isAppointment else { return }
             html.styleSheet("care.css")
             if let words = record.json["patientInstruction"]?.filled { html.element("p", words) }
-            html.element("div", [("class", "buttons")]) { handler.keep(record, &$0) }
+            html.element("div", [("class", "buttons")]) {
+                PatientSections(care: handler).keep(record, &$0)
+            }
         }
         return try await handler.answer(form: form) { values in
             let entry = try record.changing(try members(handler, record, values))
@@ -131,7 +133,7 @@ struct StatusChange: Sendable {
     }
 }
 
-extension CareHandler {
+extension CareReader {
     /// The form has no seconds, so a visit that ends in its first minute ends when it began.
     fileprivate func end(of visit: CareRecord, _ values: FormValues) throws -> String? {
         let text = try past("time", values)

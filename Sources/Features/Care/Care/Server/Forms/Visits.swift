@@ -37,7 +37,7 @@ extension EntryForm {
         roles: CareRoles.reception, query: ["appointment"], isDeskWork: true,
         fields: { chart in
             let booked = try await chart.bookedAppointment()
-            var clinician = try await chart.handler.clinicianField(
+            var clinician = try await chart.handler.staff.clinicianField(
                 localized("Responsible clinician"))
             if let named = booked?.clinician?.identifier?.value {
                 clinician.initial = named
@@ -88,10 +88,10 @@ enum Visit {
 
     /// The members of an open Encounter. An outpatient waits for any clinician but the caller.
     static func members(
-        _ handler: CareHandler, _ values: FormValues, subject: JSONObject, start: String?
+        _ handler: CareReader, _ values: FormValues, subject: JSONObject, start: String?
     ) async throws -> JSONObject {
         let kind = values["class"] ?? "AMB"
-        var people = [("ATND", try await handler.clinician(values))]
+        var people = [("ATND", try await handler.staff.clinician(values))]
         if values["clinician"] != "\(handler.caller.person)" {
             people.append(("ADM", try await handler.author()))
         }
@@ -115,7 +115,7 @@ extension Chart {
     /// Clinician, start and duration: those of the query's `slot` or `appointment`, if it has one.
     fileprivate func slotFields() async throws -> [Field] {
         var fields = [
-            try await handler.clinicianField(localized("With")),
+            try await handler.staff.clinicianField(localized("With")),
             Field("time", localized("Starts"), .dateTime, isRequired: true),
             Field(
                 "minutes", localized("Duration"),
@@ -134,7 +134,7 @@ extension Chart {
             let end = LocalTime(booked.json["end"]?.string)
             let length = Duration.milliseconds((end?.ms ?? 0) - (start?.ms ?? 0))
             initial = [
-                try handler.person(booked.clinician)?.description, start?.text,
+                try handler.staff.person(booked.clinician)?.description, start?.text,
                 "\(length.wholeMinutes)",
             ]
         }
@@ -172,12 +172,12 @@ extension Chart {
             throw FormError(nil, localized("This appointment is no longer open."))
         }
         let (start, minutes) = try await slot(values, moving: booked)
-        let former = try handler.person(booked.clinician)
+        let former = try handler.staff.person(booked.clinician)
         let others = try booked.json.items("participant").filter {
-            try former == nil || handler.person($0.reference("actor")) != former
+            try former == nil || handler.staff.person($0.reference("actor")) != former
         }
         let people =
-            [Visit.participant(try await handler.clinician(values), "ATND")]
+            [Visit.participant(try await handler.staff.clinician(values), "ATND")]
             + others.map { JSONObject(copying: $0) }
         return try booked.changing(
             JSONObject([
@@ -200,7 +200,8 @@ extension Chart {
         }
         let participant = Visit.participant
         var people = [
-            participant(subject, nil), participant(try await handler.clinician(values), "ATND"),
+            participant(subject, nil),
+            participant(try await handler.staff.clinician(values), "ATND"),
         ]
         if values["clinician"] != "\(handler.caller.person)" {
             people.append(participant(author, "ENT"))

@@ -27,7 +27,7 @@ struct Agenda {
     private(set) var sessions: [Slot] = []
 
     /// Reads a day more at both ends, which covers every time zone.
-    init(fromMs: Int64, days: Int, _ handler: CareHandler) async throws {
+    init(fromMs: Int64, days: Int, _ handler: CareReader) async throws {
         let low = fromMs - Duration.days(1).signedMs
         let high = fromMs + Duration.days(days + 1).signedMs
         let within: [IndexClause] = [
@@ -42,7 +42,7 @@ struct Agenda {
                 let end = LocalTime(period?["end"]?.string)
             else { return nil }
             return Slot(
-                clinician: try handler.person(actor), start: zone.local(start), endMs: end.ms,
+                clinician: try handler.staff.person(actor), start: zone.local(start), endMs: end.ms,
                 record: record)
         }
         booked = try await handler.unaudited(

@@ -1,7 +1,9 @@
 import CairnKit
 
 /// The calendar: a day of all clinicians, or a week of one.
-extension CareHandler {
+struct CalendarPage: CareHandler {
+    let care: CareReader
+
     private struct Column {
         let title, path: String
         var slots: [PageSection] = []
@@ -16,15 +18,17 @@ extension CareHandler {
     func schedulePage() async throws -> Response {
         try parameters.requireOnly(["day", "week"])
         var day = try parameters.value("day") ?? ""
-        if day.isEmpty { day = try await today() }
+        if day.isEmpty { day = try await care.today() }
         guard let start = LocalTime(day), start.day == day else {
             throw NodeError(.badRequest, "day is not a date", hint: "use a date such as 2027-03-01")
         }
         let person = try parameters.value("week").flatMap { Identifier(hex: $0) }
         let columns = try await columns(start, weekOf: person)
         let title =
-            person == nil ? Self.dayTitle(start) : "The week of \(await clinicianName(person))"
-        let queue = try await day == today() && person == nil ? queue() : nil
+            person == nil
+            ? Self.dayTitle(start) : "The week of \(await care.staff.clinicianName(person))"
+        let queue =
+            try await day == care.today() && person == nil ? PatientQueue(care: care).queue() : nil
         return await page(title: "Front desk", kind: "desk") { html in
             html.styleSheet("care.css")
             queue?(&html)
@@ -73,11 +77,6 @@ extension CareHandler {
         }
     }
 
-    func clinicianName(_ person: Identifier?) async -> String {
-        guard let person else { return "No clinician of this site" }
-        return await name(of: person, isOwn: false) ?? "Person \("\(person)".prefix(8))"
-    }
-
     private func columns(_ day: LocalTime, weekOf person: Identifier?) async throws -> [Column] {
         let first = person == nil ? day : day.adding(.days(-((day.date.weekday + 6) % 7)))
         let agenda = try await Agenda(fromMs: first.ms, days: person == nil ? 1 : 7, self)
@@ -109,7 +108,8 @@ extension CareHandler {
         {
             columns.append(
                 try await column(
-                    clinicianName(clinician), clinician.map { "&week=\($0)" } ?? "", clinician,
+                    care.staff.clinicianName(clinician), clinician.map { "&week=\($0)" } ?? "",
+                    clinician,
                     day.day))
         }
         return columns.sorted { $0.title < $1.title }
@@ -121,10 +121,10 @@ extension CareHandler {
             let path = "/care/book?slot=\(clinician).\(slot.start.ms).\(slot.minutes)"
             return { $0.element("li", [("class", "free")]) { $0.link("\(clock) Free", path) } }
         }
-        guard let record = try shown(slot.record) else {
+        guard let record = try care.shown(slot.record) else {
             return { $0.element("li", "\(clock) Taken") }
         }
-        let name = try await patientName(record)
+        let name = try await care.patientName(record)
         let change = StatusChange.appointment
         let isOpen = change.applies(to: record)
         return { html in
@@ -144,7 +144,7 @@ extension CareHandler {
                     html.status(state)
                 }
                 if isOpen, isDouble { html.status("Double booked", isUrgent: true) }
-                if isOpen, isToday(record) {
+                if isOpen, PatientQueue(care: care).isToday(record) {
                     html.postButton("Check in", action: change.path(record.id) + "/check-in")
                 }
             }
@@ -164,7 +164,8 @@ extension CareHandler {
             )
         }
         let found =
-            criteria.isEmpty ? [] : try await search("Patient", criteria, atMost: Self.homeMax)
+            criteria.isEmpty
+            ? [] : try await care.search("Patient", criteria, atMost: Worklists.homeMax)
         let items = found.filter { !$0.isCopy && !$0.isReplaced }.map {
             WorkItem(
                 $0.nameAndBirth,
@@ -182,7 +183,7 @@ extension CareHandler {
             if !criteria.isEmpty {
                 html.section("Patients", id: "found", listing: items, empty: "Nobody matches.")
             }
-            if found.count == Self.homeMax {
+            if found.count == Worklists.homeMax {
                 html.paragraph("More match. Add a birth date.", style: "quiet")
             }
             html.buttonRow("Register a new patient", "/care/register")

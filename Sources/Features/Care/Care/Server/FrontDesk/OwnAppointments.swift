@@ -3,7 +3,9 @@ import Portal
 
 /// A patient's own bookings. The ledger takes FHIR resources only from staff, so the node writes
 /// for the clinician, and an extension names who acted.
-extension CareHandler {
+struct OwnAppointments: CareHandler {
+    let care: CareReader
+
     private static let daysAhead = 28
     private static let bookingsMax = 3
     private static let bookedBy = "urn:cairn:booked-by"
@@ -13,7 +15,7 @@ extension CareHandler {
     func ownAppointmentsPage() async throws -> Response {
         try requireNoQuery()
         let account = try Account(context)
-        let patient = try await read("Patient", account.row.fhirID)
+        let patient = try await care.read("Patient", account.row.fhirID)
         let own = try await coming(account)
         let acts = try await mayAct(for: account) && !patient.isDeceased && !patient.isReplaced
         let slots = acts ? try await onlineSlots() : []
@@ -43,7 +45,7 @@ extension CareHandler {
             localized("Appointments"), action: call.path, fields: fields, button: localized("Book"),
             introduction: list)
         return try await answer(form: form) { values in
-            let turn = await service.turns.take([EntryForm.deskTurn])
+            let turn = await care.service.turns.take([EntryForm.deskTurn])
             defer { turn.end() }
             guard let slot = try await onlineSlots().first(where: { $0.key == values["slot"] })
             else {
@@ -91,7 +93,8 @@ extension CareHandler {
                 Systems.hl7("appointment-cancellation-reason"), "pat-cpp",
                 "Patient: Canceled via Patient Portal"),
         ])
-        return try await write(booked.changing(change), for: person(booked.clinician), account)
+        return try await write(
+            booked.changing(change), for: care.staff.person(booked.clinician), account)
     }
 
     private static let notOnline = NodeError(
@@ -125,7 +128,7 @@ extension CareHandler {
 
     private func coming(_ account: Account) async throws -> [CareRecord] {
         let since = Instant.format(nowMs - Duration.hours(12).signedMs)
-        return try await search(
+        return try await care.search(
             "Appointment",
             [
                 ("patient", account.row.fhirID), ("status", "booked,cancelled"),

@@ -2,7 +2,9 @@ import CairnKit
 import Orders
 
 /// Outpatients between check-in and the end of their visit.
-extension CareHandler {
+struct PatientQueue: CareHandler {
+    let care: CareReader
+
     private static let waiting = ["arrived", "triaged"]
 
     func isToday(_ appointment: CareRecord) -> Bool {
@@ -16,24 +18,24 @@ extension CareHandler {
     /// POST /care/appointments/{id}/check-in
     func checkIn() async throws -> Response {
         let values = try await FormValues(call)
-        let turn = await service.turns.take([EntryForm.deskTurn])
+        let turn = await care.service.turns.take([EntryForm.deskTurn])
         defer { turn.end() }
-        let booked = try await read("Appointment", call.resourceID(0))
+        let booked = try await care.read("Appointment", call.resourceID(0))
         guard StatusChange.appointment.applies(to: booked), isToday(booked),
-            let named = try await patient(of: booked),
-            let patient = try await localPatient(for: named), !patient.isDeceased
+            let named = try await care.patient(of: booked),
+            let patient = try await care.localPatient(for: named), !patient.isDeceased
         else {
             throw NodeError(
                 .conflict, "this is no open appointment for today of a living patient",
                 hint: "reload the page")
         }
-        guard try await openVisit(of: patient) == nil else {
+        guard try await care.openVisit(of: patient) == nil else {
             throw NodeError(
                 .conflict, "this patient already has an open visit", hint: "close it first")
         }
         let typed: [String: String?] = [
             "class": booked.meetingLink == nil ? "AMB" : "VR",
-            "clinician": try person(booked.clinician)?.description,
+            "clinician": try care.staff.person(booked.clinician)?.description,
             "reason": booked.json["description"]?.filled,
         ]
         var visit = try await Visit.members(
@@ -51,12 +53,12 @@ extension CareHandler {
     /// POST /care/visits/{id}/start
     func callIn() async throws -> Response {
         let values = try await FormValues(call)
-        let visit = try await read("Encounter", call.resourceID(0))
+        let visit = try await care.read("Encounter", call.resourceID(0))
         guard !visit.isCopy, Self.waiting.contains(visit.reading.state ?? "") else {
             throw NodeError(.conflict, "this patient is no longer waiting", hint: "reload the page")
         }
         var people = visit.json.items("participant").map { JSONObject(copying: $0) }
-        if try person(visit.clinician) != caller.person {
+        if try care.staff.person(visit.clinician) != caller.person {
             people.insert(
                 JSONObject([
                     "type": [JSONObject.hl7("v3-ParticipationType", "ATND")],
@@ -76,7 +78,7 @@ extension CareHandler {
             .token(parameter: "class", anyOf: [.anySystem(code: "IMP")], negated: true),
         ]
         let visits = try reader.find(
-            "Encounter", clauses, sort: .lastUpdatedDescending, limit: Self.listMax)
+            "Encounter", clauses, sort: .lastUpdatedDescending, limit: CareReader.listMax)
         let subjects = visits.compactMap(\.data.subject)
         let measured =
             subjects.isEmpty
@@ -109,14 +111,14 @@ extension CareHandler {
             let score = try await triage(visit)
             let minutes = "\(max(0, Duration.milliseconds(nowMs - sinceMs).wholeMinutes)) min"
             var cells: [Cell] = [
-                .link(try await patientName(visit), visit.chartPath),
+                .link(try await care.patientName(visit), visit.chartPath),
                 .text(line(visit.reading.title, try await reason(for: visit))),
                 .text(visit.clinician?.display),
                 isWaiting
                     ? .content { $0.element("span", [("data-since", "\(sinceMs)")], minutes) }
                     : .status("Being seen"),
             ]
-            if may(CareRoles.clinicians) {
+            if care.may(CareRoles.clinicians) {
                 cells.append(.status(score?.text ?? "No score", isUrgent: score?.isUrgent == true))
             }
             rows.append(
@@ -126,7 +128,8 @@ extension CareHandler {
                 ))
         }
         let columns =
-            ["Patient", "Reason", "With", "Waiting"] + (may(CareRoles.clinicians) ? ["Triage"] : [])
+            ["Patient", "Reason", "With", "Waiting"]
+            + (care.may(CareRoles.clinicians) ? ["Triage"] : [])
             + ["Next"]
         return { html in
             html.styleSheet("care.css")
@@ -134,7 +137,7 @@ extension CareHandler {
             html.section("Queue", id: "queue") { html in
                 html.element(
                     "p", [("class", "bad"), ("role", "status"), ("data-state", state)],
-                    found.count == Self.listMax || visits.count < found.count
+                    found.count == CareReader.listMax || visits.count < found.count
                         ? "Some open visits are not listed." : "")
                 html.table(
                     columns,
@@ -145,7 +148,7 @@ extension CareHandler {
     }
 
     func triage(_ visit: CareRecord) async throws -> TriageScore? {
-        guard may(CareRoles.clinicians) else { return nil }
+        guard care.may(CareRoles.clinicians) else { return nil }
         return try await TriageScore(
             of: visit.stored.sidecar.patient, sinceMs: visit.startMs - LocalTime.toleranceMs,
             context)
@@ -154,19 +157,19 @@ extension CareHandler {
     /// A clerk checks in without seeing the appointment's reason, which then stays there.
     func reason(for visit: CareRecord) async throws -> String? {
         if let own = visit.reading.finding { return own }
-        return try await resolve(visit.json.references("appointment").first?.literal)?.json[
+        return try await care.resolve(visit.json.references("appointment").first?.literal)?.json[
             "description"]?.filled
     }
 
     private func actions(in visit: CareRecord, isWaiting: Bool) -> Cell {
         .content { html in
             html.element("div", [("class", "buttons")]) { html in
-                if may(CareRoles.doctors) {
+                if care.may(CareRoles.doctors) {
                     if isWaiting {
                         html.postButton(
                             "Call in", action: visit.visitPath + "/start", isPrimary: true)
                     }
-                } else if may(CareRoles.clinicians), let patient = visit.patientID {
+                } else if care.may(CareRoles.clinicians), let patient = visit.patientID {
                     html.linkButton("Triage", EntryForm.vitals.path(patient))
                 } else {
                     html.linkButton("Close visit", visit.visitPath)

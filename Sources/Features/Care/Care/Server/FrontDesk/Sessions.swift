@@ -1,7 +1,9 @@
 import CairnKit
 
 /// The times at which clinicians can be booked. Each session is a Schedule.
-extension CareHandler {
+struct SessionsPage: CareHandler {
+    let care: CareReader
+
     private static let weeksMax = 26
 
     /// GET and POST /care/sessions
@@ -16,12 +18,12 @@ extension CareHandler {
                     "\(FHIRTime.words(session.start.day)), \(session.start.clock) to "
                         + "\(session.start.at(session.endMs).clock)"
                 ),
-                .text(await clinicianName(session.clinician)),
+                .text(await care.staff.clinicianName(session.clinician)),
                 .content { $0.postButton("Close", action: "/care/sessions/\(session.record.id)") },
             ])
         }
         let fields = [
-            try await clinicianField("Clinician"),
+            try await care.staff.clinicianField("Clinician"),
             Field("time", "First session starts", .dateTime, isRequired: true),
             Field(
                 "hours", "Length", .number(0.25...12, unit: "hours"), isRequired: true, initial: "4"
@@ -30,7 +32,8 @@ extension CareHandler {
                 "minutes", "Each slot", .integer(Agenda.slotLengths, unit: "minutes"),
                 isRequired: true, initial: "20"),
             Field(
-                "days", "Also on", .checkboxes((1...7).map { ("\($0 % 7)", Self.weekdays[$0 % 7]) })
+                "days", "Also on",
+                .checkboxes((1...7).map { ("\($0 % 7)", CalendarPage.weekdays[$0 % 7]) })
             ),
             Field(
                 "weeks", "Repeat for", .integer(1...Self.weeksMax, unit: "weeks"), isRequired: true,
@@ -63,7 +66,7 @@ extension CareHandler {
         async throws -> [JSONObject]
     {
         let length = Duration.minutes(Int((values.number("hours")?.value ?? 0) * 60))
-        let actor = try await clinician(values)
+        let actor = try await care.staff.clinician(values)
         let days = values.list("days") + ["\(first.date.weekday)"]
         let starts = (0..<7 * (values["weeks"].flatMap { Int($0) } ?? 1)).map {
             zone.adding(days: $0, to: first)
@@ -97,7 +100,7 @@ extension CareHandler {
     /// POST /care/sessions/{id}
     func closeSession() async throws -> Response {
         let values = try await FormValues(call)
-        let session = try await read("Schedule", call.resourceID(0))
+        let session = try await care.read("Schedule", call.resourceID(0))
         try await save([session.changing(JSONObject(["active": false]))], values)
         return .saved(next: "/care/sessions")
     }

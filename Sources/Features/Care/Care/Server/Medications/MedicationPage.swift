@@ -2,7 +2,14 @@ import CairnKit
 import Formulary
 
 /// /care/patients/{id}/medicines
-extension CareHandler {
+struct MedicationPage: CareHandler {
+    let care: CareReader
+
+    func mayStop(_ entry: MedicationEntry) -> Bool {
+        entry.state.isCurrent && (!entry.isCopy || entry.reportedStop == nil)
+            && care.may(entry.isPrescription ? CareRoles.doctors : CareRoles.clinicians)
+    }
+
     private struct Row {
         let title: String
         let path: String
@@ -17,11 +24,11 @@ extension CareHandler {
     /// With `check`, also the safety check of the home medicine with this id.
     func medicationPage() async throws -> Response {
         try parameters.requireOnly(["check"])
-        let patient = try await read("Patient", try call.resourceID(0))
+        let patient = try await care.read("Patient", try call.resourceID(0))
         let record = patient.stored.row.record
-        let local = may(CareRoles.clinicians) ? try await localPatient(for: patient) : nil
+        let local = care.may(CareRoles.clinicians) ? try await care.localPatient(for: patient) : nil
         let list = try await MedicationList(of: record, in: reader, withPast: true)
-        let doses = try await searchPage(
+        let doses = try await care.searchPage(
             "Immunization", [("patient", patient.id), ("_sort", "-date")])
         var gaps = try await reader.missing.members(asking: record).map { translated($0.sentence) }
         if !list.unread.isEmpty || !doses.unread.isEmpty || reader.withheldCopies != nil {
@@ -32,7 +39,7 @@ extension CareHandler {
         }
         let check = try await check(in: list, patient)
         let review =
-            list.current.isEmpty || !(may(CareRoles.clinicians) || may([.pharmacist]))
+            list.current.isEmpty || !(care.may(CareRoles.clinicians) || care.may([.pharmacist]))
             ? nil : try await SafetyHandler(context).safetyReview(of: patient.stored)
         let sections = [
             (
@@ -66,7 +73,7 @@ extension CareHandler {
 
     private func addButtons(_ patient: CareRecord, _ html: inout HTML) {
         html.element("p", [("class", "buttons")]) { html in
-            if may(CareRoles.doctors) {
+            if care.may(CareRoles.doctors) {
                 html.linkButton(localized("Prescribe"), "/prescribe/\(patient.id)", isPrimary: true)
             }
             for form in [EntryForm.medicine, .vaccination] {
@@ -77,7 +84,7 @@ extension CareHandler {
 
     private func check(in list: MedicationList, _ patient: CareRecord) async throws -> PageSection?
     {
-        guard let id = try parameters.value("check"), may(CareRoles.clinicians),
+        guard let id = try parameters.value("check"), care.may(CareRoles.clinicians),
             let entry = list.current.first(where: {
                 !$0.isPrescription && $0.stored.row.fhirID == id
             })
@@ -103,7 +110,7 @@ extension CareHandler {
             entry.dispenses.last.map { localized("dispensed \(Local.day($0.atMs))") },
             entry.state.isCurrent ? entry.endMs.map { localized("until \(Local.day($0))") } : nil,
             person?.display,
-            try entry.stored.sidecar.origin.flatMap { try memberName($0.custodian) })
+            try entry.stored.sidecar.origin.flatMap { try care.staff.memberName($0.custodian) })
     }
 
     private func row(_ entry: MedicationEntry, _ patient: CareRecord, _ local: CareRecord?) throws
@@ -118,7 +125,7 @@ extension CareHandler {
         var row = Row(
             title: entry.title,
             path: entry.awaitsOverride && entry.stored.sidecar.origin == nil
-                && may(CareRoles.doctors)
+                && care.may(CareRoles.doctors)
                 ? "/prescriptions/\(entry.stored.row.fhirID)"
                 : "/patients/\(patient.id)#\(reference)",
             badge: entry.caveat.map(translated),
@@ -148,7 +155,8 @@ extension CareHandler {
         }
         guard let local else { return row }
         // What somebody stopped on purpose is prescribed anew, not renewed.
-        if entry.isPrescription, !entry.isCopy, may(CareRoles.doctors), entry.reportedStop == nil,
+        if entry.isPrescription, !entry.isCopy, care.may(CareRoles.doctors),
+            entry.reportedStop == nil,
             entry.json["doNotPerform"]?.bool != true, entry.json["statusReason"] == nil,
             ["active", "completed"].contains(entry.json["status"]?.string)
         {
@@ -175,7 +183,7 @@ extension CareHandler {
             number.map { localized("dose \($0)") },
             dose.json["lotNumber"]?.string.map { localized("lot \($0)") },
             dose.json["primarySource"]?.bool == false ? localized("reported") : nil,
-            try immunization.sidecar.origin.flatMap { try memberName($0.custodian) })
+            try immunization.sidecar.origin.flatMap { try care.staff.memberName($0.custodian) })
         let flaw = dose.json["isSubpotent"]?.bool == true ? localized("subpotent") : nil
         return Row(
             title: dose.reading.shownTitle, path: "/patients/\(patient.id)#\(dose.reference)",

@@ -36,7 +36,10 @@ extension EntryForm {
         roles: CareRoles.clinicians, query: ["medicine"], returnsToMedicines: true,
         fields: { chart in
             let options: [Field.Option] = try await chart.stoppable().map {
-                ($0.stored.row.reference, line($0.title, $0.detail, try chart.handler.source($0)))
+                (
+                    $0.stored.row.reference,
+                    line($0.title, $0.detail, try MedicationPage(care: chart.handler).source($0))
+                )
             }
             return [
                 Field(
@@ -54,13 +57,6 @@ extension MedicationEntry {
     var isCopy: Bool { stored.sidecar.origin != nil }
 }
 
-extension CareHandler {
-    func mayStop(_ entry: MedicationEntry) -> Bool {
-        entry.state.isCurrent && (!entry.isCopy || entry.reportedStop == nil)
-            && may(entry.isPrescription ? CareRoles.doctors : CareRoles.clinicians)
-    }
-}
-
 extension Chart {
     /// Names the new statement within its transaction.
     private static let statementURL = "urn:uuid:6f1d0c52-8a47-4b39-9e15-2c7d3b8a4f60"
@@ -70,7 +66,7 @@ extension Chart {
 
     fileprivate func stoppable() async throws -> [MedicationEntry] {
         try await MedicationList(of: patient.stored.row.record, in: handler.reader).current
-            .filter(handler.mayStop)
+            .filter(MedicationPage(care: handler).mayStop)
     }
 
     fileprivate func changedMedicine() async throws -> MedicationEntry? {
@@ -168,7 +164,7 @@ extension Chart {
         return try own
             + chosen.compactMap { entry in
                 guard let origin = entry.stored.sidecar.origin else { return nil }
-                let member = try handler.memberName(origin.custodian) ?? "another member"
+                let member = try handler.staff.memberName(origin.custodian) ?? "another member"
                 confirm([
                     localized(
                         """

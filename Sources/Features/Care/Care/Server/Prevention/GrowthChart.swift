@@ -105,11 +105,14 @@ struct GrowthChart {
     }
 }
 
-extension CareHandler {
+/// A child's growth charts and due vaccines.
+struct PreventionPage: CareHandler {
+    let care: CareReader
+
     /// GET /care/patients/{id}/prevention
     func preventionPage() async throws -> Response {
         try requireNoQuery()
-        let patient = try await read("Patient", call.resourceID(0))
+        let patient = try await care.read("Patient", call.resourceID(0))
         guard let born = LocalTime(patient.json["birthDate"]?.string),
             born.day == patient.json["birthDate"]?.string
         else {
@@ -118,7 +121,7 @@ extension CareHandler {
             }
         }
         func sizes(_ codes: [String]) async throws -> [BodySize] {
-            try await search(
+            try await care.search(
                 "Observation",
                 [
                     ("patient", patient.id), ("code", codes.joined(separator: ",")),
@@ -141,7 +144,8 @@ extension CareHandler {
             ("bmi", "BMI for age", indices),
             ("ofc", "Head circumference for age, cm", heads.map { ($0.atMs, $0.value) }),
         ]
-        let vaccines = try await dueVaccines(of: patient, bornMs: born.ms)
+        let vaccines = try await VaccineSchedule(care: care).dueVaccines(
+            of: patient, bornMs: born.ms)
         return await page(title: "Growth and vaccines") { html in
             html.styleSheet("care.css")
             html.section("Vaccines", id: "vaccines", vaccines)

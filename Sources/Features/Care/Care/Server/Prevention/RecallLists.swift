@@ -2,13 +2,16 @@ import CairnKit
 import Terminology
 
 /// Patients whom one search finds and another does not. Each list is a descriptive Group.
-extension CareHandler {
+struct RecallLists: CareHandler {
+    let care: CareReader
+
     private static let recallSystem = "urn:cairn:recall-list"
 
     /// GET and POST /care/recalls
     func recallsPage() async throws -> Response {
         try requireNoQuery()
-        let lists = try await search("Group", [("code", Self.recallSystem + "|recall")]).filter {
+        let lists = try await care.search("Group", [("code", Self.recallSystem + "|recall")]).filter
+        {
             $0.json["active"]?.bool != false
         }
         let fields = [
@@ -31,7 +34,7 @@ extension CareHandler {
                 lists.map {
                     WorkItem($0.json["name"]?.string ?? "", path: "/care/recalls/\($0.id)")
                 }, empty: "None yet.")
-            if may(CareRoles.doctors) {
+            if care.may(CareRoles.doctors) {
                 html.buttonRow("Vaccine schedule", "/care/vaccine-schedule")
             }
         }
@@ -103,7 +106,7 @@ extension CareHandler {
     /// GET /care/recalls/{id}; a POST removes the list.
     func recallPage() async throws -> Response {
         try requireNoQuery()
-        let list = try await read("Group", call.resourceID(0))
+        let list = try await care.read("Group", call.resourceID(0))
         let parts = list.json.items("characteristic")
         let texts = parts.compactMap { $0["code"]?.concept }
         guard texts.count == 2, list.json["code"]?.hasCode(["recall"]) == true,
@@ -167,8 +170,8 @@ extension CareHandler {
         for case (let subject?, let found) in causes {
             guard let row = try records.index.records(ofSubject: subject, type: "Patient").first,
                 let cause = try await first(of: found),
-                let named = try await resolve(row.reference),
-                let patient = try await localPatient(for: named), !patient.isDeceased,
+                let named = try await care.resolve(row.reference),
+                let patient = try await care.localPatient(for: named), !patient.isDeceased,
                 !named.isDeceased,
                 try await first(
                     of: reader.combined(row.record).subjects.flatMap { results[$0] ?? [] }) == nil

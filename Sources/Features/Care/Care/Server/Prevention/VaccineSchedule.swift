@@ -56,7 +56,9 @@ struct VaccineCourse {
 }
 
 /// The site's schedule is one PlanDefinition, with an action for each vaccine.
-extension CareHandler {
+struct VaccineSchedule: CareHandler {
+    let care: CareReader
+
     private static let scheduleID = "vaccine-schedule"
     private static let cvx = "http://hl7.org/fhir/sid/cvx"
 
@@ -65,7 +67,7 @@ extension CareHandler {
         guard try reader.referenced(type: "PlanDefinition", id: Self.scheduleID) != nil else {
             return [:]
         }
-        return try await read("PlanDefinition", Self.scheduleID).json.items("action").reduce(
+        return try await care.read("PlanDefinition", Self.scheduleID).json.items("action").reduce(
             into: [:]) {
                 $0[$1["code"]?.first?.code ?? ""] = $1["description"]?.filled
             }
@@ -112,7 +114,7 @@ extension CareHandler {
 
     func dueVaccines(of patient: CareRecord, bornMs: Int64) async throws -> PageSection {
         let schedule = try await vaccineSchedule()
-        let given = try await search(
+        let given = try await care.search(
             "Immunization", [("patient", patient.id), ("status", "completed")])
         var rows = [[Cell]]()
         var matched = Set<String>()
@@ -167,7 +169,7 @@ extension CareHandler {
                 style: "quiet")
             html.element("p", [("class", "buttons")]) { html in
                 html.linkButton("Record a vaccination", EntryForm.vaccination.path(patient.id))
-                if may(CareRoles.doctors) {
+                if care.may(CareRoles.doctors) {
                     html.link("Edit the site's schedule", "/care/vaccine-schedule")
                 }
             }

@@ -28,11 +28,14 @@ extension CareRecord {
     }
 }
 
-extension CareHandler {
+/// The ward's board, and the page on which its beds are set up.
+struct WardPages: CareHandler {
+    let care: CareReader
+
     /// Also the stays that have no bed.
     fileprivate func ward() async throws -> (beds: [Bed], others: [CareRecord]) {
-        let open = try await unaudited("Encounter", [.status(StatusChange.visit.states)])
-        let beds: [Bed] = try await unaudited("Location", [.status(["active"])]).filter {
+        let open = try await care.unaudited("Encounter", [.status(StatusChange.visit.states)])
+        let beds: [Bed] = try await care.unaudited("Location", [.status(["active"])]).filter {
             $0.json["physicalType"]?.hasCode(["bd"]) == true
         }
         .map { bed in
@@ -78,10 +81,11 @@ extension CareHandler {
     }
 
     private func row(of stay: CareRecord?) async throws -> [Cell]? {
-        guard let stay = try stay.flatMap(shown), let patient = try await patient(of: stay) else {
+        guard let stay = try stay.flatMap(shown), let patient = try await care.patient(of: stay)
+        else {
             return nil
         }
-        let score = try await triage(stay)
+        let score = try await PatientQueue(care: care).triage(stay)
         let links = [
             ("Medication round", EntryForm.round.path(patient.id)),
             ("Vital signs", EntryForm.vitals.path(patient.id)),
@@ -151,7 +155,7 @@ extension EntryForm {
             guard chart.visit?.isStay != true else { return [bed] }
             return [
                 bed, Field("reason", "Reason for admission", isRequired: true),
-                try await chart.handler.clinicianField("Responsible clinician"),
+                try await chart.handler.staff.clinicianField("Responsible clinician"),
             ]
         },
         entries: { chart, values in

@@ -123,7 +123,7 @@ extension EntryForm {
 extension Chart {
     fileprivate func roundLines() async throws -> [RoundLine] {
         let list = try await MedicationList(of: patient.stored.row.record, in: handler.reader)
-        guard list.unread.isEmpty else { throw CareHandler.unreadable }
+        guard list.unread.isEmpty else { throw CareReader.unreadable }
         let doses = try await handler.search(
             "MedicationAdministration",
             [

@@ -108,9 +108,10 @@ struct ValueRange: Sendable {
     let low: Double?
     let high: Double?
 
-    init(_ low: Double?, _ high: Double?) { 
-                                            self.low = low
-                                            self.high = high }
+    init(_ low: Double?, _ high: Double?) {
+        self.low = low
+        self.high = high
+    }
 
     func contains(_ number: Double) -> Bool { number >= low ?? number && number <= high ?? number }
 

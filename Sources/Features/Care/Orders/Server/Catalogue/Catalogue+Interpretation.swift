@@ -52,9 +52,10 @@ extension Catalogue: ObservationInterpreter {
             result.isFromCatalogue = true
         }
         let isImpossible = isImpossible(element, subject)
-        if isImpossible { 
-                          own = Flag.gravest([own, .abnormal])
-                          result.isFromCatalogue = true }
+        if isImpossible {
+            own = Flag.gravest([own, .abnormal])
+            result.isFromCatalogue = true
+        }
         let parts = element.items("component").map { assess($0, subject) }
         var flag = Flag.gravest([own] + parts.map(\.flag))
         let isPartial = parts.contains { $0.flag == nil } || element["valueQuantity"] != nil

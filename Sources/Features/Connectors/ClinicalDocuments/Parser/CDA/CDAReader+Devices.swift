@@ -6,7 +6,9 @@ extension CDAReader {
     private static let equipmentSection = "46264-8"
     private static let udiRoot = "2.16.840.1.113883.3.3719"
     /// Starts of words in the name of a procedure.
-    private static let insertions = ["implant", "insert", "placement", "replacement", "arthroplast"]
+    private static let insertions = [
+        "implant", "insert", "placement", "replacement", "arthroplast",
+    ]
     private static let removals = ["remov", "explant", "retriev"]
 
     /// Adds the products of a procedure or a supply. Returns whether there were any.

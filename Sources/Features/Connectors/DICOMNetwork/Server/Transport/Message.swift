@@ -122,9 +122,10 @@ struct Refusal: LoggableError, CustomStringConvertible {
     let reason: String
     var description: String { reason }
 
-    init(_ status: Status, _ reason: String) { 
-                                               self.status = status
-                                               self.reason = reason }
+    init(_ status: Status, _ reason: String) {
+        self.status = status
+        self.reason = reason
+    }
 }
 
 extension DICOMTag {

@@ -86,9 +86,10 @@ struct HL7Interface: Sendable {
 
     func setFailure(_ error: (any Error)?) {
         guard let error else {
-            return state.withLock { 
-                                    $0.failure = nil
-                                    $0.skipsFailure = false }
+            return state.withLock {
+                $0.failure = nil
+                $0.skipsFailure = false
+            }
         }
         let reason =
             error is NIOConnectionError ? "the receiver cannot be reached" : error.loggedReason

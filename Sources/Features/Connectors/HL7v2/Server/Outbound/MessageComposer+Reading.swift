@@ -193,7 +193,8 @@ extension FHIRValue {
 
     /// The Reference to the Patient that this one was merged into.
     var survivor: FHIRValue? {
-        self["link"]?.items.first { $0["type"]?.text == PatientLink.Kind.replacedBy.rawValue }?["other"]
+        self["link"]?.items.first { $0["type"]?.text == PatientLink.Kind.replacedBy.rawValue }?[
+            "other"]
     }
 
     /// The Reference to the Patient whom it is about.

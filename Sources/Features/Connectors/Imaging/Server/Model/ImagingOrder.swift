@@ -13,9 +13,10 @@ package struct ImagingOrder: Sendable {
     /// The length of the type `SH`.
     fileprivate static let accessionLengthMax = 16
 
-    package init(_ stored: StoredVersion) throws { 
-                                                   json = try stored.parsed()
-                                                   row = stored.row }
+    package init(_ stored: StoredVersion) throws {
+        json = try stored.parsed()
+        row = stored.row
+    }
 
     /// The StudyInstanceUID of each requested procedure; at least one.
     package var studyUIDs: [String] {

@@ -212,9 +212,10 @@ struct StudyUpdate {
                 one.files.firstIndex { $0.revision ?? "" > own }
             }
             one.files.insert(file, at: later ?? one.files.count)
-            if later == nil { 
-                              one.instance = instance
-                              one.series = instance.series }
+            if later == nil {
+                one.instance = instance
+                one.series = instance.series
+            }
             all.append(one)
         }
         return all

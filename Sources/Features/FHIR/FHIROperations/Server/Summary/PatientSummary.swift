@@ -77,7 +77,8 @@ extension OperationHandler {
         var document = SummaryDocument(
             patient: patient, records: records, base: url,
             timeMs: Int64(clamping: reader.records.clock()),
-            cultures: Cultures(reader.access.services), missing: gaps
+            cultures: Cultures(reader.access.services),
+            missing: gaps
                 + (isPartial ? ["The reader's role shows only part of the record."] : []))
         document.sources = try sources(records.contains { $0.custodian != nil })
         document.reportedStopped = try reportedStopped(records, reader, isExtract: only != nil)

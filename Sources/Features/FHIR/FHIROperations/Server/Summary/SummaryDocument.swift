@@ -34,7 +34,10 @@ struct SummaryDocument {
     private var composed: [JSONObject] = []
 
     /// - Parameter records: all stored resources of the document, the patient included.
-    init(patient: Record, records: [Record], base: String, timeMs: Int64, cultures: Cultures, missing: [String]) {
+    init(
+        patient: Record, records: [Record], base: String, timeMs: Int64, cultures: Cultures,
+        missing: [String]
+    ) {
         self.missing = missing
         self.patient = patient
         self.records = records

@@ -44,7 +44,9 @@ extension SummaryExtract {
                 head = bundle
                 subject = composition?.reference("subject")?.literal
             }
-            for (section, table) in zip(composition?.items("section") ?? [], try extract.tables(cultures)) {
+            for (section, table) in zip(
+                composition?.items("section") ?? [], try extract.tables(cultures))
+            {
                 var sum = merged[table.title] ?? MergedSection(first: section)
                 // An empty section's entry only says that there is no information.
                 if !table.rows.isEmpty { sum.entries += section.items("entry") }

@@ -66,8 +66,9 @@ package struct SummaryExtract: Codable, Sendable {
 
     /// Each section's rows: name, details, status and date. They are worded from the resources,
     /// which can be proved, and not from the sender's narrative.
-    package func tables(_ cultures: Cultures) throws -> [(title: String, rows: [(reference: String, cells: [String])])]
-    {
+    package func tables(_ cultures: Cultures) throws -> [(
+        title: String, rows: [(reference: String, cells: [String])]
+    )] {
         let resources = try resources()
         let organisms = cultures.organisms(among: resources)
         let disputed = Set(entries.filter(\.isDisputed).map(\.reference))

@@ -28,9 +28,10 @@ package struct QuestionRules {
     let item: JSONView
     let type: String
 
-    package init(_ item: JSONView) { 
-                                     self.item = item
-                                     type = item["type"]?.string ?? "" }
+    package init(_ item: JSONView) {
+        self.item = item
+        type = item["type"]?.string ?? ""
+    }
 
     var occursMax: Int {
         item["repeats"]?.bool == true

@@ -32,7 +32,7 @@ extension InsuranceFeature: EndpointProvider {
     private static let listing: [APIOperation.Parameter] = [
         .init(name: "patient", summary: "A Patient's id.", schema: APISchema.string),
         .init(
-            name: "count", summary: "The most to list, up to \(InsuranceService.listMax).",
+            name: "count", summary: "The most to list, up to \(ClaimViewer.listMax).",
             schema: APISchema.string),
     ]
 

@@ -8,7 +8,7 @@ extension InsuranceHandler {
             throw OperationInput.malformed("return", expected: "bundle or resource")
         }
         return try await operation(taking: ["insurer", "return"]) { body, insurer in
-            let responses = try await service.submit(
+            let responses = try await service.submitter.submit(
                 reader, body: body, insurer: insurer, idempotencyKey: call.header(.idempotencyKey),
                 base: call.serverBase
             ).map { try $0.claimResponse() }

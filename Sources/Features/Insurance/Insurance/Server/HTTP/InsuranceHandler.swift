@@ -20,7 +20,8 @@ struct InsuranceHandler: RouteHandler {
 
     func checkEligibility() async throws -> Response {
         try await operation(taking: ["insurer"]) {
-            try await service.eligibility(reader, $0, insurer: $1, base: call.serverBase)
+            try await service.planCatalogue.eligibility(
+                reader, $0, insurer: $1, base: call.serverBase)
         }
     }
 
@@ -41,42 +42,43 @@ struct InsuranceHandler: RouteHandler {
     // MARK: Claims
 
     func claims() async throws -> ClaimList {
-        let views = try await service.claims(
+        let views = try await service.viewer.claims(
             reader, status: statuses(), patient: parameters.value("patient"), limit: count())
         return ClaimList(claims: views.map(ClaimDocument.init))
     }
 
     func read() async throws -> Response {
-        try await step { (_: NoBody) in try await service.claim(reader, id) }
+        try await step { (_: NoBody) in try await service.viewer.claim(reader, id) }
     }
 
     func decide() async throws -> Response {
-        try await step { try await service.decide(reader, id, review($0)) }
+        try await step { try await service.settler.decide(reader, id, review($0)) }
     }
 
     func pay() async throws -> Response {
         try await step { (body: PaymentRequest) in
-            try await service.pay(reader, id, reference: body.reference ?? "", amount: body.amount)
+            try await service.settler.pay(
+                reader, id, reference: body.reference ?? "", amount: body.amount)
         }
     }
 
     func confirm() async throws -> Response {
-        try await step { (_: NoFields) in try await service.confirmPayment(reader, id) }
+        try await step { (_: NoFields) in try await service.viewer.confirmPayment(reader, id) }
     }
 
     func cancel() async throws -> Response {
-        try await step { (_: NoFields) in try await service.cancel(reader, id) }
+        try await step { (_: NoFields) in try await service.viewer.cancel(reader, id) }
     }
 
     func object(isDispute: Bool) async throws -> Response {
         try await step { (body: StatementRequest) in
-            try await service.object(reader, id, text: body.text ?? "", isDispute: isDispute)
+            try await service.viewer.object(reader, id, text: body.text ?? "", isDispute: isDispute)
         }
     }
 
     func proof() async throws -> Response {
         try requireNoQuery()
-        let proof = try await service.proof(reader, id, number: Int(call.argument(1)) ?? -1)
+        let proof = try await service.viewer.proof(reader, id, number: Int(call.argument(1)) ?? -1)
         return .bytes(proof, mediaType: Response.octets)
     }
 
@@ -92,8 +94,8 @@ struct InsuranceHandler: RouteHandler {
 
     private func count() throws -> Int {
         guard let count = Int(try parameters.value("count") ?? "100"),
-            (1...InsuranceService.listMax).contains(count)
-        else { throw NodeError(.badRequest, "count must be from 1 to \(InsuranceService.listMax)") }
+            (1...ClaimViewer.listMax).contains(count)
+        else { throw NodeError(.badRequest, "count must be from 1 to \(ClaimViewer.listMax)") }
         return count
     }
 
@@ -110,7 +112,7 @@ struct InsuranceHandler: RouteHandler {
 
     /// The officer's decision, with amounts in the claim's currency.
     private func review(_ body: DecisionRequest) async throws -> OfficerReview {
-        let currency = try await service.claim(reader, id).adjudication?.currency ?? ""
+        let currency = try await service.viewer.claim(reader, id).adjudication?.currency ?? ""
         func minor(_ text: String) throws -> Int64 {
             try readable { try Money(parsing: text, currency: currency).minor }
         }
@@ -129,12 +131,14 @@ struct InsuranceHandler: RouteHandler {
     // MARK: Plans and policies
 
     func insurers() throws -> InsurerList {
-        InsurerList(insurers: try service.insurers().map { .init(id: "\($0.id)", name: $0.name) })
+        InsurerList(
+            insurers: try service.parties.insurers().map { .init(id: "\($0.id)", name: $0.name) })
     }
 
     func plans() async throws -> Response {
         try parameters.requireOnly(["insurer"])
-        let plans = try await service.plans(reader, insurer: parameters.value("insurer"))
+        let plans = try await service.planCatalogue.plans(
+            reader, insurer: parameters.value("insurer"))
         let all = JSONValue.keeping(try plans.map { try JSONDocument(parsing: $0.json).root })
         return .json(JSONObject(["plans": all]).bytes, isFHIR: false)
     }
@@ -142,22 +146,28 @@ struct InsuranceHandler: RouteHandler {
     func savePlan() async throws -> Response {
         try requireNoQuery()
         let json = try await call.body.collect(limitBytes: InsurancePlan.bytesMax) {
-            try await service.savePlan(reader, $0).json
+            try await service.planCatalogue.savePlan(reader, $0).json
         }
         return .json(json, isFHIR: false)
     }
 
     func policies() async throws -> PolicyList {
-        let views = try await service.policies(
+        let views = try await service.policyRegister.policies(
             reader, patient: parameters.value("patient"), limit: count())
         return PolicyList(policies: views.map(PolicyDocument.init))
     }
 
     func request(_ body: NewPolicyRequest) async throws -> PolicyDocument {
-        PolicyDocument(try await service.requestPolicy(reader, body))
+        PolicyDocument(try await service.policyRegister.requestPolicy(reader, body))
     }
 
-    func policy() async throws -> PolicyDocument { .init(try await service.policy(reader, id)) }
-    func issue() async throws -> PolicyDocument { .init(try await service.issuePolicy(reader, id)) }
-    func end() async throws -> PolicyDocument { .init(try await service.endPolicy(reader, id)) }
+    func policy() async throws -> PolicyDocument {
+        .init(try await service.policyRegister.policy(reader, id))
+    }
+    func issue() async throws -> PolicyDocument {
+        .init(try await service.policyRegister.issuePolicy(reader, id))
+    }
+    func end() async throws -> PolicyDocument {
+        .init(try await service.policyRegister.endPolicy(reader, id))
+    }
 }

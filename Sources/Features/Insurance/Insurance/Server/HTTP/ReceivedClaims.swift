@@ -6,11 +6,11 @@ struct ReceivedClaimSource: InsurancePart, ComputedResourceSource {
     let insurance: InsuranceService
 
     func read(_ context: RouteContext) async throws -> Response? {
-        try await ReceivedClaims(context, self, for: .read)?.read()
+        try await ReceivedClaims(context, insurance, for: .read)?.read()
     }
 
     func search(_ context: RouteContext, query: String) async throws -> Response? {
-        try await ReceivedClaims(context, self, for: .search)?.search(query)
+        try await ReceivedClaims(context, insurance, for: .search)?.search(query)
     }
 }
 
@@ -34,7 +34,7 @@ private struct ReceivedClaims {
         let type = context.call.argument(0)
         let reader = try context.reader
         guard ["Claim", "ClaimResponse", "ExplanationOfBenefit"].contains(type),
-            service.isOfficer(reader), reader.request.purpose == .hpaymt,
+            service.parties.isOfficer(reader), reader.request.purpose == .hpaymt,
             try reader.request.caller.scope?.allows(type, interaction, isPatients: false) ?? true
         else { return nil }
         call = context.call
@@ -44,9 +44,9 @@ private struct ReceivedClaims {
     }
 
     func read() async throws -> Response? {
-        guard let (id, entry) = try service.find(call.resourceID(), isPolicy: false),
-            try await service.file(id, entry) != nil,
-            case let view = try await service.claim(reader, "\(id)"),
+        guard let (id, entry) = try service.ledger.find(call.resourceID(), isPolicy: false),
+            try await service.decider.file(id, entry) != nil,
+            case let view = try await service.viewer.claim(reader, "\(id)"),
             let resource = try resource(view)
         else { return nil }
         let json = try served(resource, view).document.bytes
@@ -57,7 +57,8 @@ private struct ReceivedClaims {
     /// Newest first. A page looks at no more than `listMax` claims.
     func search(_ text: String) async throws -> Response {
         let query = try parse(text)
-        var rest = try service.entries { !$0.isPolicy && service.isOwn($0.insurer) }[...]
+        var rest = try service.ledger.entries { !$0.isPolicy && service.ledger.isOwn($0.insurer) }[
+            ...]
         if let cursor = query.cursor {
             guard let place = rest.firstIndex(where: { "\($0.id)" == cursor }) else {
                 throw OperationInput.malformed("_cursor", expected: "as in a page's next link")
@@ -66,20 +67,21 @@ private struct ReceivedClaims {
         }
         let (end, count) =
             query.isCountOnly
-            ? (Int.max, Int.max) : (rest.startIndex + InsuranceService.listMax, query.count)
+            ? (Int.max, Int.max) : (rest.startIndex + ClaimViewer.listMax, query.count)
         let subset = ResourceSubset(summary: query.summary, elements: query.elements, mode: .match)
         var entries = [BundleWriter.Entry]()
         var total = 0
         while !rest.isEmpty, rest.startIndex < end, total < count {
             let cases = Array(rest.prefix(Self.casesAtOnce))
-            let bills = try await service.withheldBills(
+            let bills = try await service.withholder.withheldBills(
                 among: cases, atMost: cases.count, from: reader)
             for one in cases where total < count {
                 rest.removeFirst()
                 guard let json = try await match(one, query, withheld: bills[one.id]) else {
                     continue
                 }
-                try service.note(query.isCountOnly ? .listing : .opening, of: one.entry, reader)
+                try service.citedCopies.note(
+                    query.isCountOnly ? .listing : .opening, of: one.entry, reader)
                 total += 1
                 guard !query.isCountOnly else { continue }
                 entries.append(
@@ -119,8 +121,8 @@ private struct ReceivedClaims {
     private func match(_ one: Case, _ query: SearchQuery, withheld: WithheldRecord.Reason?)
         async throws -> [UInt8]?
     {
-        guard let file = try await service.file(one.id, one.entry) else { return nil }
-        var view = try service.view(
+        guard let file = try await service.decider.file(one.id, one.entry) else { return nil }
+        var view = try service.viewer.view(
             one.id, one.entry, claim: file.submission.claim.content, outcome: file.outcome)
         if let withheld { try view.withholdServices(because: withheld) }
         guard let resource = try resource(view) else { return nil }
@@ -154,7 +156,7 @@ private struct ReceivedClaims {
         let contained = resource.items("contained").compactMap { $0["id"]?.string }.map { "#" + $0 }
         let kept = try resource.references.filter {
             try contained.contains($0)
-                || $0.hasPrefix("Claim/") && service.find($0, isPolicy: false) != nil
+                || $0.hasPrefix("Claim/") && service.ledger.find($0, isPolicy: false) != nil
         }
         let redacted = JSONObject([
             "system": "http://terminology.hl7.org/CodeSystem/v3-ObservationValue",

@@ -11,7 +11,7 @@ struct CaseRefiler: InsurancePart {
 
     /// Whether a claim has a record that is yet to be superseded.
     func needsRefiling(_ id: Identifier, _ entry: WireInsuranceEntry) throws -> Bool {
-        guard !entry.isPolicy, isOwn(entry.insurer) else { return false }
+        guard !entry.isPolicy, ledger.isOwn(entry.insurer) else { return false }
         return try store.isUnfiled(id.fileName(isInsurers: true))
             || entry.isInsurersFileErased && store.row(id.refiledName) != nil
     }
@@ -27,7 +27,7 @@ struct CaseRefiler: InsurancePart {
         for id in ids {
             guard let record = try await superseded(id), try state.erasure(of: record) == nil
             else { continue }
-            guard try isErasable(record) else {
+            guard try insurance.eraser.isErasable(record) else {
                 held += 1
                 continue
             }
@@ -37,7 +37,7 @@ struct CaseRefiler: InsurancePart {
             file.isInsurers = true
             files.append(file)
         }
-        try await erase(files) {
+        try await insurance.eraser.erase(files) {
             $0.person = access.identity.node.bytes.field
             $0.erase.files = $1
         }
@@ -49,11 +49,11 @@ struct CaseRefiler: InsurancePart {
     /// Completes the new record, and returns the one that is not needed any more.
     private func superseded(_ id: Identifier) async throws -> Identifier? {
         let name = id.fileName(isInsurers: true)
-        let turn = await turns.take([name])
+        let turn = await insurance.turns.take([name])
         defer { turn.end() }
-        let entry = try await entry(id)
+        let entry = try await ledger.entry(id)
         let old = try store.row(name)
-        guard try !isErased(entry) else {
+        guard try !ledger.isErased(entry) else {
             // `eraseFiles` takes the one in use.
             let inUse = entry.isInsurersFileErased ? nil : try store.caseName(id)
             return try [name, id.refiledName].filter { $0 != inUse }
@@ -67,8 +67,9 @@ struct CaseRefiler: InsurancePart {
                     name, version: entry.fileVersion > 0 ? entry.fileVersion : nil)
             else { throw NodeError(.damaged, "the file of claim \(id) lacks its current version") }
             var write = try store.file(id.refiledName, try file.withoutRecords)
-            write.patient = try subject(of: file.submission.insured, at: entry.member)
-            try await store.write([write], by: try responsibleOfficer(entry.officer))
+            write.patient = try insurance.citedCopies.subject(
+                of: file.submission.insured, at: entry.member)
+            try await store.write([write], by: try parties.responsibleOfficer(entry.officer))
         }
         return old.record
     }
@@ -80,7 +81,7 @@ struct UnmigratedFiles: RemainderSource {
 
     func remainders(after erased: ErasedSet) async throws -> [Remainder] {
         var count = 0
-        for (id, entry) in try service.entries(where: { service.isOwn($0.insurer) })
+        for (id, entry) in try service.ledger.entries(where: { service.ledger.isOwn($0.insurer) })
         where !entry.isPolicy {
             let name = id.fileName(isInsurers: true)
             guard let row = try service.store.row(name), try service.store.isUnfiled(name) else {

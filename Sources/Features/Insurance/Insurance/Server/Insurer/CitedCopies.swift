@@ -31,8 +31,8 @@ struct CitedCopies: InsurancePart {
                 return try state.basis(share)?.endedBy.isEmpty ?? true
             }
         }
-        guard !isOwn(entry.member), try !isHere() else { return true }
-        return try await exchange.awaitCopies(
+        guard !ledger.isOwn(entry.member), try !isHere() else { return true }
+        return try await insurance.exchange.awaitCopies(
             of: evidence.shares.compactMap { Digest(hex: $0) },
             from: try Identifier(field: entry.member, of: "provider"), atMost: Self.copiesWait,
             until: isHere)
@@ -44,7 +44,8 @@ struct CitedCopies: InsurancePart {
         async throws -> Evidence
     {
         let sent = file.submission.evidence ?? Evidence()
-        let answer: Evidence? = try await askIfReachable(entry.member, .evidence, "\(id)")
+        let answer: Evidence? = try await insurance.calls.askIfReachable(
+            entry.member, .evidence, "\(id)")
         var now = answer ?? Evidence()
         now.cited = now.cited.map { new in
             var citation = new
@@ -52,7 +53,7 @@ struct CitedCopies: InsurancePart {
             return citation
         }
         // No share stands between a member and its own records, so only the answer counts.
-        guard !isOwn(entry.member) else { return now }
+        guard !ledger.isOwn(entry.member) else { return now }
         _ = try await awaitCopies(now, of: entry)
         now.claim = now.claim ?? sent.claim
         now.cited += sent.cited.filter { old in !now.cited.contains { $0.record == old.record } }
@@ -68,20 +69,22 @@ struct CitedCopies: InsurancePart {
         func open(_ citation: Citation?) async throws -> JSONView? {
             guard let citation else { return nil }
             guard let row = try copy(citation, of: entry) else {
-                if entry.status != .submitted || isOwn(entry.member) { return nil }
+                if entry.status != .submitted || ledger.isOwn(entry.member) { return nil }
                 throw NodeError(.unavailable, "a record that the claim cites is not here")
             }
             return try JSONDocument(parsing: try await records.open(row).content).root
         }
         var all = [JSONView]()
-        if let claim = try await open(evidence.claim) {
+        if let claim = try await insurance.sender.open(evidence.claim) {
             guard Identifier(hex: evidence.claim?.record ?? "") == Identifier(entry.record),
                 evidence.claim?.version == entry.version,
                 try claim.bill.compact == bill.content.json.compact
             else { throw NodeError(.unprocessable, "the claim does not match its commitment") }
             all = claim.items("contained")
         }
-        for citation in evidence.cited { if let one = try await open(citation) { all.append(one) } }
+        for citation in evidence.cited {
+            if let one = try await insurance.sender.open(citation) { all.append(one) }
+        }
         return all
     }
 
@@ -94,7 +97,7 @@ struct CitedCopies: InsurancePart {
         var request = officer.request
         request.purpose = .hpaymt
         var reader = try access.reader(request, access.trail(), records)
-        if isOwn(entry.member) {
+        if ledger.isOwn(entry.member) {
             var provision = AccessRule.Provision(.role(.insurerOfficer, at: member))
             provision.sensitivity = .all
             reader.granted = [AccessRule(.order, source: .zero, provision)]
@@ -105,7 +108,7 @@ struct CitedCopies: InsurancePart {
                 try reader.judge(found, .read).decision.isPermitted,
                 try reader.note(.opening, found)
             else { return nil }
-            var opening = try opening(row, try await open(row))
+            var opening = try insurance.sender.opening(row, try await insurance.sender.open(row))
             opening.reference = citation.reference
             return opening
         }
@@ -125,7 +128,7 @@ struct CitedCopies: InsurancePart {
         let record = Identifier(entry.record)
         var note = AccessNote(kind, of: try record.flatMap(records.index.subject(of:)), nil)
         note.step = .order
-        note.custodian = isOwn(entry.member) ? nil : Identifier(entry.member)
+        note.custodian = ledger.isOwn(entry.member) ? nil : Identifier(entry.member)
         reader.trail.add(note, record: record)
     }
 

@@ -13,7 +13,9 @@ struct ClaimDecider: InsurancePart {
 
     /// The file in the version that the ledger's entry names.
     func file(_ id: Identifier, _ entry: WireInsuranceEntry) async throws -> ClaimFile? {
-        guard entry.fileVersion > 0, isOwn(entry.insurer), try !isErased(entry) else { return nil }
+        guard entry.fileVersion > 0, ledger.isOwn(entry.insurer), try !ledger.isErased(entry) else {
+            return nil
+        }
         let file: ClaimFile? = try await store.read(store.caseName(id), version: entry.fileVersion)
         return try file?.submission.evidence == nil ? file?.withoutRecords : file
     }
@@ -27,14 +29,16 @@ struct ClaimDecider: InsurancePart {
     func receive(_ submission: ClaimSubmission, from provider: Identifier) async throws
         -> ClaimReport
     {
-        let (id, sent) = try await addressed(submission.id, by: provider)
+        let (id, sent) = try await insurance.calls.addressed(submission.id, by: provider)
         let evidence = submission.evidence ?? Evidence()
-        if sent.status == .submitted, try await !awaitCopies(evidence, of: sent) {
+        if sent.status == .submitted,
+            try await !insurance.citedCopies.awaitCopies(evidence, of: sent)
+        {
             return ClaimReport(revision: sent.revision)
         }
-        let turn = await turns.take([id.fileName(isInsurers: true)])
+        let turn = await insurance.turns.take([id.fileName(isInsurers: true)])
         defer { turn.end() }
-        let entry = try await entry(id)
+        let entry = try await ledger.entry(id)
         guard entry.status == .submitted else { return try await report(id, entry) }
         guard Identifier(hex: submission.claim.record) == Identifier(entry.record),
             submission.claim.version == entry.version,
@@ -45,7 +49,8 @@ struct ClaimDecider: InsurancePart {
             verified: try submission.cited.map { try opens($0, of: provider) })
         let shared: [JSONView]
         do {
-            shared = try await resources(evidence, of: entry, bill: submission.claim)
+            shared = try await insurance.citedCopies.resources(
+                evidence, of: entry, bill: submission.claim)
         } catch let error as NodeError where error.code != .unprocessable {
             // An earlier share has ended meanwhile, and its copies come again under this claim's.
             return ClaimReport(revision: entry.revision)
@@ -74,7 +79,7 @@ struct ClaimDecider: InsurancePart {
 
     /// What an accepted transaction wrote.
     private func writes(in id: Digest) throws -> [RecordsCommand.Write] {
-        if let last = lastImport.withLock({ $0 }), last.id == id { return last.writes }
+        if let last = insurance.lastImport.withLock({ $0 }), last.id == id { return last.writes }
         let intent: Intent?
         do {
             intent = try records.reader.accepted(id)?.transaction.intent
@@ -84,7 +89,9 @@ struct ClaimDecider: InsurancePart {
         }
         guard let intent, intent.contract == Contracts.Name.records.rawValue else { return [] }
         let writes = try RecordsCommand.writes(intent.command)
-        if writes.count >= Self.importWritesMin { lastImport.withLock { $0 = (id, writes) } }
+        if writes.count >= Self.importWritesMin {
+            insurance.lastImport.withLock { $0 = (id, writes) }
+        }
         return writes
     }
 
@@ -98,9 +105,12 @@ struct ClaimDecider: InsurancePart {
         let claim = try readable { try file.submission.claim.content.json }
         let earlier: ClaimOutcome? = file.outcome.isEmpty ? nil : try file.outcome.decoded()
         var content = try readable { try ClaimContent(claim) }
-        let policy = try await policy(
+        let policy = try await insurance.policyRegister.policy(
             of: file.submission.insured, on: content.lines[0].day, kept: earlier?.policy)
-        let plan = if let policy { policy.plan } else { try await plan("standard") ?? .standard }
+        let plan =
+            if let policy { policy.plan } else {
+                try await insurance.planCatalogue.plan("standard") ?? .standard
+            }
         if let currency = plan.currency, currency != content.currency {
             content = try readable { try ClaimContent(claim, defaultCurrency: currency) }
         }
@@ -109,18 +119,20 @@ struct ClaimDecider: InsurancePart {
         facts.deathDay = file.submission.insured.deathDate ?? facts.deathDay
         facts.paidByOthers = file.submission.paidByOthers
         if review?.isDenial == false {
-            facts.paidByOthers = try await currentGrants(id, content, file.submission)
+            facts.paidByOthers = try await insurance.coordinator.currentGrants(
+                id, content, file.submission)
         }
         facts.citedRecords = cited
-        let provider = Hex.encode(try await entry(id).member)
+        let provider = Hex.encode(try await ledger.entry(id).member)
         if earlier == nil {
-            facts.providerClaimsThatDay = countClaim(of: provider, on: content.lines[0].day)
+            facts.providerClaimsThatDay = insurance.accountBook.countClaim(
+                of: provider, on: content.lines[0].day)
         }
         let name = policy.map { "\($0.id)" } ?? "\(provider) \(file.submission.insured.pseudonym)"
         let draft = DecisionDraft(
             id: id, file: file, earlier: earlier, content: content, policy: policy, plan: plan,
             facts: facts, review: review,
-            officer: try officer ?? responsibleOfficer(policy?.entry.officer ?? Data()))
+            officer: try officer ?? parties.responsibleOfficer(policy?.entry.officer ?? Data()))
         return try await onAccount(name) { try await record(draft, $0) }
     }
 
@@ -135,7 +147,7 @@ struct ClaimDecider: InsurancePart {
         outcome.events.append(
             ClaimEvent(kind: .decided, atMs: clock(), text: note.isEmpty ? nil : note))
         _ = try await onAccount(file.usage.account) { account in
-            let entry = try await entry(id)
+            let entry = try await ledger.entry(id)
             guard entry.isOpen else { throw Self.conflict(entry, "it awaits no decision") }
             return try await commit(
                 outcome, in: file, of: (id, entry), holding: entry.services, account, by: officer)
@@ -146,10 +158,14 @@ struct ClaimDecider: InsurancePart {
     private func onAccount(_ name: String, _ decide: (Account) async throws -> ClaimReport?)
         async throws -> ClaimReport
     {
-        let turn = await turns.take(["account \(name)"])
+        let turn = await insurance.turns.take(["account \(name)"])
         defer { turn.end() }
         for _ in 0..<Self.attemptsMax {
-            if let report = try await decide(try await account(name)) { return report }
+            if let report = try await insurance.settler.decide(
+                try await insurance.accountBook.account(name))
+            {
+                return report
+            }
         }
         throw NodeError(.unavailable, "other decisions keep coming first", hint: "try again")
     }
@@ -158,7 +174,7 @@ struct ClaimDecider: InsurancePart {
     private func record(_ draft: DecisionDraft, _ account: Account) async throws -> ClaimReport? {
         let id = draft.id
         let key = try store.key
-        let entry = try await entry(draft.id)
+        let entry = try await ledger.entry(draft.id)
         guard draft.review == nil ? entry.status == .submitted : entry.isOpen else {
             if draft.review == nil { return try await report(id, entry) }
             throw Self.conflict(entry, "it awaits no decision")
@@ -209,7 +225,7 @@ struct ClaimDecider: InsurancePart {
         decision.services = services
         let next = try nextVersion(of: file, id, entry, by: officer)
         decision.file = next.named
-        if let refusal = try await attempt(
+        if let refusal = try await ledger.attempt(
             .decide(decision), on: id, for: officer.person, writing: next.records)
         {
             guard [.serviceClaimed, .caseChanged, .caseClosed].contains(refusal) else {
@@ -219,7 +235,7 @@ struct ClaimDecider: InsurancePart {
         }
         var account = account
         account.claims[id] = (decision.file.version, file.usage)
-        remember(account)
+        insurance.accountBook.remember(account)
         return ClaimReport(revision: entry.revision + 1, outcome: file.outcome)
     }
 
@@ -248,12 +264,13 @@ struct ClaimDecider: InsurancePart {
     /// A file's next version, and how a command names it.
     func nextVersion(
         of file: ClaimFile, _ id: Identifier, _ entry: WireInsuranceEntry, by officer: Caller
-    ) throws -> (named: WireInsuranceFile, records: StepRecords) {
+    ) throws -> (named: WireInsuranceFile, records: InsuranceLedger.StepRecords) {
         var named = WireInsuranceFile()
         var write = try store.file(store.caseName(id), file)
         // That it has no patient marks a file as one to migrate.
         if try !store.isUnfiled(write.id) {
-            write.patient = try subject(of: file.submission.insured, at: entry.member)
+            write.patient = try insurance.citedCopies.subject(
+                of: file.submission.insured, at: entry.member)
         }
         let planned = try store.plan([write], by: officer)
         named.version = planned[0].sidecar.version

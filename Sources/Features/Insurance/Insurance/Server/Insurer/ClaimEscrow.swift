@@ -30,9 +30,9 @@ extension CairnNode {
     package func duePayment(onClaim text: String) async throws -> ClaimPayment {
         let (id, entry) = try insurance.entry(text, isPolicy: false)
         guard let file = try await insurance.file(id, entry) else {
-            throw InsuranceService.missing(isPolicy: false)
+            throw InsuranceLedger.missing(isPolicy: false)
         }
-        guard entry.isPayable else { throw InsuranceService.conflict(entry, "nothing is due") }
+        guard entry.isPayable else { throw ClaimDecider.conflict(entry, "nothing is due") }
         return try ClaimPayment(entry, file.outcome.decoded())
     }
 }
@@ -48,7 +48,8 @@ struct EscrowPayments: InsurancePart {
     /// A joint commit dictates the nonce, so the file goes first. It counts only once the payment
     /// names it.
     func release(
-        _ transfer: WireInsuranceTransfer, on id: Identifier, nonce: Identifier, _ file: StepRecords
+        _ transfer: WireInsuranceTransfer, on id: Identifier, nonce: Identifier,
+        _ file: InsuranceLedger.StepRecords
     ) async throws {
         try records.requireOnline()
         let committer = records.committer
@@ -63,9 +64,9 @@ struct EscrowPayments: InsurancePart {
             throw LedgerProblem.error("version-conflict")
         }
         // A refused transaction would reveal the nonce too.
-        let entry = try await entry(id)
+        let entry = try await ledger.entry(id)
         guard entry.revision == transfer.file.revision else {
-            throw Self.conflict(entry, "another step came first")
+            throw ClaimDecider.conflict(entry, "another step came first")
         }
         var command = WireInsuranceCommand()
         command.id = id.bytes.field
@@ -80,7 +81,8 @@ struct EscrowPayments: InsurancePart {
 
     func requireOutOfEscrow(_ id: Identifier, _ entry: WireInsuranceEntry) async throws {
         guard let escrow = try escrow(),
-            let outcome: ClaimOutcome = try await catchUp(claim: id).outcome?.decoded(),
+            let outcome: ClaimOutcome = try await insurance.policyRegister.catchUp(claim: id)
+                .outcome?.decoded(),
             let reference = outcome.events.last(where: { $0.kind == .paid })?.text
         else { return }
         try await escrow.requireReceived(ClaimPayment(entry, outcome), reference: reference)

@@ -14,7 +14,9 @@ struct ClaimSettler: InsurancePart {
         let turn = await insurance.turns.take([id.fileName(isInsurers: true)])
         defer { turn.end() }
         let entry = try await ledger.entry(id)
-        guard let file = try await insurance.decider.file(id, entry) else { throw InsuranceLedger.missing(isPolicy: false) }
+        guard let file = try await insurance.decider.file(id, entry) else {
+            throw InsuranceLedger.missing(isPolicy: false)
+        }
         return try await body(id, entry, file)
     }
 
@@ -41,13 +43,15 @@ struct ClaimSettler: InsurancePart {
             }
             review.isNotReceived = review.isDenial && entry.status == .disputed
             if review.isPlain, earlier.adjudication.status != .pending {
-                return try await insurance.decider.uphold(id, file, earlier, review.note, by: reader.request.caller)
+                return try await insurance.decider.uphold(
+                    id, file, earlier, review.note, by: reader.request.caller)
             }
             review = review.completed(by: file.review, lines: lines.map(\.sequence))
             var file = file
             file.review = review
             let cited = try await insurance.citedCopies.resources(
-                insurance.citedCopies.currentEvidence(id, entry, file), of: entry, bill: file.submission.claim)
+                insurance.citedCopies.currentEvidence(id, entry, file), of: entry,
+                bill: file.submission.claim)
             _ = try await insurance.decider.adjudicate(
                 id, file, citing: cited, review: review, by: reader.request.caller)
         }
@@ -84,7 +88,10 @@ struct ClaimSettler: InsurancePart {
                 .nonce(releasing: ClaimPayment(entry, outcome), reference: text)
             let next = try insurance.decider.nextVersion(of: file, id, entry, by: officer)
             transfer.file = next.named
-            if let nonce { return try await insurance.escrowPayments.release(transfer, on: id, nonce: nonce, next.records) }
+            if let nonce {
+                return try await insurance.escrowPayments.release(
+                    transfer, on: id, nonce: nonce, next.records)
+            }
             try await ledger.act(.pay(transfer), on: id, for: officer.person, writing: next.records)
         }
         return try await insurance.viewer.claim(reader, id)
@@ -111,11 +118,13 @@ struct ClaimSettler: InsurancePart {
             guard objection.isDispute ? entry.isDisputable : entry.isAppealable else {
                 throw ClaimDecider.conflict(entry, "a decided claim can be \(kind) once")
             }
-            file.statements[kind.rawValue] = try InsuranceService.checked(objection.text, "statement")
+            file.statements[kind.rawValue] = try InsuranceService.checked(
+                objection.text, "statement")
             outcome.events.append(ClaimEvent(kind: kind, atMs: clock()))
             file.outcome = try JSONEncoder().encode(outcome)
             let officer = try parties.responsibleOfficer(entry.officer)
-            let (named, written) = try insurance.decider.nextVersion(of: file, id, entry, by: officer)
+            let (named, written) = try insurance.decider.nextVersion(
+                of: file, id, entry, by: officer)
             try await ledger.act(
                 objection.isDispute ? .dispute(named) : .appeal(named), on: id, for: officer.person,
                 writing: written)

@@ -32,20 +32,20 @@ struct PlanCatalogue: InsurancePart {
     /// - Parameter insurer: `nil` for the officer's own.
     func plans(_ reader: RecordReader, insurer name: String? = nil) async throws -> [InsurancePlan]
     {
-        let own = isOfficer(reader) ? "\(member)" : ""
-        let insurer = try insurer(
+        let own = parties.isOfficer(reader) ? "\(member)" : ""
+        let insurer = try parties.insurer(
             named: [name ?? own], hint: "name one with --insurer or ?insurer=")
-        let all: [Data] = try await ask(insurer.id.bytes.field, .plans, true)
+        let all: [Data] = try await insurance.calls.ask(insurer.id.bytes.field, .plans, true)
         return try all.map { json in try readable { try InsurancePlan(json: [UInt8](json)) } }
     }
 
     /// Adds or replaces a plan. A policy keeps the terms with which it was requested.
     @discardableResult
     func savePlan(_ reader: RecordReader, _ json: [UInt8]) async throws -> InsurancePlan {
-        try requireOfficer(reader)
-        try requireActive()
+        try parties.requireOfficer(reader)
+        try ledger.requireActive()
         let plan = try readable { try InsurancePlan(json: json) }
-        let turn = await turns.take([Self.plansKey])
+        let turn = await insurance.turns.take([Self.plansKey])
         defer { turn.end() }
         let all = try await ownPlans().filter { $0.id != plan.id } + [plan]
         guard all.count <= Self.plansMax, all.map(\.json.count).reduce(0, +) <= Self.plansBytesMax
@@ -66,7 +66,7 @@ struct PlanCatalogue: InsurancePart {
         _ reader: RecordReader, _ body: [UInt8], insurer given: String? = nil,
         base: ServerBase? = nil
     ) async throws -> [UInt8] {
-        try requireStaff(reader)
+        try parties.requireStaff(reader)
         var intake = ClaimIntake(reader, base: base)
         try intake.read(body, type: "CoverageEligibilityRequest")
         let request = intake.wanted[0]
@@ -74,23 +74,25 @@ struct PlanCatalogue: InsurancePart {
             throw NodeError(.unprocessable, "CoverageEligibilityRequest.patient is required")
         }
         let names = try await intake.insurerNames(of: request)
-        let insurer = try insurer(
-            named: names + [given, intake.insurer].compactMap { $0 }, hint: Self.insurerHint)
+        let insurer = try parties.insurer(
+            named: names + [given, intake.insurer].compactMap { $0 },
+            hint: ClaimSubmitter.insurerHint)
         let local = try reader.cited(try await intake.patient(of: request, creating: nil))
         var patient = try await intake.follow(reference, in: request)
         if let local {
             patient = try JSONDocument(parsing: try await reader.opened(local.row).content).root
         }
         var insured = Insured(patient, reference: reference)
-        insured.policy = try policyNumber(in: request, coverage: await intake.coverage(of: request))
-        insured.pseudonym = try pseudonym(
+        insured.policy = try insurance.sender.policyNumber(
+            in: request, coverage: await intake.coverage(of: request))
+        insured.pseudonym = try insurance.sender.pseudonym(
             local?.data.subject.map { "\($0)" } ?? "", at: insurer.id.bytes.field)
         let asked = JSONObject([
             "purpose": request["purpose"], "servicedDate": request["servicedDate"],
             "servicedPeriod": request["servicedPeriod"], "item": request["item"],
         ])
         try await release(request.items("item"), of: local, to: insurer)
-        let answer: Data = try await ask(
+        let answer: Data = try await insurance.calls.ask(
             insurer.id.bytes.field, .eligibility,
             InsuranceCall.Eligibility(insured: insured, request: Data(asked.bytes)))
         let named = JSONObject([
@@ -113,11 +115,15 @@ struct PlanCatalogue: InsurancePart {
         let label = SensitivityLabel(of: try bill.parsed(), by: records.sensitivity)
         let classes = Choice<Sensitivity>(names: Set(label.codes))
         let party = insurer.id.bytes.field
-        guard try patient.map({ try permits($0, as: classes, to: party) }) ?? classes.isEmpty else {
+        guard
+            try patient.map({ try insurance.discloser.permits($0, as: classes, to: party) })
+                ?? classes.isEmpty
+        else {
             throw Self.notPermitted(insurer)
         }
         guard let patient else { return }
-        try await noteHandOver(of: patient.row.record, about: patient.data.subject, to: party)
+        try await insurance.discloser.noteHandOver(
+            of: patient.row.record, about: patient.data.subject, to: party)
     }
 
     static func notPermitted(_ insurer: InsurerView) -> NodeError {
@@ -131,10 +137,12 @@ struct PlanCatalogue: InsurancePart {
         let request = try readable { try asked.request.json }
         let created = Instant.format(Int64(clamping: clock()))
         let date = request["servicedDate"] ?? request["servicedPeriod"]?["start"]
-        let day = ServiceDay.first(of: date?.string) ?? Self.day(clock())
-        let policy = try await policy(of: asked.insured, on: day)
+        let day = ServiceDay.first(of: date?.string) ?? InsuranceService.day(clock())
+        let policy = try await insurance.policyRegister.policy(of: asked.insured, on: day)
         var facts = policy?.facts ?? ClaimFacts()
-        if let policy { try await account("\(policy.id)").inform(&facts, besides: nil) }
+        if let policy {
+            try await insurance.accountBook.account("\(policy.id)").inform(&facts, besides: nil)
+        }
         let coverage = JSONObject([
             "identifier": policy.map { JSONObject.identifier(PolicyView.system, "\($0.id)") },
             "display": policy?.plan.name ?? "No signed policy",

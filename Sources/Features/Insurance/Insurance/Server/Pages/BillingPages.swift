@@ -56,7 +56,8 @@ extension InsuranceHandler {
                 }
             },
             list(
-                "Policies", "policies", try await service.policyRegister.policies(reader, patient: id).map(item),
+                "Policies", "policies",
+                try await service.policyRegister.policies(reader, patient: id).map(item),
                 empty:
                     "No policy was requested here. An eligibility check finds one from elsewhere."),
             list(
@@ -108,7 +109,8 @@ extension InsuranceHandler {
                 "item": values["code"].map { [JSONObject.item(code: $0)] },
             ])
             let response = try JSONDocument(
-                parsing: try await service.planCatalogue.eligibility(reader, request.bytes, insurer: nil)
+                parsing: try await service.planCatalogue.eligibility(
+                    reader, request.bytes, insurer: nil)
             ).root
             form.introduction = { html in
                 html.styleSheet("insurance.css")

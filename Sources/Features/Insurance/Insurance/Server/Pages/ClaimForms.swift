@@ -113,7 +113,8 @@ extension InsuranceHandler {
         let patient = try await patient(of: draft)
         let lines = ClaimLineFields(draft, today: today)
         let policies =
-            patient == nil ? [] : try await service.policyRegister.policies(reader, patient: patient?.id)
+            patient == nil
+            ? [] : try await service.policyRegister.policies(reader, patient: patient?.id)
         var fields = corrected == nil ? [try insurerField(policies, except: primary?.insurer)] : []
         if patient == nil, corrected == nil {
             fields += [

@@ -5,14 +5,18 @@ extension InsuranceHandler {
     /// What waits for the caller.
     func home() async throws -> [PageSection?] {
         if isOfficer {
-            let requests = try await service.policyRegister.policies(reader).filter { $0.actions.contains(.issue) }
+            let requests = try await service.policyRegister.policies(reader).filter {
+                $0.actions.contains(.issue)
+            }
             return try await officerWork() + [
                 list("Policies to issue", "to-issue", requests.map(item))
             ]
         }
         var sections: [PageSection?] = []
         if isInsured {
-            let unsigned = try await service.policyRegister.policies(reader).filter { $0.actions.contains(.sign) }
+            let unsigned = try await service.policyRegister.policies(reader).filter {
+                $0.actions.contains(.sign)
+            }
             sections.append(list(localized("Policies to sign"), "to-sign", unsigned.map(item)))
         }
         if caller.holds(.registrationClerk) || caller.holds(.pharmacist) {
@@ -55,7 +59,8 @@ extension InsuranceHandler {
     func insurancePage() async throws -> Response {
         let sections = [
             list(
-                localized("Policies"), "policies", try await service.policyRegister.policies(reader).map(item),
+                localized("Policies"), "policies",
+                try await service.policyRegister.policies(reader).map(item),
                 empty: localized("You have no policy here yet. Ask at reception to add one.")),
             list(
                 localized("Bills sent to your insurer"), "claims", try await claims([]).map(item),
@@ -75,7 +80,8 @@ extension InsuranceHandler {
     }
 
     func claims(_ status: Set<ClaimStatus>, patient: String? = nil) async throws -> [ClaimView] {
-        try await service.viewer.claims(reader, status: status, patient: patient, limit: Self.listMax)
+        try await service.viewer.claims(
+            reader, status: status, patient: patient, limit: Self.listMax)
     }
 
     /// A titled list; `nil` if it is empty and has no words for that.

@@ -46,7 +46,8 @@ extension InsuranceHandler {
             html.claimLines(claim, isForPatient: false)
         }
         return try await answer(form) { values in
-            try await service.settler.decide(reader, id, Self.review(of: lines, in: claim, values)).path
+            try await service.settler.decide(reader, id, Self.review(of: lines, in: claim, values))
+                .path
         }
     }
 

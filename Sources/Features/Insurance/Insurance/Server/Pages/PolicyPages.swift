@@ -142,7 +142,9 @@ extension InsuranceHandler {
                     """
                 ), style: "lead")
         }
-        return try await answer(form) { _ in try await service.policyRegister.endPolicy(reader, id).path }
+        return try await answer(form) { _ in
+            try await service.policyRegister.endPolicy(reader, id).path
+        }
     }
 
     /// Staff request a policy, so that an insurer cannot probe for patients.
@@ -152,9 +154,10 @@ extension InsuranceHandler {
         var missing: [String] = []
         for insurer in try service.parties.insurers() {
             do {
-                offers += try await service.planCatalogue.plans(reader, insurer: "\(insurer.id)").map {
-                    ("\(insurer.id) \($0.id)", "\(insurer.name): \($0.name)")
-                }
+                offers += try await service.planCatalogue.plans(reader, insurer: "\(insurer.id)")
+                    .map {
+                        ("\(insurer.id) \($0.id)", "\(insurer.name): \($0.name)")
+                    }
             } catch let error as NodeError where error.code == .unavailable {
                 missing.append(insurer.name)
             }

@@ -44,10 +44,13 @@ struct BenefitCoordinator: InsurancePart {
     private func benefits(of id: Identifier, _ entry: WireInsuranceEntry) async throws
         -> [String: Int64]
     {
-        guard isOwn(entry.member), try !isErased(entry),
-            let outcome: ClaimOutcome = try await catchUp(claim: id).outcome?.decoded()
+        guard ledger.isOwn(entry.member), try !ledger.isErased(entry),
+            let outcome: ClaimOutcome = try await insurance.policyRegister.catchUp(claim: id)
+                .outcome?.decoded()
         else { return [:] }
-        let claim = try JSONDocument(parsing: try await submitted(entry).content).root
+        let claim = try JSONDocument(
+            parsing: try await insurance.submitter.submitted(entry).content
+        ).root
         let result = outcome.adjudication
         let pairs = zip(try ClaimContent(claim).lines, result.lines).compactMap { line, decided in
             line.identity.map { ($0, result.status == .pending ? 0 : decided.benefit) }
@@ -57,13 +60,15 @@ struct BenefitCoordinator: InsurancePart {
 
     /// At the provider: the same for a claim's insurer, as of now.
     func grants(_ text: String, for asker: Identifier) async throws -> InsuranceCall.Grants {
-        let (id, entry) = try claim(text, sentTo: asker)
-        let stored = try await submitted(entry)
+        let (id, entry) = try ledger.claim(text, sentTo: asker)
+        let stored = try await insurance.submitter.submitted(entry)
         let content = try ClaimContent(try JSONDocument(parsing: stored.content).root)
-        let tokens = try await billing(stored, entry, try reader(for: entry)).tokens
+        let tokens = try await insurance.sender.billing(
+            stored, entry, try parties.reader(for: entry)
+        ).tokens
         let paid = try await grants(beside: id, content, tokens)
         if paid != nil {
-            try await noteHandOver(
+            try await insurance.discloser.noteHandOver(
                 of: stored.row.record, about: stored.sidecar.patient, to: entry.insurer)
         }
         return InsuranceCall.Grants(paidByOthers: paid)
@@ -76,7 +81,8 @@ struct BenefitCoordinator: InsurancePart {
         let others = try counterparts(of: id, content, sent.tokens)
         guard !others.isEmpty else { return nil }
         if !(content.isSecondary && others.values.contains { $0.entry.isOpen }) {
-            let answer: InsuranceCall.Grants = try await ask(entry(id).member, .grants, "\(id)")
+            let answer: InsuranceCall.Grants = try await insurance.calls.ask(
+                ledger.entry(id).member, .grants, "\(id)")
             if let paid = answer.paidByOthers { return paid }
         }
         throw NodeError(

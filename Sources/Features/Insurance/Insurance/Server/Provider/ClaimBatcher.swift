@@ -53,26 +53,26 @@ struct ClaimBatcher: InsurancePart {
 
     /// The caller has the claim's turn.
     func send(_ submission: ClaimSubmission, to insurer: Data) async throws -> ClaimReport {
-        outbox.withLock { $0.waiting[insurer, default: []].append(submission) }
-        let turn = await turns.take(["call \(Hex.encode(insurer))"])
+        insurance.outbox.withLock { $0.waiting[insurer, default: []].append(submission) }
+        let turn = await insurance.turns.take(["call \(Hex.encode(insurer))"])
         defer { turn.end() }
-        let batch = outbox.withLock { $0.batch(with: submission.id, for: insurer) }
+        let batch = insurance.outbox.withLock { $0.batch(with: submission.id, for: insurer) }
         let unanswered = NodeError(.conflict, "the insurer could not adjudicate the claim")
         if !batch.isEmpty {
             var reports: [ClaimReport?] = []
             var failure: any Error = unanswered
             do {
                 try await handOverShares(of: batch, to: insurer)
-                reports = try await ask(insurer, .submit, batch)
+                reports = try await insurance.calls.ask(insurer, .submit, batch)
             } catch { failure = error }
-            outbox.withLock { [reports, failure] outbox in
+            insurance.outbox.withLock { [reports, failure] outbox in
                 for (place, sent) in batch.enumerated() {
                     let report = place < reports.count ? reports[place] : nil
                     outbox.answers[sent.id] = report.map { .success($0) } ?? .failure(failure)
                 }
             }
         }
-        let answer = outbox.withLock { $0.answers.removeValue(forKey: submission.id) }
+        let answer = insurance.outbox.withLock { $0.answers.removeValue(forKey: submission.id) }
         return try (answer ?? .failure(unanswered)).get()
     }
 
@@ -82,17 +82,18 @@ struct ClaimBatcher: InsurancePart {
     /// - Throws: `unavailable` if the insurer does not answer at all.
     private func handOverShares(of batch: [ClaimSubmission], to insurer: Data) async throws {
         let named = batch.flatMap { $0.evidence?.shares ?? [] }.compactMap { Digest(hex: $0) }
-        let new = try exchange.unsent(Set(named))
+        let new = try insurance.exchange.unsent(Set(named))
         guard !new.isEmpty else { return }
         let question = InsuranceCall.NewShares(
             ids: new.map { "\($0)" }, height: records.committer.engine.head.tip.height)
         var progress: ShareExchange.Progress?
         do {
-            let answer: ShareExchange.Progress = try await ask(insurer, .shares, question)
+            let answer: ShareExchange.Progress = try await insurance.calls.ask(
+                insurer, .shares, question)
             progress = answer
-            let batches = try await exchange.batches(
+            let batches = try await insurance.exchange.batches(
                 after: answer, for: try Identifier(field: insurer, of: "insurer"))
-            let _: Bool = try await ask(insurer, .copies, batches)
+            let _: Bool = try await insurance.calls.ask(insurer, .copies, batches)
         } catch let error as NodeError where progress != nil || error.code != .unavailable {
             if error.code == .damaged { FailureLog.note("sending a claim's records", error) }
         }
@@ -103,8 +104,9 @@ struct ClaimBatcher: InsurancePart {
         -> ShareExchange.Progress
     {
         _ = await records.committer.engine.heads.wait(
-            above: max(1, shares.height) - 1, atMostMs: Self.lagMax.wholeMilliseconds)
-        return try exchange.progress(of: shares.ids.compactMap { Digest(hex: $0) }, from: provider)
+            above: max(1, shares.height) - 1, atMostMs: InsuranceLedger.lagMax.wholeMilliseconds)
+        return try insurance.exchange.progress(
+            of: shares.ids.compactMap { Digest(hex: $0) }, from: provider)
     }
 
     /// Adjudicates claims side by side; `nil` for one that the provider has to send again.
@@ -117,7 +119,7 @@ struct ClaimBatcher: InsurancePart {
         return await batch.concurrentMap { submission in
             await logged("adjudicating a claim", expecting: .notFound, .badRequest, .unprocessable)
             {
-                try await self.receive(submission, from: provider)
+                try await self.insurance.decider.receive(submission, from: provider)
             }
         }
     }

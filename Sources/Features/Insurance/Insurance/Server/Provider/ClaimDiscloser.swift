@@ -37,7 +37,7 @@ struct ClaimDiscloser: InsurancePart {
             }
             return try reader.referenced(type: type, id: id)
         }
-        let subject = try find(claim.reference("patient")?.literal)?.data.subject
+        let subject = try ledger.find(claim.reference("patient")?.literal)?.data.subject
         let texts = claim.members.filter { !$0.key.isString("contained") }
             .flatMap(\.value.references)
         var all = [Cited]()
@@ -49,7 +49,7 @@ struct ClaimDiscloser: InsurancePart {
                 throw NodeError(
                     .tooLarge, "a claim may cite \(Self.citedMax) records", hint: "split the claim")
             }
-            guard let found = try find(text), found.data.share == nil,
+            guard let found = try ledger.find(text), found.data.share == nil,
                 try reader.judge(found, .export).decision.isPermitted
             else {
                 all.append((text, nil))
@@ -76,14 +76,14 @@ struct ClaimDiscloser: InsurancePart {
         hasPolicy: () async throws -> Bool
     ) async throws -> Selection {
         guard let record = try records.index.found(record: stored.row.record) else {
-            throw Self.missing(isPolicy: false)
+            throw InsuranceLedger.missing(isPolicy: false)
         }
         let claim = try JSONDocument(parsing: stored.content).root
         let cited = try cited(by: claim, reader).filter {
             !JSONView.directoryTypes.contains(ReferenceTarget($0.reference).typeName ?? "")
         }
         let bill = try claim.bill
-        let classes = try await classes(of: bill, in: claim, record, stored)
+        let classes = try await insurance.classifier.classes(of: bill, in: claim, record, stored)
         guard try permits(record, as: classes, to: entry.insurer) else {
             return Selection(withheld: [.init(record.row.reference, .billNotPermitted)])
         }
@@ -99,7 +99,7 @@ struct ClaimDiscloser: InsurancePart {
             }
             if found.data.subject == nil {
                 selection.withheld.append(.init(reference, .noPatient))
-            } else if try disclosures.obstacle(to: found, in: terms) != nil {
+            } else if try insurance.disclosures.obstacle(to: found, in: terms) != nil {
                 selection.withheld.append(.init(reference, refusal))
             } else if found.row.record == record.row.record, let cause = selection.withheld.first {
                 // The Claim may describe what it cites.
@@ -120,7 +120,8 @@ struct ClaimDiscloser: InsurancePart {
         var data = found.data
         data.sensitivity = classes
         let terms = try disclosure([], of: found.row.record, to: insurer, on: .agreement)
-        return try disclosures.obstacle(to: FoundRecord(row: found.row, data: data), in: terms)
+        return try insurance.disclosures.obstacle(
+            to: FoundRecord(row: found.row, data: data), in: terms)
             == nil
     }
 
@@ -146,15 +147,16 @@ struct ClaimDiscloser: InsurancePart {
     func disclose(_ selection: Selection, for entry: WireInsuranceEntry) async throws -> Evidence {
         var evidence = Evidence()
         var shared = selection.permitted
-        if !isOwn(entry.insurer) {
+        if !ledger.isOwn(entry.insurer) {
             var covered = Set<Identifier>()
             for (subject, some) in Dictionary(grouping: shared, by: \.data.subject) {
-                let ids = try await disclosures.open(
+                let ids = try await insurance.disclosures.open(
                     try disclosure(some.map(\.row.record), entry, on: selection.ground),
                     reusing: isOfStandingClaim)
                 evidence.shares += ids.map { "\($0)" }
                 guard let subject else { continue }
-                for known in try disclosures.all(about: subject) where ids.contains(known.id) {
+                for known in try insurance.disclosures.all(about: subject)
+                where ids.contains(known.id) {
                     covered.formUnion(known.disclosure.records)
                 }
             }
@@ -180,15 +182,16 @@ struct ClaimDiscloser: InsurancePart {
     /// Answers the insurer whose officer looks at a claim: the patient may have consented since it
     /// was sent.
     func evidence(_ text: String, for asker: Identifier) async throws -> Evidence {
-        let (id, entry) = try claim(text, sentTo: asker)
-        guard try !isErased(entry) else { throw Self.missing(isPolicy: false) }
+        let (id, entry) = try ledger.claim(text, sentTo: asker)
+        guard try !ledger.isErased(entry) else { throw InsuranceLedger.missing(isPolicy: false) }
         guard ![.submitted, .cancelled].contains(entry.status) else { return Evidence() }
-        let stored = try await submitted(entry)
-        let reader = try reader(for: entry)
+        let stored = try await insurance.submitter.submitted(entry)
+        let reader = try parties.reader(for: entry)
         let report: ClaimReport? = try await store.read(id.fileName(isInsurers: false))
         let selection = try await select(stored, for: entry, reader) {
             if let known = try await hasPolicy(stored, entry, report) { return known }
-            return try await askPolicy(stored, entry, try await billing(stored, entry, reader).0)
+            return try await askPolicy(
+                stored, entry, try await insurance.sender.billing(stored, entry, reader).0)
         }
         return try await disclose(selection, for: entry)
     }
@@ -224,9 +227,11 @@ struct ClaimDiscloser: InsurancePart {
             return true
         }
         let subjects = [stored.sidecar.patient].compactMap { $0 }
-        for (id, signed) in try entries(about: subjects, isPolicy: true)
+        for (id, signed) in try insurance.viewer.entries(about: subjects, isPolicy: true)
         where signed.isSigned && signed.insurer == entry.insurer {
-            if try await policy(id, signed, isInsurers: false)?.covers(day(of: stored)) == true {
+            if try await insurance.policyRegister.policy(id, signed, isInsurers: false)?.covers(
+                day(of: stored)) == true
+            {
                 return true
             }
         }
@@ -239,7 +244,7 @@ struct ClaimDiscloser: InsurancePart {
     {
         let question = InsuranceCall.Cover(insured: insured, day: try day(of: stored))
         do {
-            let found: [String] = try await ask(entry.insurer, .cover, question)
+            let found: [String] = try await insurance.calls.ask(entry.insurer, .cover, question)
             return try isSigned(found.first, with: entry.insurer)
         } catch let error as NodeError where error.code == .notFound {
             // Its node is of a release that does not know the question.
@@ -258,17 +263,17 @@ struct ClaimDiscloser: InsurancePart {
 
     /// Enters a Claim's or Coverage's hand-over in the access log, once while it is unanswered.
     func noteHandOver(_ id: Identifier, of stored: StoredVersion, to insurer: Data) async throws {
-        guard !outbox.withLock({ $0.audited.contains(id) }) else { return }
+        guard !insurance.outbox.withLock({ $0.audited.contains(id) }) else { return }
         try await noteHandOver(of: stored.row.record, about: stored.sidecar.patient, to: insurer)
-        outbox.withLock { _ = $0.audited.insert(id) }
+        insurance.outbox.withLock { _ = $0.audited.insert(id) }
     }
 
     /// Enters in the patient's access log that a call tells an insurer of one of her records.
     func noteHandOver(of record: Identifier, about subject: Identifier?, to insurer: Data)
         async throws
     {
-        guard !isOwn(insurer) else { return }
-        try disclosures.requireAllObjections()
+        guard !ledger.isOwn(insurer) else { return }
+        try insurance.disclosures.requireAllObjections()
         var receipt = WireAccessReceipt()
         receipt.atMs = clock()
         receipt.member = insurer

@@ -20,24 +20,27 @@ struct ClaimSender: InsurancePart {
         let claim = try JSONDocument(parsing: stored.content).root
         let (insured, tokens) = try await billing(stored, entry, reader)
         for _ in 0..<Self.sendingsMax {
-            let selection = try await select(stored, for: entry, reader) {
-                if let known = try await hasPolicy(stored, entry, nil) { return known }
-                try await noteHandOver(id, of: stored, to: entry.insurer)
-                return try await askPolicy(stored, entry, insured)
+            let selection = try await insurance.discloser.select(stored, for: entry, reader) {
+                if let known = try await insurance.discloser.hasPolicy(stored, entry, nil) {
+                    return known
+                }
+                try await insurance.discloser.noteHandOver(id, of: stored, to: entry.insurer)
+                return try await insurance.discloser.askPolicy(stored, entry, insured)
             }
             selected(selection)
             guard !selection.isHeld else { return nil }
-            try await noteHandOver(id, of: stored, to: entry.insurer)
+            try await insurance.discloser.noteHandOver(id, of: stored, to: entry.insurer)
             let submission = ClaimSubmission(
                 id: "\(id)", claim: try opening(stored.row, try await open(stored.row)).billed,
                 cited: try await directory(citedBy: claim, reader), insured: insured,
                 tokens: tokens,
-                paidByOthers: try await grants(beside: id, ClaimContent(claim), tokens),
-                evidence: try await disclose(selection, for: entry))
-            expectAuditEvents(with: entry)
-            let report = try await send(submission, to: entry.insurer)
+                paidByOthers: try await insurance.coordinator.grants(
+                    beside: id, ClaimContent(claim), tokens),
+                evidence: try await insurance.discloser.disclose(selection, for: entry))
+            insurance.citedCopies.expectAuditEvents(with: entry)
+            let report = try await insurance.batcher.send(submission, to: entry.insurer)
             guard report.revision > entry.revision else { continue }
-            outbox.withLock { _ = $0.audited.remove(id) }
+            insurance.outbox.withLock { _ = $0.audited.remove(id) }
             return report
         }
         throw NodeError(.unavailable, "the insurer has not received a claim's records yet")
@@ -47,7 +50,7 @@ struct ClaimSender: InsurancePart {
     func directory(citedBy claim: JSONView, _ reader: RecordReader) async throws -> [Opening] {
         let bill = try claim.bill
         var all = [Opening]()
-        for found in try cited(by: bill, reader).compactMap(\.found)
+        for found in try insurance.discloser.cited(by: bill, reader).compactMap(\.found)
         where found.data.subject == nil && JSONView.directoryTypes.contains(found.row.type) {
             all.append(try opening(found.row, try await open(found.row)))
         }
@@ -85,7 +88,7 @@ struct ClaimSender: InsurancePart {
         ]
         let values = named.flatMap { $0?.identifiers ?? [] }.map(\.value)
         return try ([coverage?["subscriberId"]?.string] + values).compactMap { $0 }
-            .first { try find($0, isPolicy: true) != nil }
+            .first { try ledger.find($0, isPolicy: true) != nil }
     }
 
     /// Whom a claim is for, and the tokens of its services by line.
@@ -100,7 +103,7 @@ struct ClaimSender: InsurancePart {
         // A pharmacy may know its patient by the dispense alone.
         let subject =
             try stored.sidecar.patient
-            ?? cited(by: claim, reader).compactMap(\.found?.data.subject).first
+            ?? insurance.discloser.cited(by: claim, reader).compactMap(\.found?.data.subject).first
         let name =
             subject.map { "\($0)" } ?? insured.identifiers.min() ?? insured.policy
             ?? claim.reference("patient")?.identifier?.value

@@ -19,8 +19,8 @@ struct ClaimSubmitter: InsurancePart {
         _ reader: RecordReader, body: [UInt8], insurer: String? = nil,
         idempotencyKey: String? = nil, base: ServerBase? = nil
     ) async throws -> [ClaimView] {
-        try requireStaff(reader)
-        try requireActive()
+        try parties.requireStaff(reader)
+        try ledger.requireActive()
         var intake = ClaimIntake(reader, base: base)
         try intake.read(body, type: "Claim")
         var checked: [(claim: JSONView, insurer: InsurerView)] = []
@@ -41,7 +41,8 @@ struct ClaimSubmitter: InsurancePart {
             }
             let names = try await intake.insurerNames(of: claim)
             let given = [insurer, intake.insurer].compactMap { $0 }
-            checked.append((claim, try self.insurer(named: names + given, hint: Self.insurerHint)))
+            checked.append(
+                (claim, try self.parties.insurer(named: names + given, hint: Self.insurerHint)))
         }
         let request = WriteRequest(caller: reader.request.caller, base: base, reader: reader)
         var prepared: [(resource: JSONObject, insurer: Identifier)] = []
@@ -84,9 +85,9 @@ struct ClaimSubmitter: InsurancePart {
             .identifier()
         guard key == nil else { return id }
         while true {
-            let isTaken = try submitting.withLock { [id] busy in
+            let isTaken = try insurance.submitting.withLock { [id] busy in
                 let entry = try state.overlay.insurance(id)
-                return try entry.map { try $0.status != .submitted || isErased($0) } == true
+                return try entry.map { try $0.status != .submitted || ledger.isErased($0) } == true
                     || !busy.insert(id).inserted
             }
             guard isTaken else { return id }
@@ -98,13 +99,13 @@ struct ClaimSubmitter: InsurancePart {
         _ id: Identifier, _ json: [UInt8], to insurer: Identifier, waits: Bool,
         _ request: WriteRequest, _ reader: RecordReader
     ) async throws -> ClaimView {
-        let turn = await turns.take([id.fileName(isInsurers: false)])
+        let turn = await insurance.turns.take([id.fileName(isInsurers: false)])
         defer { turn.end() }
         var isDone = false
-        submitting.withLock { _ = $0.insert(id) }
+        insurance.submitting.withLock { _ = $0.insert(id) }
         defer {
-            submitting.withLock { _ = $0.remove(id) }
-            if !isDone { putOff(id) }
+            insurance.submitting.withLock { _ = $0.remove(id) }
+            if !isDone { insurance.worker.putOff(id) }
         }
         var stored: StoredVersion?
         if try state.overlay.insurance(id) == nil {
@@ -113,21 +114,21 @@ struct ClaimSubmitter: InsurancePart {
             command.replaces =
                 try await corrected(by: claim, at: insurer, reader)?.bytes.field ?? Data()
             // Both refuse what could not be sent.
-            _ = try cited(by: claim, reader, isNew: true)
-            _ = try await directory(citedBy: claim, reader)
+            _ = try insurance.discloser.cited(by: claim, reader, isNew: true)
+            _ = try await insurance.sender.directory(citedBy: claim, reader)
             let write = try await records.planUpdate(
                 type: "Claim", id: "\(id)", body: json, request)
             command.insurer = insurer.bytes.field
             command.record = write.record.bytes.field
             command.version = write.sidecar.version
             stored = write.stored
-            try await act(
+            try await ledger.act(
                 .submit(command), on: id, for: request.caller.person,
                 writing: ([write], request.caller))
         }
-        let claim = if let stored { stored } else { try await submitted(entry(id)) }
+        let claim = if let stored { stored } else { try await submitted(ledger.entry(id)) }
         guard try stored != nil || reader.cited(claim.row.reference) != nil else {
-            throw Self.missing(isPolicy: false)
+            throw InsuranceLedger.missing(isPolicy: false)
         }
         var report: ClaimReport?
         var isWhole = false
@@ -138,11 +139,13 @@ struct ClaimSubmitter: InsurancePart {
             }
         }
         if report == nil { report = try await store.read(id.fileName(isInsurers: false)) }
-        let newest = try await self.entry(id)
+        let newest = try await self.ledger.entry(id)
         isDone = report?.revision == newest.revision
-        var view = try view(id, newest, claim: Data(claim.content), outcome: report?.outcome)
-        view.actions = staffActions(newest)
-        view.withheld = isWhole ? [] : try await withheld(claim, newest, report, reader)
+        var view = try insurance.viewer.view(
+            id, newest, claim: Data(claim.content), outcome: report?.outcome)
+        view.actions = insurance.viewer.staffActions(newest)
+        view.withheld =
+            isWhole ? [] : try await insurance.discloser.withheld(claim, newest, report, reader)
         return view
     }
 
@@ -150,7 +153,7 @@ struct ClaimSubmitter: InsurancePart {
     func submitted(_ entry: WireInsuranceEntry) async throws -> StoredVersion {
         guard let record = Identifier(entry.record),
             let row = try records.index.version(record: record, entry.version)
-        else { throw Self.missing(isPolicy: false) }
+        else { throw InsuranceLedger.missing(isPolicy: false) }
         return try await records.open(row)
     }
 
@@ -162,7 +165,7 @@ struct ClaimSubmitter: InsurancePart {
         for related in claim.items("related") {
             guard !related.codes("relationship").contains("associated") else { continue }
             for row in try await claims(named: related, reader) {
-                guard let (id, entry) = try find(row.fhirID, isPolicy: false),
+                guard let (id, entry) = try ledger.find(row.fhirID, isPolicy: false),
                     Identifier(entry.record) == row.record, Identifier(entry.insurer) == insurer,
                     entry.status != .cancelled
                 else { continue }
@@ -214,32 +217,34 @@ struct ClaimSubmitter: InsurancePart {
         -> ClaimReport
     {
         let name = id.fileName(isInsurers: false)
-        var entry = try await entry(id)
+        var entry = try await ledger.entry(id)
         var report: ClaimReport = try await store.read(name) ?? ClaimReport(revision: 0)
         guard report.revision < entry.revision else { return report }
         let sources =
             if let known = report.sources { known } else {
-                try await self.sources(of: claim, reader)
+                try await self.insurance.eraser.sources(of: claim, reader)
             }
         if entry.status == .submitted {
-            guard let answer = try await deliver(id, entry, claim, reader, selected: selected)
+            guard
+                let answer = try await insurance.sender.deliver(
+                    id, entry, claim, reader, selected: selected)
             else {
                 // It follows its patient's erasure also while it is held.
                 if report.sources == nil, !sources.isEmpty {
                     report.sources = sources
                     try await store.write(
-                        [try store.file(name, report, keys: Self.searchKeys(sources))],
+                        [try store.file(name, report, keys: CaseEraser.searchKeys(sources))],
                         by: reader.request.caller)
-                    jobs.add(.erase)
+                    insurance.jobs.add(.erase)
                 }
                 return report
             }
             report = answer
-            entry = try await self.entry(id, revision: report.revision)
+            entry = try await self.ledger.entry(id, revision: report.revision)
         }
         if report.outcome?.commitment ?? Data() != entry.commitment {
-            report = try await ask(entry.insurer, .report, "\(id)")
-            entry = try await self.entry(id, revision: report.revision)
+            report = try await insurance.calls.ask(entry.insurer, .report, "\(id)")
+            entry = try await self.ledger.entry(id, revision: report.revision)
         }
         guard report.outcome?.commitment ?? Data() == entry.commitment, entry.status != .submitted
         else {
@@ -247,8 +252,9 @@ struct ClaimSubmitter: InsurancePart {
         }
         report.revision = entry.revision
         report.sources = sources
-        let view = try view(id, entry, claim: Data(claim.content), outcome: report.outcome)
-        var writes = [try store.file(name, report, keys: Self.searchKeys(sources))]
+        let view = try insurance.viewer.view(
+            id, entry, claim: Data(claim.content), outcome: report.outcome)
+        var writes = [try store.file(name, report, keys: CaseEraser.searchKeys(sources))]
         func add(_ type: String, _ json: [UInt8]) {
             writes.append(.init(type: type, id: view.id, json: json, like: claim.sidecar))
         }
@@ -258,11 +264,13 @@ struct ClaimSubmitter: InsurancePart {
             add("ExplanationOfBenefit", resources.explanationOfBenefit(adjudication).bytes)
         }
         if entry.status == .cancelled {
-            try await disclosures.end(topic: claim.row.record, because: "claim-cancelled")
+            try await insurance.disclosures.end(topic: claim.row.record, because: "claim-cancelled")
             add("Claim", try view.resource.setting(["status": "cancelled"]).bytes)
         }
         try await store.write(writes, by: reader.request.caller)
-        if try isErased(entry) || erased(among: sources) != nil { jobs.add(.erase) }
+        if try ledger.isErased(entry) || insurance.eraser.erased(among: sources) != nil {
+            insurance.jobs.add(.erase)
+        }
         return report
     }
 }

@@ -32,8 +32,9 @@ extension Invitations {
         else { return }
         do {
             let member = try access.state.member(access.member)?.description_p.name ?? ""
-            let language = try await language(of: recipient, account)
-                    ?? Language.current.base
+            let language =
+                try await language(of: recipient, account)
+                ?? Language.current.base
             let (subject, lines) = Language.$current.withValue(language) {
                 let advice = localized("If you did not expect this, tell the privacy officer.")
                 return (localized("Online access at \(member)"), [change.sentence, advice])

@@ -22,9 +22,10 @@ struct FileFollower: Sendable {
                     Int(truncatingIfNeeded: status.st_ino), status.st_size, time.tv_sec,
                     time.tv_nsec,
                 ] : nil
-            if found != stamp { 
-                                stamp = found
-                                unsettledSince = .now }
+            if found != stamp {
+                stamp = found
+                unsettledSince = .now
+            }
             guard let since = unsettledSince else { return false }
             if since + Self.tick < .now { unsettledSince = nil }
             return true

@@ -23,9 +23,10 @@ struct PackRestore {
                     try await backend.put(name, fragment)
                 }
                 placed += 1
-            } catch { 
-                      backends[place.provider] = nil
-                      failure = "\(error)" }
+            } catch {
+                backends[place.provider] = nil
+                failure = "\(error)"
+            }
         }
         guard placed < record.code.dataShards else { return }
         throw NodeError(

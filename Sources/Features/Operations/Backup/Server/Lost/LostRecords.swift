@@ -67,13 +67,13 @@ package final class LostRecords: RecordLossSource, HealthSource {
             let isAlone = try main.peers.members().count { $0.until == nil } == 1
             let name = Identifier.random()
             let period = Period(
-                    number: all.count, sinceMs: point.timeMs, untilMs: context.clock(),
-                    lostBefore: records.index.lost.records(from: 0).count,
-                    hasAllAcknowledged: point.hasAllAcknowledged,
-                    isUncertain: !point.hasAllAcknowledged
-                        && (main.isLeader || isAlone
-                            || FileSystem.exists(context.configuration.directory.outbox))
-                )
+                number: all.count, sinceMs: point.timeMs, untilMs: context.clock(),
+                lostBefore: records.index.lost.records(from: 0).count,
+                hasAllAcknowledged: point.hasAllAcknowledged,
+                isUncertain: !point.hasAllAcknowledged
+                    && (main.isLeader || isAlone
+                        || FileSystem.exists(context.configuration.directory.outbox))
+            )
             try periods.write(period, as: name)
             try FileSystem.remove(path)
             all[name] = period

@@ -35,9 +35,10 @@ extension PeopleHandler {
         let (request, key) = try keyRequest(try await FormValues(call))
         let isRegistered = try await registerFirstPasskey(key)
         if !isRegistered {
-            try roster.change(person) { 
-                                        $0.request = request
-                                        $0.invitation = nil }
+            try roster.change(person) {
+                $0.request = request
+                $0.invitation = nil
+            }
         }
         return try .json(encoding: KeyCode(code: key.id.code, isRegistered: isRegistered))
     }

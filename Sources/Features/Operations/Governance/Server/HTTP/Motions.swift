@@ -45,7 +45,8 @@ extension VoteHandler {
             let isAlone = try node.peers.members().count { $0.until == nil } == 1
             let request = SignatureRequest(
                 title: motion.title,
-                sentence: "Propose to \(try await named(ActWords.text(intent, contracts: state.registry))).",
+                sentence:
+                    "Propose to \(try await named(ActWords.text(intent, contracts: state.registry))).",
                 detail: isAlone
                     ? "Yours is the only member, so this takes effect at once."
                     : "It takes effect once administrators of more than half of the members have "

@@ -107,9 +107,10 @@ extension PeopleHandler {
         case "register": return try await registerKey(listed)
         case "invite": return try await invite(listed)
         case "dismiss":
-            try roster.change(id) { 
-                                    $0.request = nil
-                                    $0.invitation = nil }
+            try roster.change(id) {
+                $0.request = nil
+                $0.invitation = nil
+            }
             return .saved(next: listed.path)
         default:
             throw NodeError(

@@ -53,7 +53,8 @@ extension ProgramHandler {
             let intent = try Intent(bytes: [UInt8](proposal.intent))
             guard intent.contract == Contracts.Name.programs.rawValue else { return nil }
             return WorkItem(
-                "Proposal to \(ActWords.text(intent, contracts: ledger.engine.state.registry))", path: nil,
+                "Proposal to \(ActWords.text(intent, contracts: ledger.engine.state.registry))",
+                path: nil,
                 detail: "cairn network approve \(id) --channel \(ledger.name)", badge: "open vote")
         }
     }

@@ -112,9 +112,9 @@ struct SetupPages: RouteHandler {
             switch values["readers"] {
             case "team": policy.needsRelationship = true
             case "consent": policy.restricted = Choice<Sensitivity>.all.bits
-            default: 
-                     policy.needsRelationship = false
-                     policy.restricted = 0
+            default:
+                policy.needsRelationship = false
+                policy.restricted = 0
             }
             // The default, spelled out, so that the ledger has an entry for every answer.
             if policy.readers.isEmpty { policy.readers = "name" }

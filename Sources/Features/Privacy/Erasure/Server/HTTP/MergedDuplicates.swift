@@ -33,7 +33,8 @@ struct MergedDuplicates {
         while let survivor = survivors.popLast() {
             for patient in linked {
                 let resource = try await records.open(patient).parsed()
-                guard resource.survivorLinks.contains(where: { $0.patientID == survivor.fhirID }) else { continue }
+                guard resource.survivorLinks.contains(where: { $0.patientID == survivor.fhirID })
+                else { continue }
                 linked.removeAll { $0 == patient }
                 survivors.append(patient)
                 found.formUnion(try await reader.lookup.erasureScope(.subject(patient.fhirID)))

@@ -30,9 +30,12 @@ final class ShareLink: Sendable {
         self.isSlow = isSlow
     }
 
-    func noteCut() { state.withLock { 
-                                      $0.wasCut = true
-                                      $0.budget = Self.budgets.lowerBound } }
+    func noteCut() {
+        state.withLock {
+            $0.wasCut = true
+            $0.budget = Self.budgets.lowerBound
+        }
+    }
 
     func noteIdle() { state.withLock { $0.wasCut = false } }
 

@@ -94,7 +94,8 @@ extension SharePart {
 extension WireShareBatch {
     init(decoding bytes: [UInt8]) throws {
         self = try Wire.decode(
-            WireShareBatch.self, from: bytes, what: "batch", limitBytes: SharingTransport.messageBytesMax
+            WireShareBatch.self, from: bytes, what: "batch",
+            limitBytes: SharingTransport.messageBytesMax
         )
     }
 

@@ -6,9 +6,10 @@ struct StudyHandler: RouteHandler {
     let context: RouteContext
     let caller: Caller
 
-    init(context: RouteContext) throws { 
-                                         self.context = context
-                                         caller = try context.caller }
+    init(context: RouteContext) throws {
+        self.context = context
+        caller = try context.caller
+    }
 
     var service: StudyService { node.studies }
 

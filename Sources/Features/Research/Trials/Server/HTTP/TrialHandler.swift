@@ -10,9 +10,10 @@ struct TrialHandler: RouteHandler {
     /// More pages than any member has patients for.
     static let pagesMax = 1_000_000
 
-    init(context: RouteContext) throws { 
-                                         self.context = context
-                                         caller = try context.caller }
+    init(context: RouteContext) throws {
+        self.context = context
+        caller = try context.caller
+    }
 
     /// The trial in the path.
     func trial() async throws -> Trial { try await node.trials.trial(named: call.studyName) }

@@ -1,0 +1,135 @@
+import CairnKit
+
+/// Reads records for one request, as its caller may see them.
+struct CareReader: RouteHandler {
+    let context: RouteContext
+    let caller: Caller
+    let reader: RecordReader
+    let nowMs: Int64
+
+    /// Records in one list. More than a ward's day, and few enough to open while somebody waits.
+    static let listMax = 200
+
+    static let unreadable = NodeError(
+        .unavailable, "some records cannot be read at the moment",
+        hint: "try again; if it persists, ask the node's operator to check the storage")
+
+    init(context: RouteContext) throws {
+        self.context = context
+        caller = try context.caller
+        reader = try context.reader.forReception()
+        nowMs = Int64(clamping: context.clock())
+    }
+
+    var zone: ReaderZone { ReaderZone(call) }
+    var staff: CareStaff { CareStaff(care: self) }
+    var service: CareService { services[CareService.self] }
+
+    /// This member's records, whoever may read them. Nothing about a patient may be shown of them.
+    func unaudited(_ type: String, _ clauses: [IndexClause]) async throws -> [CareRecord] {
+        let query = IndexQuery(type: type, clauses: clauses + [CopyMark.absent], limit: .max)
+        return try await records.open(
+            records.index.rows(query, in: .whole).map(\.row), isDecided: true
+        ).map { try CareRecord($0) }
+    }
+
+    /// An `unaudited` record as the caller may read it, audited; `nil` if it is hidden.
+    func shown(_ record: CareRecord) throws -> CareRecord? {
+        guard let found = try records.index.found(record: record.stored.row.record),
+            try reader.mayRead(found), try reader.note(.opening, found)
+        else { return nil }
+        return try CareRecord(record.stored, for: reader)
+    }
+
+    func patientName(_ record: CareRecord) async throws -> String {
+        try await patient(of: record)?.name ?? "Patient not available"
+    }
+
+    func may(_ roles: Set<Role>) -> Bool { !roles.isDisjoint(with: caller.roles) }
+
+    func read(_ type: String, _ id: String) async throws -> CareRecord {
+        try CareRecord(try await reader.read(type: type, id: id), for: reader)
+    }
+
+    /// What a reference names; `nil` if it is not here, or hidden from the caller.
+    func resolve(_ reference: String?) async throws -> CareRecord? {
+        guard let reference, case .relative(let type, let id, _) = ReferenceTarget(reference)
+        else { return nil }
+        do {
+            return try await read(type, id)
+        } catch let error as NodeError where [.notFound, .gone, .unavailable].contains(error.code) {
+            return nil
+        }
+    }
+
+    func patient(of record: CareRecord) async throws -> CareRecord? {
+        try await resolve(record.patientID.map { "Patient/\($0)" })
+    }
+
+    func search(
+        _ type: String, _ parameters: [(name: String, value: String)], atMost limit: Int = listMax
+    ) async throws -> [CareRecord] {
+        let page = try await searchPage(type, parameters, atMost: limit)
+        // A list with a gap would pass for the whole.
+        guard page.unread.isEmpty else { throw Self.unreadable }
+        return try page.versions.map { try CareRecord($0, for: reader) }
+    }
+
+    func searchPage(
+        _ type: String, _ parameters: [(name: String, value: String)], atMost limit: Int = listMax
+    ) async throws -> SearchPage {
+        let query = try SearchQuery(
+            type: type, parameters: parameters + [("_count", "\(limit)"), ("_total", "none")])
+        return try await reader.search(query)
+    }
+
+    /// This member's records of exactly this Patient: a search also finds those of linked ones.
+    func ownRecords(
+        _ type: String, of patient: CareRecord, _ parameters: [(name: String, value: String)],
+        atMost limit: Int = listMax
+    ) async throws -> [CareRecord] {
+        try await search(type, [("patient", patient.id)] + parameters, atMost: limit)
+            .filter { !$0.isCopy && $0.patientID == patient.id }
+    }
+
+    var now: String { LocalTime(ms: nowMs).text }
+
+    /// The value of a date or dateTime field that must not lie in the future.
+    func past(_ name: String, _ values: FormValues) throws -> String? {
+        guard let text = values[name], let time = LocalTime(text) else { return nil }
+        // A day begins up to 14 hours before it does in UTC.
+        let slackMs = text.contains("T") ? LocalTime.toleranceMs : Duration.hours(14).signedMs
+        guard time.ms <= nowMs + slackMs else {
+            throw FormError(name, localized("This must not be in the future."))
+        }
+        return text
+    }
+
+    /// The date in the reader's time zone, or else in that of the nearest appointment.
+    func today() async throws -> String {
+        if zone.isKnown { return zone.local(LocalTime(ms: nowMs)).day }
+        let since = Instant.format(nowMs - Duration.days(1).signedMs)
+        let nearest = try await search(
+            "Appointment", [("date", "ge\(since)"), ("status", "booked"), ("_sort", "date")],
+            atMost: 1)
+        return (LocalTime(nearest.first?.json["start"]?.string)?.at(nowMs) ?? LocalTime(ms: nowMs))
+            .day
+    }
+
+    /// The newest, if other systems have left several open.
+    func openVisit(of patient: CareRecord) async throws -> CareRecord? {
+        try await ownRecords(
+            "Encounter", of: patient,
+            [("status", StatusChange.visit.states.joined(separator: ",")), ("_sort", "-date")]
+        ).first
+    }
+
+    /// This member's current record of a patient: the one given, or one that is linked to it.
+    func localPatient(for patient: CareRecord) async throws -> CareRecord? {
+        if !patient.isCopy, !patient.isReplaced { return patient }
+        let first = try reader.combined(patient.stored.row.record).patients.first
+        return try await resolve(first?.row.reference).flatMap {
+            $0.isCopy || $0.isReplaced ? nil : $0
+        }
+    }
+}

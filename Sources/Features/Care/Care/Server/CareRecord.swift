@@ -1,0 +1,62 @@
+import CairnKit
+
+/// A record that the caller may read.
+struct CareRecord {
+    let stored: StoredVersion
+    let json: JSONView
+
+    /// What the front desk needs of an appointment or a visit.
+    private static let scheduling: Set<String> = [
+        "class", "end", "extension", "location", "participant", "period", "resourceType",
+        "serviceType",
+        "start", "status", "subject", "type",
+    ]
+
+    init(_ stored: StoredVersion) throws {
+        self.stored = stored
+        json = try stored.parsed()
+    }
+
+    /// Without its reasons, if the reader's roles do not reach them.
+    init(_ stored: StoredVersion, for reader: RecordReader) throws {
+        self.stored = stored
+        let whole = try stored.parsed()
+        guard try reader.hidesReasons(of: stored) else {
+            json = whole
+            return
+        }
+        var shown = JSONObject()
+        for name in Self.scheduling { shown.add(name, whole[name]) }
+        json = try shown.parsed()
+    }
+
+    var id: String { stored.row.fhirID }
+    var type: String { stored.row.type }
+    var reference: String { stored.row.reference }
+    var isCopy: Bool { stored.sidecar.origin != nil }
+    var isSensitive: Bool { !stored.sidecar.sensitivity.isEmpty }
+    var chartPath: String? { patientID.map { "/patients/\($0)" } }
+    var reading: Reading { Reading(resource: json) }
+    /// Of a Patient.
+    var name: String { json["name"]?.humanName ?? "No name" }
+    var nameAndBirth: String {
+        line(name, json["birthDate"]?.string.map { localized("born \(Local.date($0))") })
+    }
+    var isDeceased: Bool {
+        json["deceasedDateTime"] != nil || json["deceasedBoolean"]?.bool == true
+    }
+
+    /// The FHIR id of the Patient whom it is about.
+    var patientID: String? {
+        guard let text = PatientCompartment.subject(of: json),
+            case .relative("Patient", let id, _) = ReferenceTarget(text)
+        else { return nil }
+        return id
+    }
+
+    /// The transaction entry that merges members into this version.
+    func changing(_ members: JSONObject) throws -> JSONObject {
+        let merged = JSONMergePatch.apply(try members.parsed(), to: try stored.parsed())
+        return .updating(reference, with: JSONValue.raw(merged[...]), etag: stored.row.etag)
+    }
+}
