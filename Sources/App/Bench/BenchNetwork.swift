@@ -43,7 +43,7 @@ final class BenchNetwork {
     ) async throws -> Result {
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         let network = BenchNetwork(folder: folder, etcd: etcd)
-        // Their data is thrown away.
+        // The processes are killed without a clean shutdown, since their data is thrown away.
         defer { for process in network.processes { process.kill() } }
         try await network.add(try network.launch(etcd?.serveArguments ?? []))
         while network.members.count < memberCount { try await network.join() }

@@ -20,7 +20,7 @@ struct ChannelsBench {
             let members = network.members
             let pair = Array(members.prefix(2))
             for (place, channel) in Self.channels.enumerated() {
-                // Who proposes a channel orders it.
+                // The member that proposes a channel orders it, so the two members take turns.
                 try await create(channel, of: place % 2 == 0 ? pair : pair.reversed())
             }
             let all = ["main"] + Self.channels
@@ -30,7 +30,8 @@ struct ChannelsBench {
             bench.item = Self.call
             let count = max(bench.needed(after: try await bench.warmUp(pair)), Self.countMin)
             var loads: [ConsortiumBench.Load] = []
-            // Last on `main`, or the third member's work for it would count against the channels.
+            // `main` is measured last, or the third member's work on it would slow the channels'
+            // runs.
             for channels in [[Self.channels[0]], Self.channels, ["main"]] {
                 try await BenchNetwork.settle(members)
                 bench.channels = channels

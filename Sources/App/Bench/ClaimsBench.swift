@@ -6,7 +6,7 @@ import LocalEtcd
 /// Each claim has two lines and cites a visit. It counts once the insurer's rules have approved it
 /// under a signed policy, and the provider has stored the ClaimResponse.
 enum ClaimsBench {
-    /// As many as one guardian may sign at once.
+    /// The number of policies: as many as one guardian may sign at once.
     private static let policies = 200
     /// One for each policy, since decisions on a policy are made in turn.
     private static let connections = policies
@@ -112,7 +112,7 @@ enum ClaimsBench {
             body: body)
     }
 
-    /// Several at a time.
+    /// Runs `body` for each item, at most `setupConnections` at a time.
     private static func each<Item: Sendable, Result: Sendable>(
         _ items: [Item], _ body: @escaping @Sendable (Item) async throws -> Result
     ) async throws -> [Result] {
@@ -160,7 +160,7 @@ enum ClaimsBench {
         return String(decoding: JSONObject.transaction(entries).bytes, as: UTF8.self)
     }
 
-    /// Each round over all patients is for another day.
+    /// Builds a Claim. Each pass over all patients uses another service date.
     private static func claim(_ number: Int, to insurer: String) -> String {
         let patient = number % policies
         let date = CivilDate(dayNumber: number / policies)

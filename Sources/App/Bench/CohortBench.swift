@@ -2,11 +2,12 @@ import CairnKit
 import StudiesContract
 import SwiftProtobuf
 
-/// Cohort queries over HTTP at one member, each paid for on the ledger and computed anew.
+/// Measures cohort queries over HTTP at one member. Each is charged to the privacy budget on the
+/// ledger and computed afresh.
 enum CohortBench {
     private static let patientsUsual = 100_000
     private static let bundlePatients = 250
-    /// Of each query; few enough for epsilon to grow by a thousandth each time.
+    /// The most rounds of each query; few enough for epsilon to grow by a thousandth in each.
     private static let roundsMax = 50
     private static let diabetes = "Condition?code=http://snomed.info/sct|44054006"
     private static let weight = "Observation?code=http://loinc.org|29463-7"

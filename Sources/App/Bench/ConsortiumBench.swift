@@ -15,12 +15,13 @@ struct ConsortiumBench {
 
     /// Spreads the cost of a request, yet keeps a node busy for milliseconds only.
     static let batchUsual = 50
-    /// No more are under way at a member.
+    /// The largest batch, since no more transactions than this are in flight at a member.
     static let batchMax = 1_000
     /// Transactions under way at each member: several blocks' worth, so that no node idles while
     /// others wait for their checkpoint.
     private static let inFlightMax = 1_000
-    /// A short run has fewer under way, or it would be one burst and the wait for its end.
+    /// Limits the transactions in flight by the run's length. Otherwise a short run would be a
+    /// single burst followed by the wait for it to finish.
     private static let inFlightPerSecond = 100
     /// Opens connections and fills caches, and tells how many transactions to sign.
     private static let warmUpCount = 6_000

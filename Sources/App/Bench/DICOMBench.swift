@@ -44,7 +44,7 @@ enum DICOMBench {
             boundName: "Orthanc", fsyncP99Ms: folder.fsyncP99(bytes: 512 * 1024), details: details)
     }
 
-    /// With its default settings, which also sync each file.
+    /// Measures Orthanc with its default settings, under which it too syncs each file.
     private static func measureOrthanc(_ slices: Int, _ folder: BenchFolder) async throws -> Figures
     {
         let port = try LoopbackPorts.reserve()

@@ -1,15 +1,15 @@
 import CairnKit
 import CairnServer
 
-/// Whether somebody may read a record, decided in process: again and again for the same person, for
-/// whom the rules are in memory then; and for somebody else each time, for whom they come from the
-/// query index. Each patient gave a thousand consents, to people and to a role at one of forty
-/// members; and one of them a thousand that all are for who asks and for this purpose, each about
-/// another record, of which the last permits.
+/// Measures read access decisions in process: repeatedly for one caller, whose rules are then in
+/// memory, and for a new caller each time, whose rules come from the query index. Each patient has
+/// a thousand consents, given to people and to a role at one of forty members. One further patient
+/// has a thousand consents that all match the caller and the purpose. Each of those names a
+/// different record, and only the last permits the read.
 enum DecisionBench {
     private static let consentsOfPatient = 1_000
     private static let members = 40
-    /// Decisions between two looks at the clock.
+    /// The number of decisions between two clock readings.
     private static let round = 1_000
 
     /// - Parameter consents: how many are in force, of all patients.
@@ -57,7 +57,8 @@ enum DecisionBench {
             }
             return latencies
         }
-        // What nobody has read for a while, a system may have let go.
+        // The operating system may have evicted unread index pages, so measure both before and
+        // after the file is read into the page cache.
         let index = folder.path + "/data/index/index.sqlite"
         let stored = try somebodyNew()
         let page = Machine.pageReads(file: index)
@@ -97,7 +98,8 @@ enum DecisionBench {
         .init(name: name, words: words, value: milliseconds * 1_000, unit: "µs")
     }
 
-    /// Decides where a thousand consents are for who asks, each but the last about another record.
+    /// Measures decisions where a thousand consents match the caller, and all but the last name a
+    /// different record.
     private static func weigh(
         _ rules: RuleTable, _ question: AccessQuestion, _ house: PolicyEnvironment,
         for duration: Duration
@@ -124,7 +126,7 @@ enum DecisionBench {
         }
     }
 
-    /// In the order of the tables, which is the quickest.
+    /// Inserts the consents in the tables' key order, which is the fastest.
     private static func fill(
         _ rules: RuleTable, _ subjects: [Identifier], _ members: [Identifier]
     ) throws {
@@ -160,7 +162,7 @@ enum DecisionBench {
         return measured
     }
 
-    /// What is measured is the way to a consent.
+    /// Throws unless a consent decided the access, since that is the path being measured.
     private static func check(_ decision: AccessDecision) throws {
         guard decision.step == .consent else {
             throw CommandFailure(

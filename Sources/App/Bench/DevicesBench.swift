@@ -9,7 +9,7 @@ enum DevicesBench {
     /// Two series at 4 Hz, sent every 30 seconds: a summary is written, then extended once.
     private static let samples = 120
     private static let stepMs: UInt64 = 250
-    /// The devices catch up on so much, so that no time lies ahead.
+    /// Readings start this far in the past, so that none is dated in the future.
     private static let backlogMs = Duration.days(30).ms
     private static let policy = """
         {"default":"summarise","rules":[{"name":"heart-rate","below":40,"above":130},\
@@ -76,7 +76,7 @@ enum DevicesBench {
         return Array(#"[{"bt":\#(atMs / 1_000)},\#(records.joined(separator: ","))]"#.utf8)
     }
 
-    /// Readings a second.
+    /// The readings per second that signature verification and parsing alone achieve.
     private static func bound(_ key: WalletKey, atMs: UInt64) throws -> Double {
         let pack = pack(atMs: atMs)
         let signature = try key.sign(pack)

@@ -8,7 +8,7 @@ struct FinalLoad: Sendable {
     let batch: Int
     /// Transactions under way at each member at full load.
     let inFlight: Int
-    /// They share each member's load evenly.
+    /// The channels, which share each member's load evenly.
     let channels: [String]
     let item: Item
 
@@ -27,7 +27,7 @@ struct FinalLoad: Sendable {
 
     /// Well below a node's limit on connections.
     private static let connectionsMax = 256
-    /// Bounds the memory, at about 700 bytes each.
+    /// The most transactions signed in advance. This bounds memory, at about 700 bytes each.
     private static let preparedMax = 600_000
     /// After a failed request, so that a node that refuses at once does not use up the load.
     private static let pauseMs = 100

@@ -6,7 +6,7 @@ import LocalEtcd
 /// Laboratory results over MLLP, each acknowledged before its connection sends the next.
 enum HL7Bench {
     private static let connections = 8
-    /// Whom the results are about, in turn.
+    /// The number of patients that the results cycle through.
     private static let patients = 200
     private static let tests = [
         ("2951-2^Sodium^LN", "140", "135-145"), ("2823-3^Potassium^LN", "4.2", "3.5-5.1"),
@@ -69,7 +69,8 @@ enum HL7Bench {
         return Measured(sum: [results.measured], since: start)
     }
 
-    /// The same resources without matching, original and Provenance, on as many connections.
+    /// Posts the same resources over as many connections, but without patient matching, the
+    /// original message or a Provenance.
     private static func post(to server: ServerProcess, seconds: Int) async throws -> Measured {
         let requests = try await server.requests("application/fhir+json")
         let tables = try MappingTables()

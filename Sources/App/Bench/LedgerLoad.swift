@@ -1,6 +1,6 @@
 import CairnKit
 
-/// Transactions that a person stamped with a P-256 key of their own.
+/// A load of transactions that a person signed with their own P-256 key.
 enum LedgerLoad {
     /// Writes of one transaction: three make an intent of about 300 bytes.
     static let writesUsual = 3
@@ -50,7 +50,7 @@ enum LedgerLoad {
             intentBytes: intent, stamps: [stamp], attachment: attachment)
     }
 
-    /// Records transactions, each with its own stamp, made on all cores.
+    /// Builds `records` transactions on all cores, each with its own signature.
     static func prepare(
         _ count: Int, writes: Int, author: Author, node: CairnNode
     ) async throws -> [UnverifiedTransaction] {
@@ -75,7 +75,7 @@ enum LedgerLoad {
             RecordsCommand.bytes(writes), to: .records, by: author, at: node, attachment)
     }
 
-    /// Submits everything with so many transactions under way at once, for so long at most.
+    /// Submits the transactions, `inFlight` at a time, for at most `seconds`.
     static func submit(
         _ prepared: [UnverifiedTransaction], to node: CairnNode, inFlight: Int, seconds: Int = .max
     ) async -> Measured {
@@ -101,8 +101,8 @@ enum LedgerLoad {
         }
     }
 
-    /// Waits until everything is under a state root that is out, so that what is measured next does
-    /// not pay for what was before.
+    /// Waits until a block header carries a state root that covers all writes, so that the next
+    /// measurement does not include leftover work.
     static func settle(_ node: CairnNode) async throws {
         while !node.engine.head.tip.isSealed { try await Task.sleep(for: .milliseconds(50)) }
     }

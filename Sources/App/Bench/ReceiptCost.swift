@@ -3,19 +3,20 @@ import CairnServer
 import Gateway
 import ServiceLifecycle
 
-/// What a receipt costs a read over HTTP: one server keeps them and keeps none, in turn.
+/// Measures what an audit event adds to a read over HTTP. One server runs with audit logging on and
+/// off in turn.
 ///
-/// It runs in this process, for no option of `cairn serve` turns receipts off.
+/// The server runs in this process, because no option of `cairn serve` turns audit logging off.
 enum ReceiptCost {
-    /// So often with and without.
+    /// The number of rounds, each of which measures with and without audit logging.
     private static let rounds = 5
-    /// What one receipt takes in the journal.
+    /// The size of one audit event in the journal.
     private static let receiptBytes = 256
 
-    /// Whether reads leave receipts at the moment, and how long that takes.
+    /// Switches audit logging on and off, and times the writing of audit events.
     private final class Keeping: Sendable {
         let isOn = Atomic<Bool>(true)
-        /// Of the group commits of reads that are alone; `nil` while there are many.
+        /// Group commit latencies of reads on a single connection; `nil` during concurrent reads.
         let commits = Mutex<Latencies?>(nil)
 
         func keep(_ request: AccessRequest, _ notes: [AccessNote], in log: AccessLog) async throws {
@@ -26,7 +27,8 @@ enum ReceiptCost {
         }
     }
 
-    /// - Parameter seconds: for reads on all connections; a quarter more goes to reads on one.
+    /// - Parameter seconds: the time for reads on all connections. Reads on a single connection
+    ///   take another quarter of that.
     static func measure(seconds: Int, in folder: String) async throws -> [BenchResult.Detail] {
         let node = try await CairnNode.open(
             NodeConfiguration(directory: DataDirectory(folder)), clock: WallClock.nowMs)
@@ -76,20 +78,20 @@ enum ReceiptCost {
         }
         let requests = PreparedRequests(server: address, token: token)
         let slice = Duration.milliseconds(seconds * 1_000 / (2 * rounds))
-        // The first ones find nothing in memory.
+        // Warm up, because the first reads find the caches empty.
         _ = try await ReadBench.get(targets, for: slice, requests)
         var all = Turns()
         var alone = Turns()
         var commits = [Double]()
         let clock = ContinuousClock()
         for round in 0..<rounds {
-            // Each comes first as often, for the machine may become busier.
+            // Alternate which mode runs first, because the machine may become busier.
             let order = round % 2 == 0 ? [true, false] : [false, true]
             for isKept in order {
                 keeping.isOn.store(isKept, ordering: .relaxed)
                 let start = clock.now
                 var measured = try await ReadBench.get(targets, for: slice, requests)
-                // What is left to be taken over into the map is a part of the cost.
+                // Moving the remaining audit events into the audit log's map is part of the cost.
                 _ = try node.access.log.receipts(of: node.identity.node, newest: 0)
                 measured.seconds = (clock.now - start).totalSeconds
                 all.add(measured, isKept)
@@ -137,7 +139,7 @@ enum ReceiptCost {
         ]
     }
 
-    /// What was measured with receipts and without, turn by turn.
+    /// The measurements of each round, with and without audit logging.
     private struct Turns {
         var kept: [Measured] = []
         var unkept: [Measured] = []

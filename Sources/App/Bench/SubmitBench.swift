@@ -1,15 +1,15 @@
 import CairnKit
 
-/// Transactions handed in over HTTP by this process to a server process: each creates one sealed
-/// record and carries its author's own P-256 stamp.
+/// Measures transactions that this process submits to a server process over HTTP. Each creates one
+/// encrypted record and carries its author's own P-256 signature.
 enum SubmitBench {
     private static let batchItems = 500
     private static let batchWorkers = 16
     private static let singleWorkers = 256
     private static let contentBytes = 256
-    /// Transactions that are stamped ahead, per second measured; no machine of two cores does more.
+    /// Transactions signed in advance for each second of the run; no two-core machine handles more.
     private static let rateMax = 20_000
-    /// Most of them, whatever the time: bounds the memory.
+    /// The most transactions signed in advance, however long the run. This bounds memory.
     private static let preparedMax = 400_000
 
     static func run(
@@ -67,7 +67,7 @@ enum SubmitBench {
         try await prepare(count, of: size) { try item(wallet, key) }
     }
 
-    /// The same for any kind of transaction.
+    /// Builds request bodies in advance for any kind of transaction.
     static func prepare(
         _ count: Int, of size: Int, item: @escaping @Sendable () throws -> WireSubmitItem
     ) async throws -> [[UInt8]] {

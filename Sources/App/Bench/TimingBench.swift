@@ -1,8 +1,8 @@
 import CairnKit
 
-/// Whether the time of an answer tells what is hidden from what never was. A server process has
-/// patients whom the one who asks does not treat. Who asks draws one of them, or an id that nobody
-/// has, again and again, and guesses by each answer's time which it was.
+/// Measures whether response times reveal that a hidden record exists. A server process holds
+/// patients whom the caller does not treat. The caller repeatedly requests either one of them or an
+/// unused id, and guesses from each response time which it was.
 enum TimingBench {
     private static let patients = 500
     /// Few, so that answers do not wait for each other.
@@ -25,7 +25,8 @@ enum TimingBench {
             paths("Patient/", hidden), paths("Patient/", absent), whole * 0.45, requests)
         let search = try await ask(
             paths("Patient?_id=", hidden), paths("Patient?_id=", absent), whole * 0.45, requests)
-        // What may be seen leaves at once: the same guess must be able to tell.
+        // A control: responses for visible records are not delayed, so the same method of guessing
+        // must be able to detect them.
         let seen = try await ask(
             [visible], paths("Patient/", absent), whole * 0.1, requests, isSeen: true)
         let guess = (read: TimeGuess(read), search: TimeGuess(search), seen: TimeGuess(seen))
@@ -65,9 +66,9 @@ enum TimingBench {
         return latencies
     }
 
-    // MARK: What is there
+    // MARK: Test data
 
-    /// About nobody, so that all staff see it.
+    /// A resource that belongs to no patient, so that all staff can read it.
     private static let visible = "/fhir/Organization/bench"
 
     private static func ids() -> [String] { (0..<patients).map { _ in "\(Fresh.identifier())" } }
@@ -83,7 +84,7 @@ enum TimingBench {
         _ = try await client.send(.json(.post, "/fhir", JSONObject.transaction(entries).bytes))
     }
 
-    /// Has staff see whom they treat, and nobody else.
+    /// Sets an access policy under which staff see only the patients they treat.
     private static func hide(_ client: CairnHTTPClient, _ wallet: Wallet) async throws {
         try await client.grant(.privacyOfficer, to: wallet)
         var policy = WireAccessPolicy()
@@ -95,14 +96,14 @@ enum TimingBench {
 
     // MARK: Asking
 
-    /// What one connection was answered, and what it asked for last.
+    /// One connection's timed responses, and whether its latest request was for an existing record.
     private final class Asked: Sendable {
         let state = Mutex((isThere: false, answers: [TimedAnswer]()))
     }
 
-    /// Asks for what is there and for what is not, in random order.
+    /// Requests existing and absent records in random order.
     ///
-    /// - Parameter isSeen: whether what is there is shown, or hidden.
+    /// - Parameter isSeen: whether the existing records are visible to the caller.
     private static func ask(
         _ there: [String], _ absent: [String], _ duration: Duration, _ requests: PreparedRequests,
         isSeen: Bool = false
@@ -128,7 +129,7 @@ enum TimingBench {
         return asked.flatMap { $0.state.withLock { $0.answers } }
     }
 
-    /// Whether an answer shows something; `nil` where it is none.
+    /// Whether a response contains a record; `nil` if its status is neither 200 nor 404.
     private static func hasFound(_ answer: PreparedRequests.Answer) throws -> Bool? {
         switch answer.status {
         case 200: try JSONDocument(parsing: answer.body).root["total"]?.numberText != "0"
@@ -138,17 +139,18 @@ enum TimingBench {
     }
 }
 
-/// How long an answer took, and whether what was asked for was there.
+/// A response time, and whether the requested record exists.
 struct TimedAnswer: Sendable {
     let isThere: Bool
     let took: Duration
 }
 
-/// How often somebody is right who guesses by the time of a single answer whether something is
-/// there: it takes longer than a limit, or shorter. Every other answer teaches them the limit and
-/// the side, and the rest is guessed.
+/// The accuracy of guessing from a single response time whether a record exists, by comparing the
+/// time with a threshold. Every second response is used to learn the threshold and its direction,
+/// and the others are guessed.
 struct TimeGuess: Sendable {
-    /// A part of the guesses, 0 to 1, between the bounds of its 95 % confidence interval (Wilson).
+    /// The fraction of correct guesses, 0 to 1. `low` and `high` bound its 95 % confidence interval
+    /// (Wilson).
     let right: Double
     let low: Double
     let high: Double
@@ -170,10 +172,11 @@ struct TimeGuess: Sendable {
         high = (middle + reach) / (1 + z * z / count)
     }
 
-    /// The limit by which most answers are told apart, and whether what is there takes longer.
+    /// The threshold that classifies the most responses correctly, and whether existing records
+    /// take longer.
     private static func limit(_ answers: [TimedAnswer]) -> (Duration, isLonger: Bool) {
         let sorted = answers.sorted { $0.took < $1.took }
-        // Right guesses where all that is there takes longer than the first ones.
+        // Start with the lowest threshold, at which every record is guessed to exist.
         var hits = sorted.count(where: \.isThere)
         var best = (hits: 0, limit: Duration.zero, isLonger: true)
         for answer in sorted {

@@ -8,8 +8,9 @@ enum VaultKeysBench {
 
     // MARK: Sharing
 
-    /// From the word that they are shared until another member's node has the key to all of them
-    /// and has opened one with it. Copying them there takes longer and comes after that.
+    /// Measures the time from the request to share the records until another member's node has the
+    /// key to all of them and has opened one with it. Copying the records to that node comes
+    /// afterwards and takes longer.
     static func share(seconds: Int, folder: BenchFolder) async throws -> BenchResult {
         let stage = try await Stage(folder)
         defer { stage.vault.close() }
@@ -21,7 +22,7 @@ enum VaultKeysBench {
         while measured.seconds < Double(seconds) {
             measured.add(try ContinuousClock().measure { try stage.share(with: grantee) })
         }
-        // The key of the share, and its terms.
+        // One disk sync is for the share's key, and one for its terms.
         let bound = hpke.percentile(0.5) + 2 * sync.percentile(0.5)
         return BenchResult(
             name: "vault-share", measured, unit: "shares/s", bound: 1_000 / bound,
@@ -31,8 +32,9 @@ enum VaultKeysBench {
 
     // MARK: Erasing
 
-    /// From the word that a record is erased until no key that exists opens it, whatever copies of
-    /// keystore and sealed bytes there are. The keys of all others are sealed anew for that.
+    /// Measures the time from the request to erase a record until no existing key decrypts it,
+    /// whatever copies of the keystore and the ciphertext exist. This requires re-encrypting the
+    /// keys of all the other records.
     static func erase(seconds: Int, folder: BenchFolder) async throws -> BenchResult {
         let stage = try await Stage(folder)
         defer { stage.vault.close() }
@@ -57,7 +59,7 @@ enum VaultKeysBench {
             bytes.add(ContinuousClock.now - start)
             try stage.vault.finish(work)
         }
-        // Two states of the group's key, in two places each, and the rows.
+        // Five disk syncs: two states of the group's key in two places each, and the keystore rows.
         let bound = sealing * 1_000 + 5 * sync.percentile(0.5)
         return BenchResult(
             name: "vault-erase", measured, unit: "erasures/s", bound: 1_000 / bound,
@@ -113,7 +115,7 @@ enum VaultKeysBench {
             let signed = try WireSignedKeyring(
                 ring.sealed(to: grantee.recipient, place: place, terms: termsBytes),
                 node: compartment.subject, signingWith: node)
-            // At the other node: nothing came before.
+            // The receiving node has no earlier epoch of this keyring.
             place.epoch = 0
             let opened = try Ring.open(
                 signed.read(key: ParsedKey(node.publicKey())), with: grantee.keys, place: place,
@@ -139,7 +141,7 @@ enum VaultKeysBench {
 
         var recipient: SealingRecipient { .xWing([UInt8](key.publicKey.rawRepresentation)) }
 
-        /// The library's part alone.
+        /// Runs only the library's HPKE encryption and decryption, as a baseline.
         func sealAndOpen() throws {
             let suite = HPKE.Ciphersuite.XWingMLKEM768X25519_SHA256_AES_GCM_256
             let info = node.bytes.field
