@@ -5,7 +5,7 @@ import HL7v2
 import Receivers
 import Setup
 
-/// The settings of `cairn serve` that follow their certificate files.
+/// The settings of `cairn serve` that are reloaded when their certificate files change.
 struct ConnectorSettings {
     let certificates = CertificateWatch(clock: WallClock.nowMs)
     private(set) var mail: MailServer?

@@ -39,7 +39,7 @@ package struct ListenerOptions: ParsableArguments {
 
         var scheme: String { certificate == nil ? "http" : "https" }
 
-        /// Leaves the certificate and the proxies where the gateway finds them.
+        /// Registers the certificate and the trusted proxies for the gateway to use.
         func add(to services: FeatureServices) {
             if let certificate {
                 services.add(certificate, as: (any HealthSource).self, (any TLSStatusSource).self)

@@ -35,10 +35,10 @@ package struct OutsideOptions: ParsableArguments, Sendable {
             """, valueName: "host:port"))
     var noticeHost: [String] = []
 
-    /// Witnesses and logs of an options' list.
+    /// The most witnesses, and the most witnessed logs, that the options may list.
     private static let countMax = 64
 
-    /// Puts what is asked for into the node's configuration.
+    /// Applies these options to the node's configuration.
     ///
     /// - Throws: `CommandFailure` with status 2.
     func apply(_ settings: ServeConfiguration, to node: inout NodeConfiguration) throws {
@@ -57,7 +57,7 @@ package struct OutsideOptions: ParsableArguments, Sendable {
         node.timestamps = try plan(settings)
     }
 
-    /// What tells people at addresses of theirs.
+    /// The client that posts notifications to user-supplied URLs.
     ///
     /// - Throws: `CommandFailure` with status 2.
     func notices() throws -> NoticeClient {

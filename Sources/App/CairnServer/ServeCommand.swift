@@ -117,10 +117,11 @@ package struct ServeCommand: AsyncParsableCommand {
 
     private func run(_ settings: ServeConfiguration) async throws {
         OpenFiles.raiseLimit()
-        // Large sorts go there, sealed, and all of the index while it is written anew: the system's
-        // folder for temporary files may be small, or not there.
+        // SQLite's temporary files go into the index folder: large sorts (encrypted), and the whole
+        // index while it is rewritten. The system's temporary folder may be small or missing.
         setenv("SQLITE_TMPDIR", DataDirectory(data).index, 0)
-        // One for all that open the keys: passphrase or PIN is asked for once.
+        // Everything that opens the keys shares this value, so the passphrase or PIN is asked for
+        // once.
         let directory = keys.directory(data)
         let plan = try listener.plan()
         let address = plan.address
@@ -139,7 +140,7 @@ package struct ServeCommand: AsyncParsableCommand {
         let coldLogs = try backup.coldLogs(of: directory)
         let backup = try await backup.plan(for: directory)
         try DataFolder.check(data)
-        // Before anything is founded: a start that fails leaves nothing behind.
+        // Check before a network is founded, so that a failed start leaves nothing behind.
         try await ServeCommand.requireFree(address, option: "--listen")
         try await ServeCommand.requireFree(peers.listen, option: "--peer-listen")
         try await mllp.requireFree(hl7, settings.file)
@@ -203,7 +204,7 @@ package struct ServeCommand: AsyncParsableCommand {
         return logger
     }
 
-    /// Tells the operator what they may not have meant.
+    /// Logs warnings about settings that the operator may not have intended.
     private func warn(
         _ address: ListenAddress, _ directory: DataDirectory, _ unheeded: [String],
         _ logger: Logger
@@ -363,7 +364,7 @@ package struct ServeCommand: AsyncParsableCommand {
         if let blocks = settings.stateHistoryBlocks {
             configuration.stateHistoryBlocks = UInt64(blocks)
         }
-        // Each root is a block at every member.
+        // Each committed audit log root adds a block at every member.
         configuration.accessCommitMs = UInt64(settings.receiptSeconds ?? 60) * 1_000
         if let size = settings.fileGiB { configuration.files.bytesMax = UInt64(size) << 30 }
         if let hours = settings.uploadHours {

@@ -9,33 +9,34 @@ struct ServeConfiguration: Sendable {
     var network: String?
     /// MiB that are kept free on the disk: below that, writes are refused.
     var reserveMiB: Int?
-    /// GiB of sealed local copies.
+    /// The size of the cache of encrypted local copies, in GiB.
     var cacheGiB: Int?
     /// For how many blocks back the state can be proved.
     var stateHistoryBlocks: Int?
     /// GiB of the largest file, and hours for which an upload may be unfinished.
     var fileGiB: Int?
     var uploadHours: Int?
-    /// For how long members read each other's records without hearing from a majority of them: the
-    /// ledger keeps what its first start says.
+    /// How long members may read each other's records without hearing from a majority of members.
+    /// The ledger fixes this value at the network's first start.
     var silenceSeconds: Int?
-    /// On what staff share records with other members: the ledger keeps it as well.
+    /// The basis on which staff share records with other members. It is also fixed at the first
+    /// start.
     var sharing: PolicyEnvironment.Model?
-    /// Roles that the network defines, each with the built-in one whose permissions it has:
-    /// likewise.
+    /// Roles that the network defines, each with the built-in role whose permissions it has. The
+    /// ledger also takes them at the first start.
     var roles: [String: Role] = [:]
-    /// How often at most a root over the receipts of reads goes onto the ledger.
+    /// The shortest interval between commits of the audit log's root to the ledger.
     var receiptSeconds: Int?
-    /// After how long without use the console's sessions end.
+    /// The idle timeout of console sessions.
     var idleMinutes: Int?
-    /// The least that the log has: trace, debug, info, notice, warning, error, critical.
+    /// The lowest level that is logged: trace, debug, info, notice, warning, error or critical.
     var logLevel = Logger.Level.info
-    /// How often a checkpoint is stamped, and how long a block may stand without.
+    /// How often a checkpoint is timestamped, and how long a block may remain without a timestamp.
     var timestampIntervalSeconds: Int?
     var timestampWindowSeconds: Int?
 
-    /// HOST:PORT of a mail server, from whom mail comes, and the server's account: a name, and a
-    /// file with the password. A PEM file with who may issue the server's certificate.
+    /// The mail server's HOST:PORT, the sender's address, the account's name, a file with its
+    /// password, and a PEM file with the CAs that may issue the server's certificate.
     var mailServer: String?
     var mailFrom: String?
     var mailUser: String?
@@ -43,8 +44,7 @@ struct ServeConfiguration: Sendable {
     var mailCertificates: String?
     /// For XOAUTH2, where `mailPassword` holds the client secret.
     var mailTokenURL, mailClientID, mailScope: String?
-    /// Whether that server begins in the clear and goes over to TLS; not set: as is usual at its
-    /// port.
+    /// Whether the mail server uses STARTTLS; if unset, the port decides.
     var mailStartTLS: Bool?
 
     /// The file, if it has one of the `sections` that connectors read for themselves.
@@ -154,7 +154,8 @@ struct ServeConfiguration: Sendable {
                 ("silenceSeconds", result.silenceSeconds),
                 ("receiptSeconds", result.receiptSeconds), ("idleMinutes", result.idleMinutes),
             ] {
-                // A start after a crash may go on from a state that is so many blocks old.
+                // Recovery after a crash may resume from a state that is as many blocks old as the
+                // default.
                 let least =
                     name == "stateHistoryBlocks"
                     ? Int(NodeConfiguration.stateHistoryBlocksDefault) : 1
@@ -232,12 +233,12 @@ struct ServeConfiguration: Sendable {
 }
 
 extension ServeConfiguration {
-    /// Settings that the network took at its first start, and that say something else now. They
-    /// have no effect, and somebody may rely on them.
+    /// The names of settings that were fixed at the network's first start and now have another
+    /// value in the file. The new values have no effect, though the operator may rely on them.
     func unheeded(by genesis: Genesis) -> [String] {
         let parameters = genesis.body.parameters
         let model = PolicyEnvironment.Model(rawValue: parameters.sharing) ?? .relationship
-        // Where it says nothing, it is an hour.
+        // If the genesis sets no limit, it is one hour.
         let silenceMs = parameters.silenceMaxMs > 0 ? parameters.silenceMaxMs : Duration.hours(1).ms
         let wantedMs = silenceSeconds.map { UInt64($0) * 1_000 } ?? silenceMs
         return ((sharing ?? model) == model ? [] : ["sharing"])

@@ -124,7 +124,8 @@ package struct DemoCommand: AsyncParsableCommand {
         }
         try await layout.step("care-providers", DemoGovernance(layout: layout).nameCareProviders)
         try await concurrently(layout.users, people.enrol)
-        // The others need what the next step prepares, such as the patient's second account.
+        // The other users' logins need what the next step prepares, such as the patient's second
+        // account.
         if isNew { try people.offerLogins(DemoUser.clinical.filter { $0.role != "patient" }) }
         try progress.show(.work)
         try await prepareWork(layout, commerce, research)

@@ -12,7 +12,7 @@ struct DemoDay: DemoSetup {
     func setUp() async throws {
         let doctor = try DemoUser.named("doctor")
         let nurse = try DemoUser.named("nurse")
-        // The recall list comes last.
+        // The recall list is created last, so if it exists the setup is complete.
         let lists = try await layout.client(doctor).list("entry", at: "/fhir/Group?code=recall")
         guard lists.isEmpty else { return }
         let actor = JSONObject(["identifier": doctor.identifier, "display": doctor.name])

@@ -11,7 +11,7 @@ struct DemoStory {
     /// The main patient's FHIR id at the clinic.
     private static let mainAtClinic = SampleStory.patientID(.main, at: .clinic)
     private static let personSystem = "urn:cairn:person"
-    /// Finds the clinic's newest record about her.
+    /// A search that finds the clinic's newest record about the main patient.
     private static let lastWritten = "AllergyIntolerance?criticality=high&"
 
     func tell() async throws {
@@ -72,7 +72,8 @@ struct DemoStory {
         try await layout.run(["portal", "connect", clinic.name], as: patient)
     }
 
-    /// Does nothing if she has an objection, or has ever consented to another member.
+    /// Gives the main patient's consent for the hospital, unless she has an objection or has ever
+    /// consented to another member.
     private func giveConsent(to hospital: String) async throws {
         let account = DemoUser.clinicPatient
         let client = try layout.client(account)
@@ -84,7 +85,8 @@ struct DemoStory {
             $0["opener"]?.string == account.person && $0["purpose"]?.string != "patrqt"
         }
         guard !objects, !hasConsented else { return }
-        // Her own copies come first. Those that came under the consent go with its withdrawal.
+        // Wait for the copies shared at the patient's own request first. Copies that arrive under
+        // the consent are removed when it is withdrawn.
         try await waitForCopies(as: try DemoUser.named("patient"))
         try await layout.run(
             ["consent", "give", Self.mainAtClinic, "--for", hospital], as: account)

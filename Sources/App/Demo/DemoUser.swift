@@ -6,7 +6,7 @@ struct DemoUser: Sendable {
     let member: DemoMember
     /// The person's id on the ledger: 32 hexadecimal digits.
     let person: String
-    /// Names their wallet, and them on the start page.
+    /// Names the person's wallet, and identifies the person on the start page.
     let label: String
     let name: String
     /// The role in words.

@@ -1,23 +1,24 @@
 import CairnKit
 import FoundationEssentials
 
-/// `cairn serve --join`: makes the member, knocks, and waits until the network has admitted it.
+/// `cairn serve --join`: creates the member, sends a join request, and waits until the network has
+/// admitted the member.
 struct JoinRun {
     let directory: DataDirectory
     let member: String
     let hosts: [String]
-    /// What the node begins with, instead of block 0.
+    /// The snapshot from which the node starts, instead of block 0.
     let snapshot: String?
     let passphrase: () throws -> String?
     /// Whose law the member is under.
     let jurisdiction: () throws -> String
 
-    /// Between two questions whether the member was admitted.
+    /// The pause between polls for the member's admission.
     private static let pauseMs = 300
 
-    /// Returns once the directory is a node's of a member of the network.
+    /// Returns once the data directory belongs to a node of an admitted member.
     ///
-    /// - Parameter link: `nil` goes on with what an earlier start began.
+    /// - Parameter link: `nil` resumes a join that an earlier start began.
     func run(_ link: JoinLink?) async throws {
         let isWaiting =
             FileSystem.exists(directory.membership) && !FileSystem.exists(directory.genesis)
@@ -25,7 +26,8 @@ struct JoinRun {
         let lock = try directory.lock()
         defer { lock.release() }
         if FileSystem.exists(directory.genesis) {
-            // With what it began with, too: a service has the same options at each start.
+            // The original link is accepted too, since a service passes the same options at each
+            // start.
             if let link { try await rejoin(link) }
             return
         }
@@ -44,8 +46,7 @@ struct JoinRun {
         try await wait(joining)
     }
 
-    /// The ordering node is at another address from now on. That it is the same node, its key
-    /// shows.
+    /// Stores a new address for the ordering node. The node is still authenticated by its key.
     func move(to leader: HTTPURL) throws {
         guard FileSystem.exists(directory.membership) else {
             throw CommandFailure.usage(
@@ -59,7 +60,8 @@ struct JoinRun {
         try membership.write(directory)
     }
 
-    /// A member names the ordering node's new address with an invitation to the same network.
+    /// Updates an existing member's address for the ordering node from an invitation to the same
+    /// network.
     private func rejoin(_ link: JoinLink) async throws {
         let identity = try NodeIdentity.open(directory)
         guard var membership = identity.membership, membership.network == link.invitation.network
@@ -69,7 +71,8 @@ struct JoinRun {
                 hint: "join with an empty data directory, or omit --join")
         }
         let isKnownNode = link.invitation.transportKey == membership.leaderKey
-        // This link is a follower's, which has named the ordering node before.
+        // This link came from a follower node, which has already supplied the ordering node's
+        // address.
         if !isKnownNode, link.invitation.secret == membership.secret { return }
         membership.url = "\(link.server)"
         if !isKnownNode {
@@ -201,7 +204,7 @@ struct JoinRun {
         do { return try joining.knock() } catch { throw .stranger(error) }
     }
 
-    /// What trying again cannot mend ends the command.
+    /// Throws if retrying cannot fix the error, which ends the command.
     private static func giveUp(_ error: PeerError, server: HTTPURL) throws {
         switch error {
         case .unreachable, .broken: return

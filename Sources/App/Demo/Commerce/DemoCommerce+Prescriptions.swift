@@ -31,7 +31,7 @@ extension DemoCommerce {
         let id = "demo-fluconazole"
         let doctor = try layout.client(try .named("doctor"))
         let tobias = SampleStory.patientID(.correction, at: .hospital)
-        // In a demo that an earlier version began, he may have been erased.
+        // In a demo that an earlier version created, this patient may have been erased.
         guard try await !doctor.list("entry", at: "/fhir/Patient?_id=\(tobias)").isEmpty else {
             return
         }

@@ -10,10 +10,10 @@ extension DemoResearch {
         {"rules":[{"name":"heart-rate","unit":"beat/min","action":"summarise",\
         "window_seconds":10,"below":45,"above":130}]}
         """
-    /// Between two packs while somebody watches the chart, and while nobody does.
+    /// The interval between packs of readings while the chart is open, and while it is not.
     private static let watchedMs: UInt64 = 2_000
     private static let idleMs: UInt64 = 1_800_000
-    /// What a pack holds at most, in seconds before it is sent.
+    /// A pack holds the readings of at most this many seconds before it is sent.
     private static let bufferSeconds: UInt64 = 60
 
     private var wearableKeyPath: String { "\(layout.people)/wearable.pem" }
@@ -24,7 +24,8 @@ extension DemoResearch {
         return try kept ?? DeviceKey.create(at: wearableKeyPath)
     }
 
-    /// Has her doctor enrol it, and sends three minutes that begin with a racing heart.
+    /// Has the patient's doctor enrol the wearable, and sends three minutes of readings that begin
+    /// with tachycardia.
     func setUpDevices() async throws {
         let key = try wearableKey()
         let doctor = try layout.client(try DemoUser.named("doctor"))

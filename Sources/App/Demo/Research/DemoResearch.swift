@@ -25,7 +25,7 @@ struct DemoResearch: DemoSetup {
                 try await DemoGovernance(layout: layout).define(
                     role: officer.role, like: .practitioner)
             } catch {
-                // An interrupted run may have defined it, which enrolling shows.
+                // An interrupted run may already have defined the role; if so, enrolling succeeds.
                 try await DemoPeople(layout: layout).enrol(officer)
             }
         }
@@ -50,7 +50,7 @@ struct DemoResearch: DemoSetup {
         }
     }
 
-    /// What builds on the study and on the clinical story.
+    /// Sets up everything that depends on the study and on the clinical demo data.
     func setUpWork() async throws {
         try await layout.step("research-choice") {
             try await layout.run(["study", "consent", "in"], as: try .named("patient"))
@@ -62,7 +62,7 @@ struct DemoResearch: DemoSetup {
             { try await layout.step("wearable", setUpDevices) },
         ]
         try await concurrently(parts) { try await $0() }
-        // Last, so that the same fits are free until somebody writes.
+        // Models come last, because repeating a fit costs no privacy budget until the data changes.
         try await setUpModels()
     }
 
@@ -73,7 +73,8 @@ struct DemoResearch: DemoSetup {
             [
                 "study", "propose", Self.study, "--purpose",
                 "Who has type 2 diabetes, how well it is controlled, and which treatments help.",
-                // Models on so few patients need it. The yearly cap leaves room for one more study.
+                // Models on so few patients need this privacy budget. The yearly cap leaves room
+                // for one more study.
                 "--budget", "8", "--sensitive", "all",
             ] + Self.sites.flatMap { ["--member", $0.name] }, as: .researcher)
     }

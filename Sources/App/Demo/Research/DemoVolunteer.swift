@@ -1,6 +1,7 @@
 import CairnKit
 
-/// An invented person in the institute's registry. Sixty patients alone would vanish in the noise.
+/// An invented person in the institute's registry. Counts over only sixty patients would be lost in
+/// the differential privacy noise.
 ///
 /// Diabetes grows more likely with age and weight, and one drug lowers HbA1c more than the other.
 struct DemoVolunteer {
