@@ -162,7 +162,7 @@ package struct LocalProcessError: Error, CustomStringConvertible {
     /// What to do about it.
     package let hint: String
 
-    /// Makes one.
+    /// Creates an error from a message and a hint.
     package init(_ message: String, hint: String) {
         self.message = message
         self.hint = hint

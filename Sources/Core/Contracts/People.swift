@@ -9,7 +9,7 @@ enum People {
     /// A member's administrator decides about its people.
     static let policy = SignaturePolicy.role(.administrator)
 
-    /// Whose stamps a change to a person takes.
+    /// The signatures that a change to a person requires.
     private static func policy(
         of command: WirePeopleCommand, about id: Identifier, _ person: WirePersonState,
         at member: Identifier, version: UInt32, atMs: UInt64, _ state: StateOverlay

@@ -145,7 +145,8 @@ enum Recovery {
         person.vouched.removeAll { vouched in
             !authority.signers.contains { $0.attributes.contains(vouched.attribute) }
         }
-        // Valid at once. Unlike 0, the time shows the person that others added the key.
+        // The key is valid at once. Returning the time instead of 0 shows the person that others
+        // added the key.
         return atMs
     }
 
@@ -193,9 +194,9 @@ enum Recovery {
         state.set(.person(id), person)
     }
 
-    /// No stamp was made later than this.
+    /// The latest time at which any of the signatures can have been made.
     static func lastMs(of intent: Intent, by authority: Authority) -> UInt64 {
-        // Stamps that come with the command itself are made in its own window.
+        // Signatures that come with the command itself are made within its own window.
         collectedMs(authority) ?? intent.notAfterMs
     }
 
@@ -204,7 +205,7 @@ enum Recovery {
         collectedMs(authority) ?? intent.notBeforeMs
     }
 
-    /// The end of the last stamp's window, where stamps were collected.
+    /// The end of the last signature's window, if signatures were collected for a proposal.
     private static func collectedMs(_ authority: Authority) -> UInt64? {
         let lastMs = authority.signers.map(\.untilMs).max() ?? 0
         return lastMs == 0 ? nil : lastMs

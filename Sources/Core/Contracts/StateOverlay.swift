@@ -108,7 +108,7 @@ package struct StateOverlay {
     /// Whether this is the state of a private channel, and not of main.
     package func isChannel() throws -> Bool { try value(.salt) != nil }
 
-    /// Writes an entry where what the applied state holds was read already.
+    /// Writes an entry whose value in the applied state, `applied`, has already been read.
     mutating func set(
         _ key: StateKey, _ message: some SwiftProtobuf.Message, applied: [UInt8]?
     ) {
@@ -160,7 +160,8 @@ package struct StateOverlay {
         }
     }
 
-    /// Contracts look at nearly every entry before they write it, so that this hardly ever reads.
+    /// An entry's value in the applied state. Contracts read nearly every entry before they write
+    /// it, so this rarely has to read the store.
     private func applied(_ key: [UInt8], _ entry: Written) throws -> [UInt8]? {
         if let known = entry.applied { return known }
         if let known = memo.applied[ByteKey(key)] { return known }

@@ -1,7 +1,7 @@
 package import LedgerCore
 
 extension WireProvenState {
-    /// The proof of the entry with this key, without a seal.
+    /// The proof of the entry with this key, without the header leaf that carries the state root.
     package init(key: [UInt8], proof: StateProof) {
         self.init()
         self.key = key.field

@@ -22,9 +22,9 @@ package final class EtcdClient: Sendable {
 
     private struct Shared {
         var current = 0
-        /// What the files hold, if they have changed, and when they were last read.
+        /// The configuration from the TLS files if they have changed, and when they were last read.
         var tls: (renewed: TLSConfiguration?, at: ContinuousClock.Instant) = (nil, .now)
-        /// The `Date` header that came last, what it says, and when it first came.
+        /// The latest `Date` header, its value in seconds, and when that value was first received.
         var dated: (text: String, seconds: UInt64, at: ContinuousClock.Instant)?
     }
 
@@ -59,7 +59,7 @@ package final class EtcdClient: Sendable {
         http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
     }
 
-    /// Throws unless one of the endpoints has a majority behind it, and would take a write.
+    /// Throws unless one of the endpoints has a quorum and would accept a write.
     package static func probe(_ settings: EtcdSettings) async throws {
         let client = try EtcdClient(settings)
         var failure: (any Error)?
@@ -292,7 +292,8 @@ package final class EtcdClient: Sendable {
         return response
     }
 
-    /// Reads the files every few seconds. While they are unusable, the last good ones stay.
+    /// Rereads the TLS files every few seconds. While they are unusable, the last good
+    /// configuration stays in use.
     private func renewedTLS() -> TLSConfiguration? {
         shared.withLock { shared in
             guard shared.tls.at + .seconds(5) < .now else { return shared.tls.renewed }

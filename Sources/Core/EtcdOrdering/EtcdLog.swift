@@ -101,7 +101,7 @@ struct EtcdLog: Sendable {
         try await client.transact(if: [.revision(head, 0)], then: [.put(head, position.value)])
     }
 
-    /// Queues a submission, and gives the revision at which it was.
+    /// Queues a submission, and returns the etcd revision of that write.
     func enqueue(_ bytes: [UInt8]) async throws -> Int64 {
         try await client.transact(then: [put("\(queue)\(Digest.sha256(bytes))", bytes)]).revision
     }

@@ -112,7 +112,7 @@ extension EtcdOrdering {
         }
     }
 
-    /// Fails when etcd has no majority, has gone back, or the watch has silently stopped.
+    /// Fails when etcd has no majority, its log was rolled back, or the watch has silently stopped.
     func probe() async throws {
         var before: (seen: Int64, expected: Int64) = (0, 0)
         var stalls = 0
@@ -149,7 +149,7 @@ extension EtcdOrdering {
         }
     }
 
-    /// Sends again what may not have arrived.
+    /// Resends the submissions that may not have reached etcd.
     func resend() async throws {
         while true {
             try await queue.waitForOutstanding()

@@ -161,7 +161,8 @@ package final class EtcdOrdering: Sendable {
 
     /// One connection, from the comparison with the chain until it fails.
     private func connect() async throws {
-        // Peers come first: an etcd that was restored to this node's height would look right.
+        // Catch up with peers first: an etcd that was restored to this node's height would look
+        // current.
         let isConfirmed = try await ledger.catchUp()
         let header = try ledger.header()
         let own = LogPosition(height: header.height, batch: header.batch)

@@ -1,6 +1,6 @@
 import Synchronization
 
-// Outside the generic class, where each copy of them would look up type metadata.
+// These types are outside the generic class, in which copying a value would look up type metadata.
 private enum Wake: Sendable {
     case lead
     case done(Result<Void, any Error>)
@@ -100,7 +100,7 @@ package final class GroupCommit<Job: Sendable>: Sendable {
         try result.get()
     }
 
-    /// What waits and fits into one group with the leader's own job.
+    /// Removes and returns the waiting jobs that fit into one group with the leader's own job.
     private func takeOthers(beside sizeBytes: Int) -> [Waiter] {
         state.withLock { state in
             var total = sizeBytes

@@ -14,7 +14,7 @@ package struct TransactionStarts: Hashable, Sendable {
 
     package init(places: [UInt32]) { self.places = places }
 
-    /// Finds the transactions of a block by their sizes; `unknown` where the block has others.
+    /// Finds the transactions of a block by their sizes; `unknown` if the sizes do not match it.
     package init(_ block: Block, sizes: [Int]) {
         let batch = block.batchBytes
         // Header and batch are the block's first fields, and the batch's bytes end its field.

@@ -6,7 +6,7 @@ import Synchronization
 final class Catalog: Sendable {
     /// One form for each message, or its plural forms, by `key`.
     let forms: [String: [String]]
-    /// Those that scripts use, in JSON.
+    /// The translations that scripts use, as JSON.
     let scriptMessages: [UInt8]
     let storedPatterns: [StoredText]
 
@@ -47,7 +47,8 @@ final class Catalog: Sendable {
         storedPatterns = StoredText.patterns(in: forms)
     }
 
-    /// A browser takes a text's direction from its first letter, which in Arabic may be a name's.
+    /// Adds a right-to-left mark where needed. A browser takes a text's direction from its first
+    /// letter, which in an Arabic message may belong to a name in Latin script.
     private static func directed(_ text: String) -> String {
         let letters = text.unicodeScalars.lazy.filter(\.properties.isAlphabetic)
         let isArabic = text.unicodeScalars.contains { (0x600...0x6ff).contains($0.value) }

@@ -11,7 +11,7 @@ package struct LocalizedMessage: ExpressibleByStringInterpolation, StringInterpo
     /// Adds words that are translated.
     package mutating func appendLiteral(_ text: String) { english += text }
 
-    /// Adds a value, which is not.
+    /// Adds a value, which is not translated.
     package mutating func appendInterpolation(_ value: some CustomStringConvertible) {
         let start = english.utf8.count
         english += value.description

@@ -42,7 +42,7 @@ struct StoredText: Sendable {
         }
     }
 
-    /// Those of a catalogue, the most specific first.
+    /// The patterns in a catalogue, the most specific first.
     static func patterns(in forms: [String: [String]]) -> [StoredText] {
         forms.filter { $0.key.hasPrefix(keyPrefix) && !isTerm(key: $0.key) }
             .sorted { ($0.key.utf8.count, $0.key) > ($1.key.utf8.count, $1.key) }
@@ -53,7 +53,8 @@ struct StoredText: Sendable {
         key.hasPrefix(keyPrefix) && !key.utf8.contains(UInt8(ascii: "{"))
     }
 
-    /// A full stop inside quotation marks ends none, nor does that of "A.S.A. is" or "tab. 5 mg".
+    /// Splits a text into sentences. A full stop does not end one inside quotation marks, or in
+    /// "A.S.A. is" or "tab. 5 mg".
     fileprivate static func sentences(_ text: String) -> [String] {
         var sentences = [String]()
         for word in text.split(separator: " ", omittingEmptySubsequences: false) {

@@ -75,7 +75,8 @@ package final class FollowedOrdering: OrderingService {
             if outstanding.removeValue(forKey: bytes) != nil { outstandingBytes -= bytes.count }
         }
 
-        /// Takes entries again, and counts all that are kept as possibly lost.
+        /// Accepts entries again, and marks the outstanding ones as possibly lost, unless they are
+        /// `isEarly`.
         mutating func reconnect() {
             isConnected = true
             isCatchingUp = false
@@ -259,7 +260,7 @@ package final class FollowedOrdering: OrderingService {
         try await state.until { !$0.outstanding.isEmpty || !$0.isConnected }
     }
 
-    /// Takes entries from now on; those that are kept are sent again at the next `caughtUp`.
+    /// Accepts entries from now on; outstanding ones are resent at the next `caughtUp`.
     package func resume() { state.withLock { $0.reconnect() } }
 
     /// Takes over from another service, before any batch was delivered here.

@@ -159,15 +159,15 @@ package enum IndexError: Error, Sendable, Equatable, CustomStringConvertible {
     case altered
     /// The disk has no space left, not even for what a read writes beside the database.
     case full
-    /// A folder for temporary files has no room for a copy of it.
+    /// The folder for temporary files has no room for a copy of the index.
     case uncopied(folder: String)
-    /// An earlier version wrote it, in the clear.
+    /// An earlier version wrote the index unencrypted.
     case clear
-    /// There is none, as after a restore.
+    /// There is no index, as after a restore.
     case absent
-    /// It was sealed under another key.
+    /// The index was encrypted under another key.
     case foreign
-    /// SQLite cannot be told to seal what it writes.
+    /// This system's SQLite cannot be configured to encrypt what it writes.
     case unsealable
 
     package var description: String {

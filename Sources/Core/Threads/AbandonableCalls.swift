@@ -1,7 +1,7 @@
 import Synchronization
 
 /// Runs blocking calls to one disk so that a cancelled task need not wait for them. A hung disk
-/// holds a bounded number of threads, and no callers.
+/// ties up a bounded number of threads, and never a cancelled caller.
 package final class AbandonableCalls: Sendable {
     private struct Calls: Sendable {
         /// Calls that hold a thread.

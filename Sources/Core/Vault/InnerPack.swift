@@ -18,7 +18,8 @@ extension PackEntry {
 }
 
 extension Vault {
-    /// `nil` for other packs, and where a copy is kept or too few fragments can be read.
+    /// The inner pack at a location; `nil` for any other pack, for one that is cached, or if too
+    /// few fragments can be read.
     func innerPack(of location: Location) async -> InnerPack? {
         let pack = location.pack
         let entry = location.content

@@ -1,7 +1,8 @@
 package import LedgerCore
 
 extension Vault {
-    /// Whether a version's keys are kept, and the catalogue names all of it. Nothing is opened.
+    /// Whether the keystore has a version's keys and the catalogue lists all its segments. Nothing
+    /// is decrypted.
     package func hasWhole(_ locator: Identifier) throws -> Bool {
         try keystore.keeps(locator) && catalogue.containsWhole(locator)
     }

@@ -57,8 +57,8 @@ package struct VersionStream: AsyncSequence, Sendable {
             return piece
         }
 
-        /// Reads from the source at hand if it serves, else from the cache or fragments, and says
-        /// which source served.
+        /// Reads from the current source if possible, else from the cache or fragments, and returns
+        /// the source that was used.
         private mutating func read(
             _ part: Range<Int>, of location: Location
         ) async throws -> ([UInt8], PackSource?) {

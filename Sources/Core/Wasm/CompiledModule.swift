@@ -4,7 +4,7 @@ import Glibc
 package import LedgerCore
 import Synchronization
 
-/// How a run fails alike on every machine.
+/// A failure of a run that is deterministic: the same on every machine.
 package enum WasmTrap: Error {
     case fuel, stack, memory
     /// Such as `unreachable`, a division by zero, or an access outside the memory.

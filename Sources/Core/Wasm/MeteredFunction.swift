@@ -25,19 +25,19 @@ struct MeteredFunction {
 
     private(set) var body: [UInt8] = []
     private var weight = 0
-    /// At most so many operands have the phi nodes that the compiler makes of locals.
+    /// An upper bound on the operands of the phi nodes that the compiler creates for locals.
     private var phiOperands = 0
     private var reader: WasmReader
     private let globals: Int
     private let pagesMax: Int
-    /// With the parameters. One more is added, for the depth.
+    /// The number of locals, including parameters. One more is added for the stack depth.
     private var locals: Int
-    /// The open ones.
+    /// The blocks that are currently open.
     private var blocks: [Block] = []
     private var regions: [(placeholder: Int, weight: Int)] = []
 
     private static let entryWeight = 16
-    /// Of an instruction that compiles to a call or to several branches.
+    /// The weight of an instruction that compiles to a call or to several branches.
     private static let heavy = 8
     /// A branch or a join may move every local.
     private var branchWeight: Int { 1 + locals / 16 }
@@ -213,7 +213,8 @@ struct MeteredFunction {
         pay()
     }
 
-    /// Takes the fuel and a price from the operand stack.
+    /// Emits code that pops the fuel and a price, stores the difference, and traps if it is
+    /// negative.
     private mutating func pay() {
         body.append(Opcode.i64Sub)
         set(.fuel)

@@ -5,7 +5,7 @@
 package struct MeteredModule {
     /// The exported functions without parameters and results, sorted.
     package private(set) var methods: [String] = []
-    /// Of all functions.
+    /// The sum of all functions' compile costs.
     private var compileCost = 0
     private(set) var bytes = MeteredModule.header
     /// The price of a new instance: its memory, table, globals and segments.
@@ -180,7 +180,8 @@ package struct MeteredModule {
         }
     }
 
-    /// Segments must fit, so that only this machine can be the reason why there is no instance.
+    /// Segments must fit their memory or table, so that instantiation can fail only through a fault
+    /// of this machine.
     private mutating func readSegment(of section: Section, _ reader: inout WasmReader) throws {
         let problem = "a segment is not active at a constant offset"
         try reader.expect(0, else: problem)

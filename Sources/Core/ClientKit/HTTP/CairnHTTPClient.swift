@@ -13,7 +13,7 @@ import NIOPosix
 package struct CairnHTTPClient: Sendable {
     package let server: HTTPURL
     let credentials: Credentials
-    /// Verify state proofs, and explain refusals.
+    /// The contracts used to verify state proofs and to explain refusals.
     let contracts: ContractRegistry
     package var retries = RetryPlan()
     private let http: HTTPClient

@@ -127,7 +127,7 @@ extension CairnHTTPClient {
         "busy", "damaged", "unavailable", "halted", "storage-full",
     ]
 
-    /// The error is `code: message`.
+    /// Converts a failed submission's error text, `code: message`, to a `ClientError`.
     private static func notHandedIn(_ result: WireSubmitResult) -> ClientError {
         let parts = result.error.split(separator: ": ", maxSplits: 1).map(String.init)
         let answer = ClientError.Answer(

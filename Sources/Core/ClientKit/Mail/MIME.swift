@@ -2,9 +2,10 @@ import LedgerCore
 
 /// Unicode text in a mail, which SMTP carries as short ASCII lines.
 enum MIME {
-    /// They make a line of 76 characters (RFC 2045 section 6.8).
+    /// This many bytes make a base64 line of 76 characters (RFC 2045 section 6.8).
     private static let lineBytes = 57
-    /// At four bytes each, they keep a header's line within 76 characters (RFC 2047 section 2).
+    /// Unicode scalars in an encoded word. At four bytes each, they keep a header line within 76
+    /// characters (RFC 2047 section 2).
     private static let wordScalars = 9
 
     /// A header's value, folded.

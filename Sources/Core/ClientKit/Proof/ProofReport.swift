@@ -46,7 +46,7 @@ package struct ProofReport: Hashable, Sendable {
 
     /// One accepted hand-over.
     package struct Hop: Hashable, Sendable {
-        /// Who gave away, and who accepted.
+        /// The person who handed the record over, and the person who accepted it.
         package let from: Holder
         package let to: Holder
     }

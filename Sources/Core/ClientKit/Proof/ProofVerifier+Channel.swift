@@ -2,9 +2,9 @@ import Contracts
 import LedgerCore
 
 extension ProofVerifier {
-    /// Verifies a proof of main, or one of a private channel: main's proof of an anchor, and an
-    /// entry under it. A channel's members can vouch for any entry, so the caller must heed the
-    /// report's `channel`.
+    /// Verifies a proof from the `main` channel or from a private channel. The latter consists of a
+    /// proof of the channel's anchor on `main`, and of an entry under that anchor's state root. A
+    /// channel's members can vouch for any entry, so the caller must check the report's `channel`.
     package func verify(
         ofAnyChannel bytes: [UInt8], notBeforeMs: UInt64? = nil
     ) throws(ProofRefusal) -> ProofReport {

@@ -58,7 +58,7 @@ struct ProvenSubject {
         return subject
     }
 
-    /// Tells what was written, by whom, when.
+    /// Adds to the report what was written, by whom and when.
     func describe(into report: inout ProofReport) throws(ProofRefusal) {
         let (version, overflow) = write.previous.addingReportingOverflow(1)
         guard !overflow else { throw ProofRefusal(.subjectInvalid, "the version is too large") }

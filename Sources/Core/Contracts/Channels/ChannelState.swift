@@ -35,7 +35,7 @@ extension StateKey {
     package static func lastAnchor(_ name: String) -> StateKey { own("l", Array(name.utf8)) }
     /// The entries of a channel's block 0.
     package static func founding(_ name: String) -> StateKey { own("f", Array(name.utf8)) }
-    /// On a channel: what it knows of main.
+    /// The key, on a private channel, of its light client's view of `main`.
     package static let lightClient = own("m", [])
     /// The validators of main, as a member of the channel last reported them.
     package static func validators(seenBy member: Identifier) -> StateKey { own("v", member.bytes) }
@@ -85,7 +85,7 @@ extension StateOverlay {
         try value(.anchor(name, height: height), as: WireAnchorState.self)
     }
 
-    /// What a channel knows of main. On main it throws a `Refusal`.
+    /// A private channel's light client view of `main`. On `main` itself it throws a `Refusal`.
     package func lightClient() throws -> WireLightClientState {
         guard let client = try value(.lightClient, as: WireLightClientState.self) else {
             throw Refusal(.wrongChannel)

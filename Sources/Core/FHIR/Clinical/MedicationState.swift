@@ -12,13 +12,15 @@ package enum MedicationState: Equatable, Sendable {
     /// A statement such as "no known medications".
     case absence
 
-    /// SNOMED CT, and the International Patient Summary.
+    /// The codes for an absence of medication, from SNOMED CT and the International Patient
+    /// Summary.
     private static let absences: Set = ["787481004", "no-known-medications", "no-medication-info"]
 
-    /// By its status, or for a severe alert that nobody has overridden.
+    /// A medicine is on hold because of its status, or of a severe alert that nobody has
+    /// overridden.
     package static let onHold = current("on hold")
 
-    /// - Parameter dispenses: when it was handed over, the oldest first.
+    /// - Parameter dispenses: the times at which the medicine was dispensed, oldest first.
     package init(_ resource: JSONView, nowMs: Int64, dispenses: [Int64] = []) {
         let status = resource["status"]?.string ?? "unknown"
         if ["draft", "entered-in-error"].contains(status)
@@ -105,7 +107,7 @@ package struct MedicationCourse {
                 ends.append(end)
                 continue
             }
-            // A course that waits, or is kept for need, has not run down.
+            // A course that is on hold, only intended, or taken as needed has no computed end.
             guard !["on-hold", "intended"].contains(resource["status"]?.string),
                 step.choice("asNeeded").map({ $0.value.bool == false }) ?? true,
                 let start = bounds?.start.flatMap(FHIRTime.range)?.highMs ?? ends.max() ?? first,

@@ -6,10 +6,10 @@ package struct BaseElement: Sendable {
     package let types: [String]
     /// Whether it may repeat.
     package let isList: Bool
-    /// Of a choice, those of its Reference.
+    /// The element's rules; for a choice element, those of its Reference variant.
     package let rules: FHIRDefinitions.ElementRules?
 
-    /// A choice also answers to its JSON names.
+    /// Looks up an element. A choice element is also found by its JSON names.
     package init?(_ name: String, of typeName: String) {
         guard let type = TypeModel.shared[typeName],
             let element = type.elements[type.properties[name]?.elementName ?? name]

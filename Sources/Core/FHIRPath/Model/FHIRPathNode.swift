@@ -73,7 +73,7 @@ package final class FHIRPathNode: Sendable {
 
     // MARK: Navigation
 
-    /// The children of one element. A choice also answers to its JSON names (`valueQuantity`).
+    /// The children of one element. A choice is also found by its JSON names (`valueQuantity`).
     package func children(_ name: String) -> [FHIRPathNode] {
         var found: [FHIRPathNode] = []
         visitChildren(name) { found.append($0) }

@@ -26,7 +26,7 @@ struct EntryCollector {
     var resource: JSONView?
     /// Made when a reference first needs it.
     var embedding: Embedding?
-    /// Each parameter and embedded target that has its entries.
+    /// The parameters and embedded targets whose entries have already been added.
     var embedded: Set<String> = []
     /// In an embedded resource, the entries by which chains go on to stored resources.
     var outward: [SearchEntry]?

@@ -49,8 +49,9 @@ extension Terms {
         }
     }
 
-    /// How far `ap` reaches: a tenth of the time between the date and now, as FHIR recommends, and
-    /// at least a day, or an hour around a time. Now is the whole day, so that pages agree.
+    /// The tolerance of `ap`: a tenth of the time between the date and now, as FHIR recommends, and
+    /// at least a day, or an hour for a value with a time. "Now" is the whole current day, so that
+    /// all pages of a search use the same range.
     private static func reachMs(around span: ClosedRange<Int64>, hasTime: Bool) -> Int64 {
         let dayMs = Duration.days(1).signedMs
         let todayMs = Int64(Date().timeIntervalSince1970 * 1_000) / dayMs * dayMs

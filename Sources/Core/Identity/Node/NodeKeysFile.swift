@@ -69,7 +69,8 @@ package struct NodeKeysFile: Sendable {
     /// - Parameters:
     ///   - secrets: opens the file as it is.
     ///   - new: the new passphrase, or the token's PIN.
-    ///   - isRunning: whether a node runs on the keys, which is to go on by itself.
+    ///   - isRunning: whether a running node uses the keys. If so, the new root secret is handed
+    ///     over to it, so that it continues without a prompt.
     package func protect(
         as protection: KeyProtection, _ secrets: SecretSource, new: SecretSource, isRunning: Bool
     ) throws {

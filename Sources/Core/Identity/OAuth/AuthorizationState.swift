@@ -1,6 +1,6 @@
 import LedgerCore
 
-/// The value inside ``AuthorizationServer``: no clock, no lock.
+/// The state of ``AuthorizationServer``, as a plain value that reads no clock and takes no lock.
 struct AuthorizationState {
     struct Entry {
         var grant: ApplicationGrant
@@ -48,7 +48,7 @@ struct AuthorizationState {
     }
 
     private var entries: [Identifier: Entry] = [:]
-    /// The latest time given: a clock that is set back prolongs nothing.
+    /// The latest time seen, so that setting the clock back extends no lifetime.
     private var latestMs: UInt64 = 0
 
     /// Advances the time. After a large backward correction it drops what a restart would, or no

@@ -4,24 +4,24 @@ import Synchronization
 
 /// Browser sessions, and the one-time links that begin them.
 ///
-/// Both are kept in memory alone, under the digest of their secret: a restart ends them all, and a
-/// copy of the memory's log or disk holds nothing that could be used. A secret is 32 random bytes
-/// in base64url.
+/// Both are kept only in memory, under the digest of their secret: a restart ends them all, and a
+/// copy of the memory, log or disk holds no usable secret. A secret is 32 random bytes in
+/// base64url.
 package final class Sessions: Sendable {
     /// How long a link may be used: long enough to walk to another screen, no longer.
     package static let linkLifetimeMs: UInt64 = 600_000
-    /// The hard end of a session: a working day. It is never prolonged.
+    /// The absolute lifetime of a session: a working day. It is never extended.
     package static let sessionLifetimeMs = Duration.hours(8).ms
     /// The default idle timeout of a session.
     package static let idleMinutes = 30
     /// Links that wait to be used, at some 100 bytes each.
     package static let linksMax = 1_024
-    /// Links that wait for one person; the oldest gives way.
+    /// The most pending links for one person; beyond that, the oldest is dropped.
     package static let linksPerPersonMax = 4
     /// Sessions at once, at some 200 bytes each.
     package static let sessionsMax = 16_384
-    /// Sessions of one person (desk, ward, phone …); the one that was not used for longest gives
-    /// way.
+    /// The most sessions for one person (desk, ward, phone …); beyond that, the least recently used
+    /// one ends.
     package static let sessionsPerPersonMax = 16
 
     /// The challenges for passkey login.
@@ -120,7 +120,7 @@ package struct Session: Sendable, Hashable {
     package let evidence: Digest
     /// When the session ends unless it is used again, in ms since 1970.
     package fileprivate(set) var endsMs: UInt64
-    /// The hard end.
+    /// The absolute expiry, which use does not extend.
     fileprivate let lastMs: UInt64
 
     /// When the person logged in, in ms since 1970.
@@ -134,7 +134,7 @@ package enum SessionProblem: Error, Hashable, Sendable {
     case busy
 }
 
-/// The value inside ``Sessions``: no clock, no lock.
+/// The state of ``Sessions``, as a plain value that reads no clock and takes no lock.
 struct SessionState {
     private struct Link {
         let person: Identifier
@@ -144,9 +144,9 @@ struct SessionState {
 
     let idleMs: UInt64
     private var links: [Digest: Link] = [:]
-    /// Idle sessions are kept until their hard end, to tell people why they were logged out.
+    /// Idle sessions are kept until their absolute expiry, to tell people why they were logged out.
     var sessions: [Digest: Session] = [:]
-    /// The latest time given: a clock that is set back prolongs nothing.
+    /// The latest time seen, so that setting the clock back extends no lifetime.
     private var latestMs: UInt64 = 0
 
     init(idleMs: UInt64) { self.idleMs = idleMs }

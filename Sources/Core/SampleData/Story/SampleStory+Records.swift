@@ -19,7 +19,7 @@ extension SampleStory {
         }
     }
 
-    /// Three for the review queue: a misspelt name, swapped names, and a twin.
+    /// Three Patients for the match review queue: a misspelt name, swapped names, and a twin.
     var registrations: [SampleEntry] {
         let misspelt = Self.person(1)
         let swapped = Self.person(5)
@@ -124,7 +124,7 @@ extension SampleStory {
         return entry("AllergyIntolerance", "penicillin", at: member, members.merging(more))
     }
 
-    /// Recent enough that ordering the test again shows it first.
+    /// An HbA1c result that is recent enough to be shown first when the test is ordered again.
     private var recentResult: SampleEntry {
         let measure = Measure.glycatedHaemoglobin
         let chart = Self.chart(.main, at: .clinic)
@@ -143,7 +143,7 @@ extension SampleStory {
             ])
     }
 
-    /// In the next half hour, or in this one if the day would be over by then.
+    /// An Appointment in the next half hour, or in this one if the day would be over by then.
     private func appointment(
         for role: SampleRole, at member: SampleMember, _ topic: String
     ) -> SampleEntry {

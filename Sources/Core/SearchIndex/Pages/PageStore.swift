@@ -186,7 +186,7 @@ final class PageStore: Sendable {
             try batch.write(database: database, halfway: halfway)
             try log.truncate()
         } catch {
-            // Only to give the space back.
+            // The log is truncated only to free disk space.
             if !batch.isLogged { try? log.truncate() }
             state.withLock { state in
                 state.unfinished = batch

@@ -179,12 +179,13 @@ struct QueryPlanner {
             var best: (index: Int, rows: Int)?
             for index in sought {
                 guard let seek = seeks[index] else { continue }
-                // Few rows are tested quickly, so only far fewer are worth looking for.
+                // A few rows are tested quickly, so another clause is better only if it has far
+                // fewer.
                 if let best, best.rows < planning.fewRows, try exceeds(seek, best.rows / 4) {
                     continue
                 }
                 let rows = try cost(of: seek, min(bound, best?.rows ?? bound))
-                // Of two that have many, the one whose rows already lie in order.
+                // If both clauses have many rows, prefer the one whose rows are already in order.
                 let isBetter = best.map { best in
                     rows < best.rows || (rows == bound && seeks[best.index]?.ordered == nil)
                 }

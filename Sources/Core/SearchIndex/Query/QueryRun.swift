@@ -32,13 +32,13 @@ struct QueryRun {
         return (Array(matches.prefix(limit)), matches[limit - 1].place)
     }
 
-    /// `nil` where that takes too long, or there are `limit` or more.
+    /// Counts the matches; `nil` if that takes too long, or there are `limit` or more.
     func count(_ planners: [QueryPlanner], atMost limit: Int?) throws -> Int? {
         var total = 0
         matcher.restartClock()
         let most = (limit ?? .max) - 1
         for planner in planners {
-            // What is hidden must not decide whether there is a total.
+            // Records hidden from the caller must not affect whether a total is returned.
             if matcher.scope.isWhole {
                 if let limit, try planner.hasCandidates(atLeast: limit) { return nil }
                 if let numbers = planner.numbers {

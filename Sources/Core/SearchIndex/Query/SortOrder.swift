@@ -1,6 +1,6 @@
 import SQLite
 
-/// The keys of a sort with their names as numbers.
+/// The keys of a sort, with their parameter names resolved to numeric ids.
 ///
 /// A key's bytes are 0 and the value, or 1 where there is none. A number is 8 bytes, a text ends
 /// with 0, and both are inverted where the order descends.

@@ -12,7 +12,7 @@ extension Catalogue {
             guard old.count == packs.count else { return false }
             for index in packs.indices {
                 guard let row = try locations.row(of: packs[index]) else { return false }
-                // Its fragments have moved meanwhile.
+                // The pack's fragments have moved since its record was read, so read it again.
                 if row.offset != old[index].row.offset || row.file != old[index].row.file {
                     old[index] = (row, try self.record(of: packs[index]))
                 }

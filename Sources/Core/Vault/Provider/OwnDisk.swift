@@ -15,7 +15,8 @@ struct OwnFragment: Sendable {
 
     var exists: Bool { Posix.exists(place.path) }
 
-    /// See `Posix.look`. A segment changes with every write, so only its presence counts.
+    /// A value for detecting changes, as from `Posix.look`. A journal segment changes with every
+    /// write, so only its presence counts.
     var look: Int? { journal?.place(of: digest) == nil ? Posix.look(file) : exists ? 0 : nil }
 }
 

@@ -15,7 +15,7 @@ final class RunKeys: Sendable {
 
     init(_ version: VersionKeys) { self.version = version }
 
-    /// The key of one of the version's runs, which begins with its salt.
+    /// The key of one encrypted content segment or sidecar, whose bytes begin with its salt.
     func key(of entry: PackEntry, _ sealed: ArraySlice<UInt8>) -> SymmetricKey {
         let bytes = sealed.prefix(Limits.saltBytes)
         let salt = LedgerCore.Digest(bytes)

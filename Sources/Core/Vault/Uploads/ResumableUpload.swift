@@ -15,7 +15,7 @@ package struct ResumableUpload: Sendable {
     package let locator: Identifier
     /// Bytes appended so far.
     package private(set) var sizeBytes = 0
-    /// All content is sealed, and can be read.
+    /// Whether all content is encrypted and stored, and can be read.
     package private(set) var isWhole = false
     private let vault: Vault
     private let keys: VersionKeys
@@ -34,7 +34,7 @@ package struct ResumableUpload: Sendable {
         var hasher: ContentHasher?
     }
 
-    /// - Parameter isNew: nothing of it is kept yet.
+    /// - Parameter isNew: whether nothing of the upload has been stored yet.
     init(_ vault: Vault, _ locator: Identifier, _ keys: VersionKeys, isNew: Bool) throws {
         self.vault = vault
         self.locator = locator
@@ -49,7 +49,7 @@ package struct ResumableUpload: Sendable {
         }
     }
 
-    /// What opens the commitment.
+    /// The secret that opens the content's commitment.
     package var secret: LedgerCore.Digest { keys.secret }
 
     /// Takes the next bytes of the content.
@@ -91,7 +91,7 @@ package struct ResumableUpload: Sendable {
         content = nil
     }
 
-    /// Takes back what is not durable.
+    /// Discards the bytes that are not yet durable.
     package mutating func revert() async {
         guard var content else { return }
         self.content = nil
@@ -150,7 +150,7 @@ package struct ResumableUpload: Sendable {
         try await BlockingPool.run { [vault, locator] in try vault.forgetParts(locator) }
     }
 
-    /// Gives it up; what was stored is collected.
+    /// Abandons the upload; what was stored is garbage-collected.
     package mutating func abandon() async throws {
         await revert()
         try await BlockingPool.run { [vault, locator] in try vault.abandonUpload(locator) }
