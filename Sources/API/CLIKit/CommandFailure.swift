@@ -23,7 +23,7 @@ package struct CommandFailure: Error, Sendable, Hashable {
         CommandFailure(.usage, "usage", message, hint: hint)
     }
 
-    /// Any error of the layers below, told as a command's failure.
+    /// Converts any error of the lower layers to a command failure.
     package init(_ error: any Error) {
         switch error {
         case let error as CommandFailure: self = error

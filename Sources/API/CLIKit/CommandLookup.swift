@@ -7,7 +7,7 @@ struct CommandLookup {
     /// The words that name a command, starting with `cairn`.
     private var path = ["cairn"]
     private var command: any ParsableCommand.Type
-    /// The word after them, if it stands where a subcommand may and is none.
+    /// The word after `path`, if a subcommand could stand there and the word is not one.
     private var stray: String?
 
     init(_ arguments: [String], root: any ParsableCommand.Type) {

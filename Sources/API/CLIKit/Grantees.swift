@@ -3,14 +3,14 @@ import FHIR
 package import LedgerCore
 import RecordStore
 
-/// Whom `--for` can name, as a node's directory has them.
+/// A directory entry that `--for` can name: a member, a person or a care team.
 package struct Grantee: Sendable {
     /// As `--for` takes it.
     package let text: String
     /// Their id on the ledger.
     package let id: Identifier
     package let name: String
-    /// The member where they are.
+    /// The member to which the grantee belongs.
     package let member: Identifier
     /// Descriptions: a person's roles and attested attributes, or a team's size.
     package let words: [String]
@@ -51,7 +51,7 @@ package struct Grantee: Sendable {
 }
 
 extension CairnHTTPClient {
-    /// Members, people who can act, and active care teams, by what the server calls them.
+    /// Lists members, active practitioners and active care teams from the server's directory.
     package func grantees(
         _ queries: [String] = [
             "Organization?", "PractitionerRole?active=true&", "CareTeam?status=active&",

@@ -29,7 +29,7 @@ package struct ServerOptions: ParsableArguments {
         "./data/wallets/administrator.wallet", "./data/hospital/wallets/administrator.wallet",
     ]
 
-    /// The wallet file's path: option, environment, the one of a node on this machine.
+    /// The wallet file's path: from `--wallet`, else `CAIRN_WALLET`, else a local node's wallet.
     func walletPath() throws -> String {
         if let wallet = wallet ?? Environment.value("CAIRN_WALLET") { return wallet }
         let known = ServerOptions.walletDefaults.first {
@@ -45,14 +45,14 @@ package struct ServerOptions: ParsableArguments {
     /// Opens the wallet; asks for the passphrase where it is locked.
     package func openWallet() throws -> Wallet { try WalletOpening.open(try walletPath()) }
 
-    /// The wallet of a command that asks no server.
+    /// Opens the wallet for a command that contacts no server.
     package static func openWallet(_ path: String?) throws -> Wallet {
         var options = ServerOptions()
         options.wallet = path
         return try options.openWallet()
     }
 
-    /// The address: option, environment, what the wallet says, this machine.
+    /// The server's address: from `--server`, else `CAIRN_SERVER`, else the wallet, else localhost.
     package func address(_ wallet: Wallet?) throws -> HTTPURL {
         let text =
             server ?? Environment.value("CAIRN_SERVER") ?? wallet?.server
@@ -94,7 +94,7 @@ package enum Environment {
     }
 }
 
-/// Which ledger a command speaks of.
+/// The option that selects a command's channel.
 package struct ChannelOptions: ParsableArguments {
     @Option(help: "The channel.")
     package var channel = "main"

@@ -1,7 +1,7 @@
 import ArgumentParser
 package import FHIR
 
-/// What comes out of a search's pages: lines as they come, or one bundle at the end.
+/// Prints the pages of a search: line by line as they arrive, or as one Bundle at the end.
 package struct SearchPages {
     let isBundle: Bool
     private var total: String?
@@ -52,9 +52,9 @@ package struct SearchPages {
         }
     }
 
-    /// Ends the output: with the bundle, or on stderr with what was left out.
+    /// Ends the output: prints the Bundle, or else warnings and omissions on standard error.
     ///
-    /// - Parameter isWhole: all pages were read.
+    /// - Parameter isWhole: whether all pages were read.
     package func end(isWhole: Bool) {
         guard isBundle else {
             for text in warnings + [note].compactMap({ $0 }) {

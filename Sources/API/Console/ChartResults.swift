@@ -14,7 +14,7 @@ struct ChartResults {
         let title: String
         let text: String
         let when: String
-        /// Where it is acknowledged.
+        /// The path of the page on which the result is acknowledged.
         let path: String
     }
 
@@ -96,7 +96,7 @@ struct ChartResults {
             .codes("code", Self.signs.flatMap(\.self), negated: true), valid
         ).values
         let nowMs = Int64(clamping: reader.records.clock())
-        // The banner has the BMI of a newer weight.
+        // Drop a BMI that is older than the newest weight: the banner shows the current BMI.
         let weighedMs = values.filter { BodySize.weightCodes.contains($0.test) }.map(\.timeMs)
             .max()
         values.removeAll { $0.test == "39156-5" && $0.timeMs < weighedMs ?? .min }

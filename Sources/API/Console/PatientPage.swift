@@ -207,7 +207,7 @@ enum PatientPage {
         }
     }
 
-    /// Whose registrations of the patient the page combines.
+    /// The sentence that names the members whose Patient records the page combines.
     static func words(
         combining person: CombinedPatient, _ reader: RecordReader, _ members: MemberNames
     ) -> String {

@@ -14,7 +14,7 @@ struct Summary {
         let reference: String
         let what: String
         let more: String
-        /// The members that keep it, or say the same.
+        /// The members that hold this record or an equivalent one.
         var sources: [Identifier] = []
         /// Whether it is highlighted as dangerous.
         var isGrave = false
@@ -56,7 +56,7 @@ struct Summary {
     private static let newsMax = 6
     /// Records read per type to choose the news from.
     private static let newsReadMax = 24
-    /// What counts as news: results, documents and what was done, not its paperwork.
+    /// The types shown as news: results, documents and care given, but no administrative records.
     private static let newsTypes = [
         "Observation", "DiagnosticReport", "DocumentReference", "Encounter", "Procedure",
         "Immunization", "Condition", "AllergyIntolerance", "MedicationRequest", "ServiceRequest",

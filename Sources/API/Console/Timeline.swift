@@ -170,7 +170,7 @@ struct Timeline {
         items.beginArray()
     }
 
-    /// Takes a record in.
+    /// Adds a record's point to the timeline.
     mutating func add(_ point: Point) {
         let number = self.number(of: point.series)
         if let band = point.band, band.low != nil || band.high != nil,

@@ -19,7 +19,7 @@ package struct ConsolePage {
     /// The session's CSRF token, which scripts send with every change.
     package var guardToken: String?
     package var caller: Caller?
-    /// The caller in words.
+    /// The description of the signed-in user.
     var who: WhoIsIn?
     /// The network's name.
     package let network: String
@@ -121,7 +121,7 @@ package struct ConsolePage {
         }
         if let draftKey { html.void("meta", [("name", "draft-key"), ("content", draftKey)]) }
         if let nowMs { html.void("meta", [("name", "now"), ("content", "\(nowMs)")]) }
-        // Only where the ordering node's clock was ahead.
+        // The ledger's time is ahead only if the ordering node's clock was.
         if let nowMs, ledgerMs > nowMs {
             html.void("meta", [("name", "ledger"), ("content", "\(ledgerMs)")])
         }
@@ -175,7 +175,8 @@ package struct ConsolePage {
         if !caller.roles.isEmpty {
             html.element("a", [("class", "inbox"), ("href", "/inbox")], localized("Inbox"))
         }
-        // Others need no block numbers, only the mark and a word when the connection is lost.
+        // Other users need no block numbers, only the status mark and a notice of a lost
+        // connection.
         let style = caller.holds(.administrator) || caller.holds(.auditor) ? "head" : "head brief"
         html.element(
             "a",

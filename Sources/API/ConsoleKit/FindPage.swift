@@ -31,7 +31,7 @@ extension RouteContext {
             title: words.isEmpty ? localized("Patients") : localized("Patients: \(words)"),
             kind: "find",
             query: words)
-        // An empty clinic is no reason to unfold the emergency form.
+        // Do not expand the break-glass form merely because the clinic has no patients yet.
         let isMissing = found.isEmpty && (!words.isEmpty || problem != nil)
         let sections =
             try words.isEmpty && problem == nil && !found.isEmpty
@@ -112,7 +112,8 @@ extension Handlers {
             withheld = page.withheld ?? withheld
             isAll = isAll && page.nextCursor == nil && page.unread.isEmpty
             for version in page.versions {
-                // Each search finds a person once, but two may find different Patients of theirs.
+                // One search returns a person once, but two searches may return different linked
+                // Patients of that person.
                 let person = try reader.combined(version.row.record).patients.first?.row.record
                 if people.insert(person ?? version.row.record).inserted { found.append(version) }
             }
@@ -178,7 +179,7 @@ package enum FindPage {
         }
     }
 
-    /// - Parameter address: where it leads.
+    /// - Parameter address: the URL that the row links to.
     package static func row(
         _ html: inout HTML, _ address: String, _ patient: JSONView, nowMs: UInt64
     ) {
@@ -243,7 +244,7 @@ extension FindPage {
 }
 
 extension FindPage {
-    /// Identifiers that are shown; last those that are not in use any more.
+    /// The identifiers to display, with those that are no longer in use last.
     package static func shownIdentifiers(_ patient: JSONView) -> [JSONView] {
         let all = patient["identifier"]?.elements.filter {
             $0["system"]?.string != Records.personSystem

@@ -123,7 +123,7 @@ package struct SearchLinks {
     /// As sent.
     package let query: String
 
-    /// - Parameter ignored: parameters that had no effect, and so stand in no link.
+    /// - Parameter ignored: parameters that had no effect, and so are left out of the links.
     package init(base: String, query: String, without ignored: Set<String> = []) {
         self.base = base
         guard !ignored.isEmpty else {

@@ -93,8 +93,8 @@ package final class ServerCertificate: TLSStatusSource {
         }
     }
 
-    /// Takes new files once two polls have found them the same: a chain that is still being written
-    /// may look complete. Returns whether it did.
+    /// Loads changed files once two polls have read the same content, since a chain that is still
+    /// being written may look complete. Returns whether it loaded new files.
     func poll() throws -> Bool {
         do {
             let files = try Self.read(paths)

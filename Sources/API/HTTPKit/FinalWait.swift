@@ -32,7 +32,7 @@ enum FinalWait {
         return (rest, true)
     }
 
-    /// Answers at a node with an outbox, and says in `Cairn-Ledger` if a write is pending.
+    /// Runs a request at a node with an outbox, and sets `Cairn-Ledger` if a write is pending.
     static func trackPending(
         _ node: CairnNode, isAsked: Bool, _ answer: () async throws -> Response
     ) async throws -> Response {
@@ -57,7 +57,7 @@ enum FinalWait {
     /// 202: the write is still durable and accepted.
     static func finish(_ response: Response, _ ledger: ChannelLedger) async throws -> Response {
         guard (200..<300).contains(response.status.code) else { return response }
-        // All that was written lies below the log's size of this moment.
+        // Everything that the request wrote is within the log's current size.
         let size = ledger.engine.head.tip.log.size
         let final = try await ledger.finality.wait(covering: size - 1, atMostMs: waitMs)
         var response = response

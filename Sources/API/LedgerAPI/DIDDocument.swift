@@ -49,8 +49,8 @@ extension LedgerHandler {
 }
 
 extension PublicURL {
-    /// The member's `did:web`: the host and port of its address. The method has none for a host
-    /// without a name.
+    /// The member's `did:web`: the host and port of its address. `nil` for an IP address, which
+    /// that DID method does not allow.
     package var did: String? {
         guard let url = said.flatMap(HTTPURL.init(base:)), url.isSecure, !url.host.contains(":"),
             !url.host.allSatisfy({ $0.isNumber || $0 == "." })

@@ -56,7 +56,8 @@ package struct NodeService: Service {
                 group.addTask { await StatusWatch(node: node, logger: logger).run() }
                 group.addTask { await node.awaitUnknownMembers() }
                 for feature in features { group.addTask { await feature.serve(node, logger) } }
-                // Also when the group cancels it because the gateway failed.
+                // The handler also runs when the group cancels this service because the gateway
+                // failed.
                 try await withTaskCancellationOrGracefulShutdownHandler {
                     try await node.run(
                         client.map(PeerWiring.transport), outside: OutsideTransport(outside),

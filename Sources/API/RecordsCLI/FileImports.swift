@@ -14,7 +14,7 @@ struct FileImports: Sendable {
     let patient: String?
     let isSilent: Bool
 
-    /// What the node gets to recognise a file by.
+    /// How many leading bytes of a file the node gets to detect its format.
     private static let headBytes = 8 * 1024
     /// Never store a VCF as a document, where it would lack the genetic sensitivity class.
     private static let vcf = "vcf"
@@ -22,7 +22,7 @@ struct FileImports: Sendable {
     /// Most notes shown per file, except in a dry run. Hundreds would bury the failures.
     private static let notesShown = 5
 
-    /// What the imports of a load came to.
+    /// The totals of a load's imports.
     struct Summary: Sendable {
         var files = 0
         var stored = 0
@@ -39,7 +39,7 @@ struct FileImports: Sendable {
         var hasServerFailure = false
     }
 
-    /// A part that failed, with the error's code, or that waits, with its id in the queue.
+    /// A part that failed, with its error code, or that was queued, with its queue item's id.
     struct Remark: Sendable {
         let place: String
         let key: String

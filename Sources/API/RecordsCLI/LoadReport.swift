@@ -21,7 +21,7 @@ struct LoadReport: Sendable {
         seconds > 0 ? Double(created + updated + existing) / seconds : 0
     }
 
-    /// Prints it, and throws what sets the exit code.
+    /// Prints the report, and throws the error that sets the exit code.
     func end(asJSON: Bool) throws {
         if asJSON { Output.json(json) } else { (packageLines + lines).forEach(Output.line) }
         if let stopped = loaded.stopped ?? imported.stopped {
@@ -81,7 +81,7 @@ struct LoadReport: Sendable {
         remarks.map { .report(["place": $0.place, key: $0.key, "message": $0.message]) }
     }
 
-    /// One digit behind the point, in JSON's form.
+    /// A JSON number with one decimal place.
     private static func tenths(_ value: Double) -> String {
         let scaled = Int((min(value, 1e12) * 10).rounded())
         return "\(scaled / 10).\(scaled % 10)"

@@ -23,7 +23,7 @@ extension FileImports {
         }
     }
 
-    /// Installs them, and gives the node's answers.
+    /// Installs the packages, and returns the node's responses.
     func install(_ paths: [String], _ summary: inout Summary) async throws -> [JSONView] {
         var answers: [JSONView] = []
         for path in paths where summary.stopped == nil {

@@ -80,7 +80,7 @@ struct ProofCommand: AsyncParsableCommand {
         if let version, version < 1 { throw ValidationError("--version must be at least 1") }
     }
 
-    /// The path and query that ask for it.
+    /// The path and query of the request for the proof.
     var target: String? {
         guard let record else { return stateTarget }
         if case .relative(_, _, nil) = ReferenceTarget(record) {

@@ -110,7 +110,7 @@ struct VerifyCommand: AsyncParsableCommand {
         }
     }
 
-    /// Whether there is an option that is about a proof alone.
+    /// Whether an option was given that applies only to proofs.
     private var asksOfProof: Bool {
         record != nil || notBefore != nil || checkpoint != nil || !witness.isEmpty
     }

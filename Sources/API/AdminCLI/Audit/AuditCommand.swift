@@ -110,7 +110,8 @@ struct AuditDiffCommand: AsyncParsableCommand {
         }
     }
 
-    /// The failure for a log that contradicts a given checkpoint; heights are never refused so.
+    /// The failure for a log that contradicts a given checkpoint. An audit between heights never
+    /// fails this way.
     private static func contradicted(_ code: String, _ message: String) -> CommandFailure {
         let reason: AuditRefusal.Reason =
             code == NodeError.Code.rolledBack.rawValue ? .rolledBack : .fork
@@ -142,7 +143,7 @@ struct AuditPlace {
         }
     }
 
-    /// Its part of the request.
+    /// This position as a query parameter; empty for the newest.
     func query(_ name: String) -> String {
         switch place {
         case .newest: ""

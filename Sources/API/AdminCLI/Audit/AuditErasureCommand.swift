@@ -116,7 +116,8 @@ struct HolderFinding: Sendable {
     let standing: Standing
     let words: String
 
-    /// - Parameter answers: of all servers; the holder's is the one that its node signed.
+    /// - Parameter answers: the answers of all servers; the holder's is the one that its node
+    ///   signed.
     init(_ holder: ProvenErasure.Holder, _ answers: [HolderAnswer]) {
         node = holder.node
         var reasons = [String]()

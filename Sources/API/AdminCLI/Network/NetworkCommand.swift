@@ -129,13 +129,13 @@ struct NetworkAdmitCommand: AsyncParsableCommand {
     }
 }
 
-/// What the commands that admit share.
+/// Code shared by the commands that admit a member.
 enum Admission {
     static func words(_ request: JoinRequest) -> String {
         "\(request.member)  \(request.name)  authority \(request.authorityFingerprint)"
     }
 
-    /// Before its first admission, the founder names itself the only care provider.
+    /// Before it admits its first member, the founder names itself the only care provider.
     private static func reserveBreakGlass(
         _ status: ContractsStatus, _ acting: Acting, _ client: CairnHTTPClient, _ wallet: Wallet
     ) async throws {

@@ -27,7 +27,7 @@ struct NodeReleases {
         }
     }
 
-    /// Those that run an older release, or have reported none.
+    /// The nodes that run an older release, or have reported none.
     func older(than release: String) -> [(name: String, release: String?)] {
         func numbers(_ text: String) -> [Int] {
             text.split { !$0.isNumber }.prefix(3).compactMap { Int($0) }

@@ -133,7 +133,8 @@ struct EtcdCheck: ParsableArguments {
 }
 
 extension ContractsStatus {
-    /// Refuses, with what to run, unless the ledger takes votes on ordering and quorum.
+    /// Throws, with a hint on which commands to run, unless the ledger supports votes on ordering
+    /// and quorum.
     fileprivate func requireConsensusCommands() throws {
         let version = Consensus.membersVersion
         guard !runs("members", version) else { return }

@@ -163,7 +163,7 @@ enum ActFile {
     }
 }
 
-/// What the commands share that approve or refuse a proposal.
+/// Arguments and code shared by the commands that approve or refuse a proposal.
 struct ProposalAnswer: ParsableArguments {
     @Argument(help: "The proposal's id, as `cairn network proposals` shows it.") var id: String
     @OptionGroup var channel: ChannelOptions

@@ -6,8 +6,8 @@ import LedgerCore
 import NodeSupport
 import Vault
 
-/// A replica's data directory, under another name until it is complete. The member's secrets go
-/// from file to file; the record keys follow at its first start.
+/// A replica's data directory, under a temporary name until it is complete. The member's secrets
+/// are copied from file to file; the record keys follow at the replica's first start.
 struct ReplicaDraft {
     let identity: NodeIdentity
     let node = Identifier.random()
@@ -20,7 +20,7 @@ struct ReplicaDraft {
         ["genesis.cairn", "snapshot.cairn", "lost", "peer/addresses"]
             + Installation.current.siteFiles.map(\.name)
     }
-    /// Some thousand nodes.
+    /// The size limit of the address file: enough for several thousand nodes.
     private static let addressBytesMax = 4 << 20
 
     /// Checks the replica's prerequisites, generates its keys and creates the draft.
@@ -57,7 +57,8 @@ struct ReplicaDraft {
         }
     }
 
-    /// Copies the chain, which names the new node by now, and gives the directory its name.
+    /// Copies the chain, which includes the new node by now, and renames the draft to its final
+    /// name.
     func finish(requiresReplica: Bool) throws {
         for name in try FileSystem.names(in: source.chain)
         where !name.hasSuffix(FileSystem.draftSuffix) {

@@ -89,7 +89,7 @@ struct PersonEnrolCommand: AsyncParsableCommand {
 struct PersonPublic: Sendable, Hashable {
     let person: Identifier
     let keys: [PublicKey]
-    /// For which the wallet was made; `nil` where that is not said.
+    /// The network for which the wallet was made; `nil` if the input does not state it.
     let network: Digest?
 
     init(person: Identifier, keys: [PublicKey], network: Digest? = nil) {

@@ -38,7 +38,7 @@ struct PersonAddKeyCommand: AsyncParsableCommand {
         }
     }
 
-    /// Where a passkey may be used; `nil` where nothing is said of it.
+    /// The passkey's WebAuthn relying party; `nil` without `--relying-party`.
     private func party() throws -> RelyingParty? {
         guard let relyingParty else {
             guard origin.isEmpty else { throw ValidationError("--origin requires --relying-party") }
@@ -107,7 +107,7 @@ struct PersonRevokeKeyCommand: AsyncParsableCommand {
             let command = PeopleCommand.revokeKey(person: person, key: key)
             // Before version 3, revoking even one's own key requires an administrator.
             let status = try await client.contracts(channel: change.channel.channel)
-            // A key that revokes itself can ask nothing afterwards.
+            // A key that revokes itself cannot authenticate afterwards, so report the theft first.
             let isSigner = try wallet.defaultKey.signingKey.publicKey().id == key
             if stolen, isSigner { try await reportTheft(client) }
             do {
@@ -117,7 +117,7 @@ struct PersonRevokeKeyCommand: AsyncParsableCommand {
                 where stolen && !isSigner
                 && ["key-revoked", "unknown-subject", "policy-not-met"].contains(error.code)
             {
-                // It was revoked before the theft was known; the report checks that.
+                // The key was revoked before the theft was known; the theft report checks that.
             }
             if stolen, !isSigner { try await reportTheft(client) }
         }

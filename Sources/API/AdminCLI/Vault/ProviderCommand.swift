@@ -40,7 +40,7 @@ struct ProviderEditing: ParsableArguments {
     @Option(help: "The node's data directory.") var data = "./data"
     @OptionGroup var output: OutputOptions
 
-    /// Changes the file, and says what is done.
+    /// Edits `providers.json`, and prints `done`.
     func edit(
         done: String, _ change: (ProvidersEdit) async throws -> Void
     ) async throws {
@@ -83,7 +83,8 @@ struct ProviderAddCommand: AsyncParsableCommand {
     var jurisdiction: String?
 
     func run() async throws {
-        // Two nodes with one prefix at a kubo would delete each other's fragments.
+        // Two nodes with the same prefix on one Kubo (IPFS) server would delete each other's
+        // fragments.
         let prefix = prefix ?? ipfs.map { _ in "cairn-\(Fresh.identifier())" }
         let settings: [(name: String, value: String?)] = [
             ("name", editing.name), ("directory", directory), ("bucket", bucket),

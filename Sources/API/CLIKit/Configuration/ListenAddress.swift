@@ -16,10 +16,10 @@ package struct ListenAddress: Sendable, Equatable {
         self.port = port
     }
 
-    /// As it stands in a URL.
+    /// The host as it is written in a URL.
     package var urlHost: String { host.contains(":") ? "[\(host)]" : host }
 
-    /// Where a client on this machine finds it: what listens on all addresses listens on this one.
+    /// The host that a client on this machine connects to: `localhost` for a wildcard address.
     package var localHost: String { host == "0.0.0.0" || host == "::" ? "localhost" : urlHost }
 
     /// Whether only this machine reaches it. A name such as 127.example.org may be anywhere.

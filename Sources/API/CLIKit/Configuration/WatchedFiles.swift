@@ -10,7 +10,7 @@ package enum WatchedFiles {
 
     @TaskLocal private static var filesRead: Digests?
 
-    /// A system's whole bundle of authorities.
+    /// Enough for a system's whole CA bundle.
     package static let bytesMax = 1 << 20
 
     /// Reads a file, without its byte order mark.

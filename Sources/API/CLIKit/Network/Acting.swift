@@ -90,7 +90,7 @@ package struct Acting: ParsableArguments {
         output.tell(after, about)
     }
 
-    /// Refuses where the ledger keeps no proposals yet.
+    /// Throws if the ledger does not support proposals yet.
     private func requireProposals(_ status: ContractsStatus) throws {
         // A private channel takes its members from `main`, and runs no `members` contract.
         guard channel.channel == "main", !status.runs("approvals", 1) || !status.runs("members", 2)
@@ -111,7 +111,7 @@ package struct Acting: ParsableArguments {
 
 /// `--policy`.
 package enum PolicyOption {
-    /// What is said of it in the help of `cairn network`.
+    /// The explanation of `--policy` in the help of `cairn network`.
     package static let words = """
         Changes to the whole ledger need administrators of more than half of the members. With one \
         member, the command applies the change. With several, it creates a proposal, which the \
@@ -163,7 +163,7 @@ extension OutputOptions {
         Output.json(JSONObject.report(pairs: members).bytes)
     }
 
-    /// Where a proposal stands.
+    /// Prints a proposal's status.
     package func tell(_ proposal: Proposal, _ about: [(String, String)] = []) {
         tell(
             "proposal \(proposal.id): \(proposal.standing)",

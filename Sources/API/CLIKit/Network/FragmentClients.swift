@@ -8,7 +8,7 @@ import Synchronization
 
 /// The connections to other members' nodes that keep this one's fragments.
 package final class FragmentClients: Sendable {
-    /// What this node's certificate names.
+    /// The host names in this node's certificate.
     private let hosts: [String]
     private let clients = Mutex<[FragmentPeers.Host: PeerClient]>([:])
 
@@ -30,8 +30,8 @@ package final class FragmentClients: Sendable {
         for client in clients.withLock({ $0.values }) { await client.shutdown() }
     }
 
-    /// Before a request leaves, the certificate at the other end must be that of a node of the
-    /// member, by the ledger.
+    /// The connection to a host. Before a request is sent, the ledger must confirm that the
+    /// server's certificate belongs to a node of the expected member.
     private func way(
         to host: FragmentPeers.Host, _ identity: NodeIdentity, _ peers: PeerDirectory
     ) throws -> FragmentPeers.Way {
@@ -55,8 +55,7 @@ package final class FragmentClients: Sendable {
             do throws(PeerError) {
                 return try await FragmentClients.post(call, client)
             } catch {
-                // A connection that was idle may just have been closed. Every call may be made
-                // again.
+                // The peer may just have closed an idle connection. Every call is safe to repeat.
                 guard case .broken = error, !Task.isCancelled else { throw PeerWiring.words(error) }
             }
             do throws(PeerError) {

@@ -6,7 +6,7 @@ package import NodeSupport
 
 /// Connects the node, which has no networking code, to the peer client.
 package enum PeerWiring {
-    /// The certificates of somebody who is not on the ledger yet.
+    /// The certificates of a node that is not on the ledger yet.
     package static func certificates(
         keys: NodeKeys, authority: [UInt8], node: Identifier, hosts: [String]
     ) throws -> NodeCertificates {
@@ -27,7 +27,7 @@ package enum PeerWiring {
         try identity.certificates(hosts: names(hosts), clock: WallClock.nowMs)
     }
 
-    /// An error of the connection in words for the node's status.
+    /// Converts a connection error to an error for the node's status.
     package static func words(_ error: PeerError) -> NodeError {
         switch error {
         case .stranger(let refusal as PeerRefusal):

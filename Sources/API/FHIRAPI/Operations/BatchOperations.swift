@@ -88,7 +88,8 @@ extension FHIRHandler {
                 .notFound, "this operation is not supported at this path, or not with this method",
                 hint: "/fhir/metadata lists the operations")
         }
-        // They belong to the node that was asked, whereas a replica passes a batch to its primary.
+        // Exports and Subscriptions belong to the node that received the request, whereas a replica
+        // passes a batch to its primary.
         guard !route.pattern.hasSuffix("/$export"), !route.pattern.hasPrefix("/fhir/Subscription")
         else {
             throw NodeError(

@@ -128,7 +128,8 @@ extension FHIRHandler {
         try await relabel(found, from: former, to: Choice(bits: former.bits & ~lost))
     }
 
-    /// An officer's change to a record that they may not read. They learn its classes and no more.
+    /// Relabels a record for an officer who may not read it. The response reveals only its
+    /// sensitivity classes.
     private func changeUnread(
         _ type: String, _ id: String, _ labels: MetaLabels, isAdding: Bool
     ) async throws -> [UInt8] {
@@ -158,7 +159,7 @@ extension FHIRHandler {
         get throws { try caller.holds(.privacyOfficer) && caller.scope == nil }
     }
 
-    /// The security labels that stand for one of some classes, or for any.
+    /// The security labels that denote one of the classes in `some`, or any class if that is `nil`.
     private func sensitive(_ labels: MetaLabels, within some: Choice<Sensitivity>?) throws
         -> MetaLabels
     {

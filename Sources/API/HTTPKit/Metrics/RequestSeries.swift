@@ -16,7 +16,7 @@ final class RequestSeries: Sendable {
         let seconds: HistogramInstrument
         let bytesIn: CounterInstrument
         let bytesOut: CounterInstrument
-        /// The members of its log line that every such request has.
+        /// The encoded log fields that are the same for all requests of this kind.
         let logged: (method: [UInt8], routeAndStatus: [UInt8])
     }
 

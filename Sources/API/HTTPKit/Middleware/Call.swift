@@ -6,7 +6,7 @@ import NodeSupport
 
 /// A request that was authenticated, permitted and routed, as handlers see it.
 package struct Call: Sendable {
-    /// What no handler changes. A call is copied often, and this takes one reference.
+    /// The fields that no handler changes. A call is copied often, so they share one reference.
     private final class Shared: Sendable {
         let endpoint: Endpoint
         let path: String
@@ -88,8 +88,8 @@ package struct Call: Sendable {
         }
     }
 
-    /// The server's address as the caller wrote it; with the scheme that its operator said, or that
-    /// a proxy in between names.
+    /// The server's address as the caller wrote it, with the scheme that the operator configured or
+    /// that a proxy reports.
     ///
     /// It is untrusted. Use it only for links in the response to this client, and to recognise
     /// references to this server in its request.

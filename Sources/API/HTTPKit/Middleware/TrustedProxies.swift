@@ -5,7 +5,8 @@ package import NIOCore
 package struct TrustedProxies: Sendable {
     private static let header = HTTPField.Name.own("X-Forwarded-For")
 
-    /// One on the node's own machine. What reaches that from loopback may be a tunnel's client.
+    /// Trusts one proxy on the node's own machine. A loopback connection to that proxy may come
+    /// from a tunnel's client, so no further hop is trusted.
     package static let loopback = TrustedProxies(hopsMax: 1) {
         $0 == "::1" || $0.hasPrefix("127.") || $0.hasPrefix("::ffff:127.")
     }

@@ -51,7 +51,8 @@ final class ConnectionHandler: ChannelDuplexHandler {
         requests.close()
     }
 
-    /// The time that a complete request's answer takes does not count.
+    /// Closes the connection after the idle timeout. Time spent answering a complete request does
+    /// not count as idle.
     private func closeIfIdle(_ context: ChannelHandlerContext) {
         let since = underWay > 0 && !isReading ? .now() : lastActive
         let deadline = since + GatewayLimits.idleTimeout

@@ -47,7 +47,7 @@ final class HTTPConnection: ServerChildChannelValue {
         let writer = BufferWriter(status, response.headers, bodyBytes: size)
         let sent = channel.isWritable ? nil : channel.eventLoop.makePromise(of: Void.self)
         do {
-            // Also if the body fails, so that the client sees it break off.
+            // Send even if the body fails, so that the client sees a truncated response.
             defer {
                 channel.eventLoop.execute { [self, bytes = writer.bytes] in
                     handler.value.send(bytes, promise: sent)

@@ -13,7 +13,7 @@ final class RequestQueue: Sendable {
 
     private struct State {
         var parts = CircularBuffer<Part>(initialCapacity: 4)
-        /// Counts the requests that are answered, so that a late reader gets no other's body.
+        /// Counts the answered requests, so that a late reader cannot get another request's body.
         var turn = 0
         /// Whether the current request's body has been read to its end.
         var isComplete = true

@@ -28,7 +28,7 @@ extension LedgerHandler {
             checkpoint: head.checkpoint.note)
     }
 
-    /// Blocks, the newest first: what `before` names and all above it are left out.
+    /// Lists blocks below the height `before`, newest first.
     func blocks() throws -> BlockList {
         let query = try LedgerQuery(call, ["before", "count"])
         let count = try query.count(usual: 20, atMost: GatewayLimits.pageItemsMax)
@@ -142,7 +142,7 @@ struct BlockTransactions: Codable, APIDescribed {
     }
 }
 
-/// What a block's header says, also of one before the snapshot that this node began with.
+/// The fields of a block's header, available also for blocks before this node's initial snapshot.
 package struct BlockSummary: Codable, APIDescribed {
     package static let schemaName: String? = "BlockSummary"
     let height, timeMs, logSize: UInt64
@@ -172,6 +172,6 @@ extension LedgerReader {
 }
 
 extension Header {
-    /// The height whose state `stateRoot` is of.
+    /// The height of the state that `stateRoot` commits to.
     fileprivate var stateHeight: UInt64? { stateRoot == nil ? nil : height - stateLag }
 }

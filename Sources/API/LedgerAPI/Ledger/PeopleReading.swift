@@ -40,7 +40,7 @@ extension LedgerHandler {
         Dictionary(try node.peers.members().map { ($0.id, $0.name) }) { first, _ in first }
     }
 
-    /// - Parameter names: of members, by their ids.
+    /// - Parameter names: the members' names, by id.
     private func report(
         _ person: PeopleDirectory.Person, _ names: [Identifier: String],
         _ policy: WireAccessPolicy? = nil

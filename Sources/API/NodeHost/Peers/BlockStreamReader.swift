@@ -1,6 +1,7 @@
 import CairnKit
 
-/// Takes one connection's block stream apart, and completes a block that the last one broke off.
+/// Splits one connection's block stream into messages, and completes a block that the previous
+/// connection delivered only in part.
 struct BlockStreamReader {
     /// The beginning of a block's message.
     struct Partial: Sendable {
@@ -16,7 +17,8 @@ struct BlockStreamReader {
     /// A frame begins with its length, big-endian.
     private static let lengthBytes = 4
 
-    /// - Parameter resumed: its rest is the stream's second message, after the first heartbeat.
+    /// - Parameter resumed: a partly received block. Its remainder is the stream's second message,
+    ///   after the first heartbeat.
     init(resuming resumed: Partial?) { self.resumed = resumed }
 
     /// Adds bytes as they come, and gives the messages that are whole.
@@ -36,7 +38,7 @@ struct BlockStreamReader {
         return whole
     }
 
-    /// What the next connection need not send again.
+    /// The received part of an incomplete block, which the next connection need not send again.
     var partial: Partial? {
         guard messages > 0, let (count, body) = frame(at: 0) else { return resumed }
         let bytes = beginning(before: count) + body

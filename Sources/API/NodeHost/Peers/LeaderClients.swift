@@ -1,19 +1,21 @@
 import CairnKit
 import FoundationEssentials
 
-/// The ways to the node that orders.
+/// The connections to the ordering node.
 ///
-/// Its keys are on the ledger, and may have been replaced in blocks that this node has yet to take.
-/// So blocks come over a connection of their own, from whoever is at the address: each is signed
-/// with a key that this node knows by then. Everything else goes to the node that the ledger names.
+/// That node's keys are on the ledger, and may have been replaced in blocks that this node has not
+/// applied yet. So blocks come over a separate connection that accepts any server at the address:
+/// each block is signed with a key that this node knows by then. All other requests go to the node
+/// that the ledger names.
 struct LeaderClients: Sendable {
     let known: PeerClient
     let blocks: PeerClient
     let isSlow: Bool
-    /// Refuses unless the blocks come from that node, too, by the ledger as it is here now.
+    /// Throws unless the server that sends the blocks is the ordering node too, according to the
+    /// local ledger's current state.
     let confirm: @Sendable () async throws -> Void
 
-    /// Who was last at the other end of the connection for blocks.
+    /// The server certificate last presented on the connection for blocks.
     private final class Seen: Sendable {
         let certificate = Mutex<[UInt8]?>(nil)
     }
@@ -51,7 +53,7 @@ struct LeaderClients: Sendable {
 }
 
 extension PeerWiring {
-    /// What the node does over that client.
+    /// The node's transport to the ordering node over these connections.
     static func transport(_ leader: LeaderClients) -> PeerTransport {
         let client = leader.known
         let link = LedgerLink(isSlow: leader.isSlow)
@@ -77,8 +79,8 @@ extension PeerWiring {
         return transport
     }
 
-    /// What became of a submission that was not answered well. Only what is known not to have been
-    /// taken counts as that.
+    /// The outcome of a submission that failed with an error. It is `.uncertain` unless the
+    /// submission is known not to have been accepted.
     static func forwarded(_ error: PeerError) -> FollowedOrdering.Forwarded {
         switch error {
         case .unreachable, .stranger: .unreachable

@@ -1,14 +1,14 @@
 import CairnKit
 import Compression
 
-/// Carries blocks from a peer and submissions to it. On a slow link they are compressed, and
-/// continue after a cut where they stopped. A peer without the routes for that gets the plain ones.
+/// Carries blocks from a peer and submissions to it. On a slow link they are compressed, and resume
+/// after a disconnection. With a peer that lacks those routes, it uses the plain ones.
 final class LedgerLink: Sendable {
     private let isDeclaredSlow: Bool
-    /// Where the routes of its channel begin.
+    /// The path prefix of this channel's routes.
     private let base: String
     private let state = Mutex(State())
-    /// Uploads side by side would each take longer.
+    /// Allows one upload at a time, since concurrent uploads would each take longer.
     private let turn = Permits(places: 1, waitSeconds: 60, busy: CancellationError())
 
     private struct State {

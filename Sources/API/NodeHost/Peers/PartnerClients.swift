@@ -14,14 +14,14 @@ final class PartnerClients: Sendable {
             let seen = Seen()
             let client = try PeerClient(server: url, certificate: { certificates.current }) {
                 [peers = node.peers] der in
-                // Whoever it is: what is sealed to it opens nowhere else.
+                // Any node on the ledger is accepted: only it can decrypt what is encrypted to it.
                 seen.peer = try await peers.peer(certificate: der, at: Date()).id
             }
             clients.append(client)
             transports.append(
                 PartnerClients.transport(client) { [peers = node.peers] in
                     if seen.peer == nil { _ = try await client.get("/peer/v1/checkpoint") }
-                    // A connection stands for months, and its keys may be others by now.
+                    // A connection can last for months, so look up the peer's current keys.
                     guard let id = seen.peer, let peer = try peers.node(id) else {
                         throw PeerRefusal(.malformed, "the partner presented no certificate")
                     }
@@ -32,7 +32,7 @@ final class PartnerClients: Sendable {
         self.clients = clients
     }
 
-    /// Who was last at the other end.
+    /// The node that was last at the other end of the connection.
     private final class Seen: Sendable {
         private let node = Mutex<Identifier?>(nil)
         var peer: Identifier? {
@@ -57,7 +57,8 @@ final class PartnerClients: Sendable {
         return transport
     }
 
-    /// A connection that was idle may just have been closed; either message may come twice.
+    /// Retries once, since the peer may just have closed an idle connection. Both kinds of message
+    /// are safe to repeat.
     private static func post(
         _ target: String, _ body: [UInt8], _ client: PeerClient
     ) async throws -> [UInt8] {

@@ -6,21 +6,22 @@ final class PeerClients: Sendable {
     private let peers: PeerDirectory
     private let certificates: NodeCertificates
     private let listening: PeerListening
-    /// That of a node that has moved is replaced.
+    /// The clients by target. A client is replaced when its node's address changes.
     private let clients = Mutex<[Target: (address: PeerAddress, client: PeerClient)]>([:])
     /// By channel.
     private let links = Mutex<[String: LedgerLink]>([:])
-    /// On a slow link: where this node's writes wait.
+    /// On a slow link, the ordering service in which this node's writes are queued.
     private let writes: (any OrderingService)?
 
     /// Channels have their own connections, so that a busy one does not delay the others.
     private struct Target: Hashable {
-        /// `nil` for the contact.
+        /// `nil` for `PeerNetwork.contact`.
         let node: Identifier?
         let channel: String
     }
 
-    /// How long copies give way, so that steady writing does not end sharing.
+    /// How long an upload of shared copies waits for writes at most, so that steady writing does
+    /// not stop sharing.
     private static let yieldTime = Duration.seconds(60)
     /// Longer than the gap between two submissions of a backlog.
     private static let quietTime = Duration.seconds(1)

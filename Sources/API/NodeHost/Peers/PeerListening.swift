@@ -37,7 +37,7 @@ package final class PeerListening: Sendable {
         }
     }
 
-    /// What the node's certificate names.
+    /// The host names for the node's certificate.
     package var hosts: [String] {
         var hosts = listen.map { [$0.host] } ?? []
         if let host = url?.host, !host.contains(":"), !hosts.contains(host) { hosts.append(host) }

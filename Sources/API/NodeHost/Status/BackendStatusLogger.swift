@@ -1,7 +1,7 @@
 import CairnKit
 
-/// Logs when a provider stays away and comes back, and which one gave wrong bytes or has
-/// lost fragments.
+/// Logs when a storage backend stays unreachable and when it recovers, and which backend returned
+/// corrupt data or has lost fragments.
 struct BackendStatusLogger {
     let logger: Logger
     var before: [String: StorageReport.Backend] = [:]

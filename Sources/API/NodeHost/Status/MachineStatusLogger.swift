@@ -8,7 +8,8 @@ struct MachineStatusLogger {
     var isBehind = false
     var lookAt = ContinuousClock.now
 
-    /// A disk that is just at a bound would have something to say at each look.
+    /// The pause between checks. Free space that hovers at a threshold would otherwise be logged at
+    /// each one.
     private static let pause = Duration.seconds(10)
 
     mutating func logChanges(_ node: CairnNode) throws {

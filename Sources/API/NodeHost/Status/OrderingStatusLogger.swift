@@ -1,7 +1,7 @@
 import CairnKit
 import EtcdOrdering
 
-/// Logs when the ordering node or etcd comes and goes, and when histories differ.
+/// Logs when the connection to the ordering node or etcd is lost or restored, and ledger forks.
 struct OrderingStatusLogger {
     let logger: Logger
     var isConnected = false

@@ -1,7 +1,7 @@
 import CairnKit
 
-/// Logs when witnesses and timestamps come and stay away, and what waits for the
-/// operator.
+/// Logs when witnesses and timestamp authorities fail or recover, and what needs the operator's
+/// action.
 struct OutsideStatusLogger {
     let logger: Logger
     var isLate = false

@@ -1,7 +1,7 @@
 import CairnKit
 
-/// Logs what a look over all fragments finds, when providers are empty, and whether
-/// `providers.json` was taken in.
+/// Logs a scrub's findings, when storage backends are drained, and whether a changed
+/// `providers.json` was applied.
 struct ScrubStatusLogger {
     let logger: Logger
     var isFirst = true
@@ -32,7 +32,7 @@ struct ScrubStatusLogger {
         for round in [report.last, report.current].compactMap({ $0 }) {
             let before = round.beganMs == found.beganMs ? found.count : 0
             guard round.beganMs >= found.beganMs else { continue }
-            // What stood there at the start was told before.
+            // Findings that were present at startup were logged by an earlier run.
             if !isFirst {
                 for finding in round.findings.dropFirst(before) {
                     logger.warning(
