@@ -116,9 +116,9 @@ package final class AccessJournal: Sendable {
 
     // MARK: Reading
 
-    /// Visits durable batches from a place on, until it is told to stop.
+    /// Visits the durable batches from a position on, until `visit` returns `false`.
     ///
-    /// - Parameter position: of the first one; without it that is batch 1.
+    /// - Parameter position: the first batch's position; `nil` starts at batch 1.
     package func forEach(
         from position: ChainPosition?, _ visit: (Batch) throws -> Bool
     ) throws {

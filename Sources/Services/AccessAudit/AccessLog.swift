@@ -207,14 +207,15 @@ package final class AccessLog: Sendable {
     /// Commits roots to the ledger until cancelled. Blocking.
     package func run() async {
         for reserve in [reserve, emergencies.reserve] { reserve.fill() }
-        // A minute early, so that by default a start commits what the last run left.
+        // The first commit is due a minute early, so that by default the node commits the last
+        // run's remaining events at startup.
         var due = ContinuousClock.now + .milliseconds(commitMs ?? 0) - .seconds(60)
         var committed: (batch: UInt64, height: UInt64)?
         // By a timer, because another process may spool events.
         while !Task.isCancelled {
             let pauseMs = min(commitMs ?? AccessLog.pauseMs, AccessLog.pauseMs)
             try? await Task.sleep(for: .milliseconds(pauseMs))
-            // What the disk does not take yet is tried again.
+            // Events that cannot be written to the disk yet are retried in the next round.
             FailureLog.attempt("moving break-glass audit events") {
                 try emergencies.move { try journal.append($0) }
             }
@@ -224,7 +225,7 @@ package final class AccessLog: Sendable {
             FailureLog.attempt("updating the access log's map") { try catchUp() }
             guard let commitMs else { continue }
             guard ContinuousClock.now >= due else {
-                // While the events are still in memory.
+                // Update the map now, while the events are still in memory.
                 FailureLog.attempt("updating the access log's map") { try self.current() }
                 continue
             }
@@ -246,7 +247,7 @@ package final class AccessLog: Sendable {
 
     /// Commits a root over all events so far, and returns their number.
     package func commit() async throws -> UInt64 {
-        // Until then, the ledger may have newer roots than this node knows.
+        // Until a restored node has caught up, the ledger may have newer roots than it knows.
         let hasCaughtUp = !FileSystem.exists(behind)
         let (head, isKnown, isRestarted) = try folded { map in
             let head = try map.head
@@ -295,7 +296,7 @@ package final class AccessLog: Sendable {
     }
 
     private func open() throws -> AccessMap {
-        // The map of a journal that does not open stays as it is.
+        // If the journal does not open, throw and leave the map unchanged.
         _ = try journal
         try space.check()
         if let store = try? RocksLedgerStore(directory: folder) {

@@ -15,7 +15,7 @@ package struct AccessMap: Sendable {
         package var batch: UInt64 = 0
         /// The number of the newest event.
         package var receipts: UInt64 = 0
-        /// Over all subjects.
+        /// The Merkle root over all subjects.
         package var root = Digest.zero
 
         fileprivate static let size = 16 + Digest.size

@@ -49,7 +49,7 @@ package struct EncodedEvent: Sendable {
                     rest.append(contentsOf: field.encoded)
                     if field.number == 14 { subject = Array(field.bytes) }
                 default:
-                    // It concerns another member.
+                    // An event that concerns another member has further fields, so decode it fully.
                     let receipt = try receipt
                     return (AccessChain.keys(of: receipt), AccessChain.digest(of: receipt))
                 }

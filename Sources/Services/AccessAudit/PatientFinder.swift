@@ -160,7 +160,7 @@ package struct PatientFinder: Sendable {
     }
 }
 
-/// What a token index has of an identifier.
+/// A token index's entries for one identifier.
 private struct Posted {
     /// As of when, in milliseconds since 1970.
     let timeMs: UInt64

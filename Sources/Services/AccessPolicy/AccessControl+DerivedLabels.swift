@@ -78,7 +78,7 @@ extension AccessControl {
         return reader
     }
 
-    /// What an author would read as the treating doctor, for a check that shows nobody a record.
+    /// A reader with an author's view as the treating doctor, for a check that shows no record.
     package func reader(checkingFor person: Identifier) throws -> RecordReader {
         let caller = Caller(
             person: person, member: member, roles: [.practitioner], tier: .bearer, key: nil,

@@ -134,7 +134,7 @@ package struct ConsentAuthority: Sendable {
         ofEnding basis: WireOpenBasis, _ terms: WireShareTerms?, by person: Identifier
     ) async throws -> Capacity? {
         guard let terms else { return .witnessed }
-        // Where the Patient was erased, nobody can be shown to speak for them any more.
+        // Once the Patient is erased, nobody can prove their authority to act for that patient.
         if let patient = Identifier(terms.patient), try state.erasure(of: patient) != nil {
             return .witnessed
         }

@@ -36,7 +36,7 @@ private struct IdentifiedRecord {
         }
     }
 
-    /// Whether it says the same as another record, and was stored later.
+    /// Whether this record states the same as another, and was stored later.
     func supersedes(_ other: IdentifiedRecord) -> Bool {
         let own = found.row
         let theirs = other.found.row

@@ -8,7 +8,7 @@ package enum GuardianAct: String, CaseIterable, Sendable {
     case correction, erasure, insurance, message, questionnaire, release, research, travel
     case appointment
 
-    /// Stands as the basis of its audit event.
+    /// The value of the `basis` field in the act's audit event.
     fileprivate var mark: Digest { .sha256(Array("guardian-act/\(rawValue)".utf8)) }
 
     private static let byMark = Dictionary(uniqueKeysWithValues: allCases.map { ($0.mark, $0) })

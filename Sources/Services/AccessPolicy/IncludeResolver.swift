@@ -7,8 +7,8 @@ import NodeSupport
 import RecordStore
 import SearchIndex
 
-/// Resolves `_include` and `_revinclude`. Each step finds only what the caller may see, and goes on
-/// from nothing else.
+/// Resolves `_include` and `_revinclude`. Each step finds only resources that the caller may see,
+/// and follows references only from those.
 struct IncludeResolver {
     let reader: RecordReader
     private var records: Records { reader.records }

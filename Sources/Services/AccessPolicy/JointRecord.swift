@@ -75,7 +75,8 @@ extension AccessControl {
                     objections += try await jointObjections(
                         about: found.data, in: records.open(row), to: member, for: purposes)
                 } catch {
-                    // It may name an objector. Throwing would hold back the other objections.
+                    // The unreadable version may name a patient who objects, so withhold the
+                    // record. Throwing would hold back the other objections.
                     FailureLog.note("reading a joint record's history", error)
                     var rule = AccessRule(.objection, source: .zero, .init(.staff(of: member)))
                     rule.records = [row.record]

@@ -25,7 +25,7 @@ package struct Receiver: Hashable, Sendable {
     package var owner: Identifier?
     /// What it gets, for the privacy officer.
     package var detail: String
-    /// Stands for all that an officer would approve; `nil` if it needs no approval.
+    /// A digest of everything that an officer would approve; `nil` if no approval is needed.
     package var terms: Digest?
 
     /// One that needs no approval.
@@ -36,7 +36,7 @@ package struct Receiver: Hashable, Sendable {
         self.detail = detail
     }
 
-    /// Takes all mail.
+    /// The receiver of all outgoing mail.
     package static let mailServer = Receiver(
         .mail, "The mail server", detail: "Invitations, and that somebody has news")
 
@@ -133,7 +133,7 @@ extension WireAccessReceipt {
 
     /// The system to which the records went.
     package var receiver: Receiver? {
-        // A client's request has evidence.
+        // A client's request has non-zero evidence, so it cannot pose as a subscription.
         if workstation.hasPrefix(Self.subscriptionPrefix), Digest(evidence) == .zero {
             return Receiver(
                 .subscription, String(workstation.trimmingPrefix(Self.subscriptionPrefix)),

@@ -71,9 +71,9 @@ package struct RecordLookup: Sendable {
         }
     }
 
-    /// The records that an erasure would take, by id, as far as the caller may know of them.
+    /// The records that an erasure would destroy, by id, as far as the caller may know of them.
     ///
-    /// - Parameter all: also files that other records name, too.
+    /// - Parameter all: include files that other records also reference.
     package func erasureScope(
         _ target: ErasureTarget, all: Bool = false
     ) async throws -> [VersionRow] {
@@ -168,7 +168,7 @@ package struct RecordLookup: Sendable {
             throw try records.state.missing("record", "\(record)")
         }
         guard isOpened else { return }
-        // An opening is the whole resource.
+        // A proof with content reveals the whole resource, without redaction.
         guard !reader.isSupporting(found.row) else {
             throw try records.state.missing("record", "\(record)")
         }

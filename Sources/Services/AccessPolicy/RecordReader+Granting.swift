@@ -10,7 +10,8 @@ import SearchIndex
 
 /// An account that is about to get access to a chart with records.
 package struct AccountLink: Hashable, Sendable {
-    /// Set by the console once two members of staff have signed. It tells the patient itself.
+    /// Set by the console once two staff members have signed. The console then notifies the patient
+    /// itself.
     @TaskLocal package static var isWitnessed = false
 
     /// The account.
@@ -151,8 +152,8 @@ extension RecordReader {
             hint: "check subject and basedOn")
     }
 
-    /// What answers another member's order goes there despite labels and objections. So an existing
-    /// record must be newer than the order, and be linked by its own author.
+    /// A result for another member's order is sent to that member despite labels and objections. So
+    /// an existing record must be newer than the order, and be linked by its own author.
     private func requireAnswer(_ write: PlannedWrite, _ resource: JSONView) throws {
         for reference in resource.references("basedOn")
             + resource.references("authorizingPrescription")

@@ -82,7 +82,8 @@ extension RecordReader {
             subjects += try objectingSubjects(linkedTo: other) + [other.subject].compactMap(\.self)
         }
         for subject in subjects {
-            // As if it were filed there: whatever overrides that objection lifts it here, too.
+            // Decide as if the record were filed under that Patient, so that whatever overrides the
+            // objection there also overrides it here.
             var filed = data
             filed.subject = subject
             filed.share = nil
@@ -131,7 +132,7 @@ extension RecordReader {
             else { continue }
             return found.row.record
         }
-        // It is filed by an identifier, or with a record that it names.
+        // The record is filed by an identifier, or through a record that it references.
         let start = VersionPlace(height: 0, locator: nil)
         return try index.versions(ofSubject: subject, records: [], after: start, limit: .max)
             .first { $0.row.type == "Patient" }?.row.record

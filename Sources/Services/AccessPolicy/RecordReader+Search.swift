@@ -16,7 +16,7 @@ package protocol CodeSetSource: Sendable {
 }
 
 extension RecordReader {
-    /// A page of what matches. What is hidden is not counted, and moves no page.
+    /// A page of matches. Hidden records are not counted, and do not affect page boundaries.
     package func search(_ query: SearchQuery) async throws -> SearchPage {
         try await search([query])
     }
@@ -233,7 +233,7 @@ extension RecordReader {
 }
 
 extension IndexClause {
-    /// Whether it names records, or patients whom they are about.
+    /// Whether the clause selects specific records, or the records of specific patients.
     var isOfFew: Bool {
         switch self {
         case .fhirId, .record, .subject: true

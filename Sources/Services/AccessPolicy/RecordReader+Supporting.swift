@@ -7,8 +7,9 @@ import NodeSupport
 import RecordStore
 import Synchronization
 
-/// Patients and guardians read the resources about nobody that their readable records reference,
-/// directly or through each other. Such a resource is decided as one of that patient's records.
+/// Patients and guardians may read *supporting* resources: those without a patient that their
+/// readable records reference, directly or through each other. Access to one is decided as if it
+/// were one of that patient's records.
 extension RecordReader {
     static let supportingTypes: Set<String> = [
         "Device", "Endpoint", "HealthcareService", "Location", "Medication", "Organization",
@@ -86,7 +87,7 @@ extension RecordReader {
         return entry
     }
 
-    /// Whether the caller reads a record only because their own reference it.
+    /// Whether the caller may read a record only because their own records reference it.
     func isSupporting(_ row: VersionRow) -> Bool {
         !request.own.isEmpty && linkCache.state.withLock { $0.supported?[row.record] != nil }
     }
@@ -148,7 +149,7 @@ extension JSONValue {
         "extraDetails", "header", "notAvailable", "note",
     ]
 
-    /// Of a list of extensions, the one that may stand for a required value.
+    /// The `data-absent-reason` among a list of extensions, which may replace a required value.
     private var absentReason: JSONValue? {
         let url = "http://hl7.org/fhir/StructureDefinition/data-absent-reason"
         return items.first { $0["url"]?.string == url }?["valueCode"].map {
@@ -156,7 +157,8 @@ extension JSONValue {
         }
     }
 
-    /// Also without narratives, and a person's own addresses and numbers; `nil` if nothing is left.
+    /// This value without staff remarks, narratives, or a practitioner's private addresses and
+    /// phone numbers; `nil` if nothing is left.
     fileprivate func withoutRemarks(isOfPerson: Bool = false) -> JSONValue? {
         switch self {
         case .array(let items):

@@ -49,7 +49,7 @@ package final class RuleTable: Sendable {
         }
     }
     private let index: RecordIndex
-    /// Whose node this is.
+    /// This node's member.
     private let member: Identifier
     private let state: Mutex<State>
     private let writing = Mutex(())

@@ -38,8 +38,8 @@ package struct SearchMatcher {
             IndexQuery(type: query.type, clauses: conditions, limit: .max), in: scope)
     }
 
-    /// Whether a version matches that the index may have replaced. Chains are followed from the
-    /// record as it is now.
+    /// Whether a version matches, even if the index has a newer one. Chains are followed from the
+    /// record's current version.
     package func matches(version row: VersionRow) async throws -> Bool {
         func needsIndex(_ clause: IndexClause) -> Bool {
             switch clause {

@@ -10,7 +10,7 @@ import Synchronization
 /// and audits no match: whoever reveals one must.
 struct SearchPlan {
     var queries: [IndexQuery] = []
-    /// The linked people whom it is about.
+    /// The people whom the search is about, each with their linked Patients.
     var people: [CombinedPatient] = []
     /// Duplicates, each with the records that replace it if they match too.
     var duplicates: [Identifier: [Identifier]] = [:]

@@ -17,7 +17,7 @@ package struct AllergyComparison<Item> {
         /// The codes and names of its manifestations.
         let reactions: Set<String>
         let categories: Set<String>
-        /// Of "no known allergy", the categories that it denies.
+        /// For a "no known allergy" statement, the categories that it denies.
         let denied: Set<String>?
 
         func contradicts(_ other: Statement) -> Bool {

@@ -23,15 +23,15 @@ package struct DecimalText: Sendable, JSONWritable {
         self.value = value
     }
 
-    /// The note does not count after a zero: 1.000 needs none as a decimal, so it may be a thousand
-    /// that was typed over a prefilled number.
+    /// Strips the "(decimal)" note. The note is ignored after a trailing zero: the decimal 1.000
+    /// needs none, so it may be a thousand that was typed over a prefilled number.
     private static func withoutNote(_ typed: String) -> (digits: String, isDecimal: Bool) {
         let digits = typed.replacing(/(?i) *\(?decimal\)?$/, with: "")
         return (digits, digits != typed && !digits.hasSuffix("0"))
     }
 
-    /// Whether this reader may take it for thousands or for a decimal. Spanish uses both the point
-    /// and the comma for either, depending on the country.
+    /// Whether the separator could mean either thousands or decimals in the reader's language.
+    /// Spanish uses both the point and the comma for either, depending on the country.
     private static func isAmbiguous(_ text: String) -> Bool {
         Language.current.hasDecimalComma
             && text.wholeMatch(of: /-?0*[1-9][0-9]*[.,][0-9]{3}/) != nil

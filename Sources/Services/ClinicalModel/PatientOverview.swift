@@ -27,9 +27,10 @@ package struct PatientOverview {
     package private(set) var gaps: [String] = []
 
     private static var hidden: String { localized("Not shown to your role") }
-    /// Of one type: far more allergies than anybody has, with repetitions by imported documents.
+    /// Most records read per type: far more allergies than anybody has, even with the duplicates
+    /// from imported documents.
     private static let recordsMax = 2_000
-    /// Searched for one that has a value.
+    /// How many weight Observations are searched for one that has a value.
     private static let weightsMax = 5
 
     /// Reads all linked records that the reader may see.

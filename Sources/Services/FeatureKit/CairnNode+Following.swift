@@ -14,7 +14,7 @@ extension CairnNode {
     /// Whether this node joined, and so never orders by itself.
     package var follows: Bool { identity.membership != nil }
 
-    /// What follows the node that orders; `nil` where this one or etcd does.
+    /// The follower of the ordering node; `nil` if this node or etcd orders.
     package var follower: Follower? {
         leaderFollower.flatMap { consortium.isOrdering ? nil : $0 }
     }
@@ -91,7 +91,8 @@ extension CairnNode {
         if let lacked = secrets.lacked { engine.hold(because: lacked) } else { engine.letGo() }
     }
 
-    /// Gives members that a restored sole member does not know the time to return its blocks.
+    /// After a sole member's restore, waits for members that joined since the backup to return the
+    /// blocks that it has lost.
     package func awaitUnknownMembers() async {
         guard restored.isHeld else { return }
         // Followers try again every three seconds.

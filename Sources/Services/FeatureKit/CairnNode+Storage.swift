@@ -76,7 +76,7 @@ extension CairnNode {
         try recovery.state.store.flush()
     }
 
-    /// What works on the vault in the background.
+    /// Creates the vault's background workers.
     static func caretakers(
         _ indexer: Indexer, _ engine: LedgerEngine, _ ledger: LedgerReader, _ ties: ProviderTies,
         _ directory: DataDirectory, _ clock: @escaping @Sendable () -> UInt64

@@ -40,7 +40,7 @@ package final class CairnNode: Sendable {
     package let restored: RestoredLedger
     /// The invitations that this node has issued.
     package let invitations: Invitations
-    /// What follows the founder's node; `nil` on that node itself.
+    /// The follower of the founder's node; `nil` on that node itself.
     let leaderFollower: Follower?
     /// Ordering on etcd, once the ledger says so, and the other nodes' addresses.
     package let consortium: Consortium
@@ -81,7 +81,7 @@ package final class CairnNode: Sendable {
 
     /// The channel that all members share.
     package static let channel = NodeIdentity.channel
-    /// Its ledger, of which `engine`, `reader` and `finality` are parts.
+    /// The ledger of the main channel, of which `engine`, `reader` and `finality` are parts.
     package var main: ChannelLedger { ledgers.main }
 
     /// Opens the node of a data directory; founds a network where there is none.
@@ -228,7 +228,7 @@ package final class CairnNode: Sendable {
         }
     }
 
-    /// Runs all that works beside the ledger, until it is cancelled.
+    /// Runs all background workers until the task is cancelled.
     private func work(_ workers: [any BackgroundWorker], _ environment: WorkerEnvironment) async {
         await withTaskGroup(of: Void.self) { group in
             if let outside = environment.outside {

@@ -255,7 +255,7 @@ package struct PatientRecordStore<Value: PatientRecordValue>: Sendable {
     }
 }
 
-/// How far a store has taken over the folder of an earlier release.
+/// The state of a store's migration from the folder of an earlier release.
 enum MigrationState: Sendable {
     case running, failing, done
 

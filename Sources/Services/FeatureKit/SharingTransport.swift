@@ -2,8 +2,8 @@ import FoundationEssentials
 package import LedgerRuntime
 import Synchronization
 
-/// How another member's node is reached for what members share. The transport itself (TLS, HTTP) is
-/// handed in: this target knows no network.
+/// Exchanges shared records with another member's node. The transport itself (TLS, HTTP) is
+/// injected, since this target has no networking code.
 package struct SharingTransport: Sendable {
     /// Largest message between nodes about shares: a batch, a segment of 8 MiB, and an intent.
     package static let messageBytesMax = 16 << 20

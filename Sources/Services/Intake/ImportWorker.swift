@@ -27,7 +27,7 @@ package final class ImportWorker: ImportFollower, PrimaryWorker, BlockObserver {
     let intake: IntakeService
     let access: AccessControl
     package let stage = BlockStage.workers
-    /// Whom the items without a patient describe, by the locator of their version.
+    /// The patient details in each queue item that has no patient yet, by its version's locator.
     let described = Mutex<[Identifier: Description?]>([:])
     private let jobs: RetryQueue<Job>
     private let startedMs: Int64
@@ -141,8 +141,8 @@ package final class ImportWorker: ImportFollower, PrimaryWorker, BlockObserver {
         return all
     }
 
-    /// In whose name the node writes about a record, since the ledger takes records from people
-    /// only: whoever wrote it last, or a colleague if they have left.
+    /// The author on whose behalf the node writes about a record, since the ledger accepts records
+    /// only from people: its last author, or a colleague if they have left.
     func author(of record: Identifier) throws -> AccessRequest {
         let people = PeopleDirectory(state: records.state)
         let transaction = try records.index.places(of: record).first?.place.transaction ?? .zero

@@ -143,7 +143,8 @@ package struct ImportItem: Sendable {
     package var authority = Authority.describes
     /// Inputs that share one of these names are stored one at a time, such as those of one study.
     package var locks: [String] = []
-    /// Whether it is stored apart from other such inputs about its patient, whatever their numbers.
+    /// Whether such inputs about one patient are stored one at a time, whichever identifiers they
+    /// use for that patient.
     package var isSerial = false
     /// Once it is stored, the queued inputs that await one of these names are replayed.
     package var provides: [String] = []

@@ -8,8 +8,8 @@ import Vault
 
 /// The files of a DocumentReference that was moved to another patient.
 extension IntakeService {
-    /// Gives it a copy of each file that does not name the former patient, or can be rewritten.
-    /// Any other file stays withheld.
+    /// Gives the document a copy of each file that does not name the former patient, or can be
+    /// rewritten. Any other file stays withheld.
     func refile(document refiling: inout Refiling) async throws {
         let records = refiling.records
         for id in refiling.files.sorted() {

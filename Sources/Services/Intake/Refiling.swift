@@ -56,12 +56,12 @@ package struct Refiling: Sendable {
     }
 
     /// Writes the record's next version. The files that it drops stay withheld, and a Provenance
-    /// has them erased with either patient.
+    /// ensures that they are erased with either patient.
     ///
     /// - Parameters:
     ///   - dropped: `Binary/id` of those files.
     ///   - entries: further entries of the transaction.
-    ///   - contents: of their Binaries, by `fullUrl`.
+    ///   - contents: the bytes of those entries' Binaries, by `fullUrl`.
     package mutating func commit(
         _ resource: some JSONWritable, dropping dropped: [String], adding entries: [JSONObject],
         contents: [String: [UInt8]]

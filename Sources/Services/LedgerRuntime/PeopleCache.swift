@@ -78,8 +78,8 @@ final class PeopleCache: Sendable {
         }
     }
 
-    /// Takes note of what a block wrote. Called once the state has it, before anybody is told of
-    /// the block.
+    /// Updates the cache from a block's writes. Called once the state has them, before the block is
+    /// announced.
     func note(_ writes: [StateWrite]) {
         let isOfPeople = writes.contains { write in
             write.key.first.map(PeopleCache.kinds.contains) ?? false

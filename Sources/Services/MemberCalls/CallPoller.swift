@@ -12,11 +12,11 @@ struct CallPoller: PrimaryWorker {
     /// A job is the node or the partner that is polled.
     private let retries: RetryQueue<String>
 
-    /// A new node comes with a block. This only bounds the wait for one.
+    /// The longest wait for a block. A new node is announced in a block, which ends the wait.
     private static let idleMs = Duration.minutes(1).wholeMilliseconds
     /// The least time between two looks for new nodes, and after a failure.
     private static let retry = Duration.milliseconds(500)
-    /// Between two polls of a node that calls this one itself.
+    /// The pause between two polls of a node that calls this one itself.
     private static let rest = Duration.seconds(30)
     /// Before the next poll after an empty one, so that a faulty node causes no busy loop.
     private static let pause = Duration.milliseconds(50)

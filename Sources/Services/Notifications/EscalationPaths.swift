@@ -3,14 +3,14 @@ import Identity
 package import LedgerCore
 import LedgerRuntime
 
-/// Who is above whom at this member, for work that is left undone.
+/// This member's reporting lines, for escalating work that is left undone.
 extension AccessControl {
-    /// The attribute of whoever heads the member. An administrator gives it.
+    /// The attribute of the member's heads. An administrator grants it.
     private static let head = "office=head"
-    /// The same of whoever supervises a unit of it.
+    /// The attribute of a unit's supervisors.
     private static let supervisor = "office=supervisor"
 
-    /// Those at this member who are above anybody.
+    /// This member's staff to whom work can escalate.
     private func superiors() throws -> [PeopleDirectory.Person] {
         try PeopleDirectory(state: state).staff(and: []).filter {
             $0.member == member && AccessControl.isSuperior($0)
@@ -22,7 +22,7 @@ extension AccessControl {
             || person.knownRoles.contains(.administrator)
     }
 
-    /// Who supervises a unit in which somebody works.
+    /// The supervisors of the units in which a person works.
     private static func supervisors(
         of person: PeopleDirectory.Person, among all: [PeopleDirectory.Person]
     ) -> Set<Identifier> {
@@ -34,7 +34,8 @@ extension AccessControl {
         return Set(found.map(\.id))
     }
 
-    /// Who heads the member, or else its administrators, and never whoever broke the glass.
+    /// The member's heads, or else its administrators. The person themselves, such as the user of a
+    /// break-glass access, is never included.
     private static func heads(
         over person: Identifier, among all: [PeopleDirectory.Person]
     ) -> Set<Identifier> {
@@ -44,8 +45,8 @@ extension AccessControl {
         return Set(told.map(\.id))
     }
 
-    /// To whom it escalates when people leave something undone: for each, first the supervisors of
-    /// their units, then the member's heads or, without any, its administrators.
+    /// The escalation path for each person's undone work: first the supervisors of their units,
+    /// then the member's heads or, without any, its administrators.
     package func escalationPaths(
         of people: Set<Identifier>
     ) throws -> [Identifier: (supervisors: Set<Identifier>, heads: Set<Identifier>)] {

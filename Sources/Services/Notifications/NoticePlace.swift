@@ -5,14 +5,15 @@ package import FeatureKit
 package import LedgerCore
 import RecordStore
 
-/// How far somebody has been told. The numbers only go up, and nothing gets in below them.
+/// A cursor that marks how far somebody has been notified. Its numbers only increase, and no notice
+/// is ever inserted before it.
 package struct NoticePlace: Hashable, Sendable, CustomStringConvertible {
-    /// Of the ledger's newest block that was looked at.
+    /// The height of the newest block that was examined.
     package var height: UInt64
-    /// Number of the newest receipt of a read.
+    /// The number of the newest audit event.
     package var receipts: UInt64
-    /// Up to when that was told which time alone brings, in ms since 1970: reads that patients see
-    /// later, reviews that are overdue, and what other members let somebody read.
+    /// The time up to which time-triggered notices were delivered, in ms since 1970: reads that
+    /// patients see after a delay, overdue reviews, and reads at other members.
     package var seenMs: UInt64
 
     package init(height: UInt64, receipts: UInt64, seenMs: UInt64) {
@@ -32,15 +33,16 @@ package struct NoticePlace: Hashable, Sendable, CustomStringConvertible {
 
     package var description: String { "\(height).\(receipts).\(seenMs)" }
 
-    /// The same up to the last full hour: what patients see later is looked for among many
-    /// receipts.
+    /// This cursor with its time rounded down to the hour, since finding the reads that patients
+    /// see after a delay means searching many audit events.
     package var byHour: NoticePlace {
         NoticePlace(
             height: height, receipts: receipts, seenMs: seenMs - seenMs % Duration.hours(1).ms)
     }
 }
 
-/// A notice, and whose records it is about; `nil`: it is about one's own acts.
+/// A notice with the patient whose records it concerns. `subject` is `nil` for a notice about the
+/// recipient's own actions.
 package struct PatientNotification: Sendable {
     package let notice: Notice
     package let subject: Identifier?
@@ -52,10 +54,10 @@ package struct PatientNotification: Sendable {
 }
 
 extension AccessControl {
-    /// Between two looks at what time alone brings.
+    /// The interval between checks for time-triggered notices.
     private static let lookMs = Duration.minutes(1).ms
 
-    /// Up to where everything can be told at this moment.
+    /// The cursor up to which all notices can be delivered now.
     package func newestPlace() throws -> NoticePlace {
         let now = clock()
         return NoticePlace(

@@ -54,7 +54,8 @@ extension Outbox {
         }
     }
 
-    /// Whether a version would bring back an erased patient with a record that the ledger lacks.
+    /// Whether a version belongs to a record that the ledger lacks, and would bring back data of an
+    /// erased patient.
     private func isHidden(_ version: OutboxEntry.Version, of entry: OutboxEntry) throws -> Bool {
         try entry.patients[version.record].map(records.isErased(patient:)) == true
             && records.state.overlay.value(.record(version.record)) == nil
@@ -70,7 +71,7 @@ extension Outbox {
             ? .patientErased : nil
     }
 
-    /// Holds and hides what erasures have overtaken.
+    /// Puts a hold on the entries that an erasure affects, and hides erased patients' new records.
     func reviewErasures() throws {
         var changed = [OutboxEntry]()
         var hidden = [Identifier]()

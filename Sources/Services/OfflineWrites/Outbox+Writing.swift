@@ -45,7 +45,8 @@ extension Outbox: WriteQueue {
                 }
                 return try await passOn(transactions, entries)
             }
-            // Before the windows are checked, so that no content of a valid one is collected.
+            // Count the entries before their validity windows are checked, so that the orphan
+            // collector cannot remove a valid one's content.
             count(entries, 1)
             defer { count(entries, -1) }
             return try await take(entries)
@@ -66,7 +67,7 @@ extension Outbox: WriteQueue {
         entries.contains { $0.keys.contains(where: records.state.pending.contains) }
     }
 
-    /// Submits what cannot wait here.
+    /// Submits transactions that cannot wait in the outbox directly to the ledger.
     private func passOn(_ transactions: [UnverifiedTransaction], _ entries: [OutboxEntry])
         async throws -> [Answer]
     {

@@ -10,7 +10,8 @@ import Synchronization
 /// Sends an outbox's entries to the ledger, in rounds. Each round chains the oldest ones after the
 /// ledger's own counter, so a repeated or overtaken submission is refused, never reordered.
 package struct OutboxDrain {
-    /// From two seconds of a 64 kbit/s link to well within one request to etcd.
+    /// The range of submission sizes: from two seconds of a 64 kbit/s link to well within one
+    /// request to etcd.
     private static let submissionBytes = (16 << 10)...(256 << 10)
     /// Sent without waiting for a block, while the node is far behind.
     private static let aheadBytes = 2 << 20
@@ -59,7 +60,8 @@ package struct OutboxDrain {
 
     private func tidy() async throws {
         try noteRollback()
-        // Every start is a brief outage, and so is every cut of a poor link.
+        // Save only outages of over a minute: each start, and each drop of a poor link, is a brief
+        // one.
         let lastingMs = outbox.records.clock() - Duration.minutes(1).ms
         try outbox.log.noteOffline(
             sinceMs: outbox.status.offlineSinceMs.flatMap { $0 < lastingMs ? $0 : nil })
@@ -98,7 +100,7 @@ package struct OutboxDrain {
             return false
         }
         if let problem = engine.halted ?? engine.held { throw problem }
-        // An erasure or a revocation that was under way at the cut comes first.
+        // An erasure or a revocation that was in flight when the link failed comes first.
         guard engine.head.tip.timeMs > outbox.log.newest.commandEndMs || isQuiet else {
             return false
         }
@@ -225,7 +227,7 @@ package struct OutboxDrain {
         }
     }
 
-    /// Holds what a block has refused although the plan did not.
+    /// Puts a hold on an entry that a block refused although `plan` had accepted it.
     ///
     /// - Throws: if an entry is to be sent again, so that the next round backs off.
     private func holdRefused() throws {

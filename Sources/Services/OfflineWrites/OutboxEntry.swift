@@ -22,7 +22,7 @@ package struct OutboxEntry: Sendable {
     package let versions: [Version]
     /// The state entries that it writes.
     let writtenKeys: [StateKey]
-    /// Those, and the ones that it reads.
+    /// The keys of the state entries that it writes or reads.
     let keys: [StateKey]
     /// Whose records it writes; known once it is indexed.
     var patients: [Identifier: Identifier] = [:]
@@ -58,7 +58,8 @@ package struct OutboxEntry: Sendable {
         keys = writtenKeys + attachment.writes.compactMap(\.satisfiedBy).map(StateKey.record)
     }
 
-    /// What the records contract will write. Derived without it, since it refuses a held entry.
+    /// The state entries that the records contract will write. They are derived without running the
+    /// contract, since it refuses a held entry.
     func values(member: Identifier) throws -> [StateKey: [UInt8]?] {
         let writes = try RecordsCommand.writes(transaction.intent.command)
         let attachment = transaction.attachment
@@ -114,7 +115,7 @@ extension OutboxEntry {
     }
 }
 
-/// Reasons for a hold that the node finds by itself. They never stand in a block.
+/// Reasons for a hold that the node finds by itself. They never appear in a block.
 extension RefusalReason {
     static let patientErased = RefusalReason("patient-erased")
     static let dependsOnHeld = RefusalReason("depends-on-held")

@@ -25,7 +25,7 @@ package struct OutboxSnapshot: Sendable {
             .filter { !$0.isDiscarded && !unindexed.contains($0.id) }.map(\.transaction)
     }
 
-    /// Of all pending transactions.
+    /// The short ids of all pending transactions.
     package var shortIDs: Set<String> { Set(queue.entries.keys.map(\.shortID)) }
 }
 

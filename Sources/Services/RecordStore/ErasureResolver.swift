@@ -52,8 +52,8 @@ package struct ErasureResolver: Sendable {
         return all ? sorted : try withoutPending(sorted)
     }
 
-    /// Leaves out records that the ledger lacks, and that the outbox holds once their Patient is
-    /// erased.
+    /// Leaves out records that exist only in the outbox, if their Patient is among `rows`: the
+    /// outbox puts a hold on them once that Patient is erased.
     private func withoutPending(_ rows: [VersionRow]) throws -> [VersionRow] {
         let subjects = try rows.filter {
             try $0.type == "Patient" && !state.isOnlyPending($0.record)
@@ -65,7 +65,8 @@ package struct ErasureResolver: Sendable {
         }
     }
 
-    /// Adds the Provenances that would have no target left. An import's go with its original.
+    /// Adds the Provenances that would have no target left. An import's Provenance is erased with
+    /// its original file instead.
     private func withProvenances(_ rows: [VersionRow]) throws -> [VersionRow] {
         var all = rows
         var pending = rows

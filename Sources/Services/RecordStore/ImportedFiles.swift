@@ -104,7 +104,7 @@ package struct ImportedFiles: Sendable {
         }
     }
 
-    /// The record that decides who reads the files that an import's note names.
+    /// The record that governs access to the files named by an import's Provenance or queue item.
     private func reader(through note: FoundRecord) throws -> FoundRecord {
         guard note.data.share == nil, let record = note.row.addendumTo,
             let holder = try index.found(record: record), holder.data.subject == note.data.subject

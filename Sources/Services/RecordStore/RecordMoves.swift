@@ -42,7 +42,8 @@ package struct RecordMoves: Sendable {
         !reassignable.contains(type) && FHIRDefinitions.shared.isResourceType(type)
     }
 
-    /// The other patients whose record one of this member's was, each with their last version.
+    /// The patients under whom one of this member's records was filed before, each with the last
+    /// version filed under them.
     package func formerPatients(of record: FoundRecord) throws -> [Identifier: VersionRow] {
         guard record.row.version > 1, record.data.share == nil else { return [:] }
         var last: [Identifier: VersionRow] = [:]

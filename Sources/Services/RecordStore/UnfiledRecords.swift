@@ -96,7 +96,8 @@ package final class UnfiledRecords: Sendable {
         }
     }
 
-    /// Imports file their own notes.
+    /// The references that could give a record its patient. An import's Provenance and queue item
+    /// have none, since the import files those itself.
     fileprivate static func sources(of row: VersionRow, _ entries: [SearchEntry])
         -> [(type: String, id: String)]
     {
@@ -129,8 +130,8 @@ extension RecordIndex {
         UnfiledRecords.sources(of: row, try ask { try $0.entries(row.record) })
     }
 
-    /// Those of them that this member has. A Device passes from patient to patient, so one that was
-    /// changed does not say whom an earlier record is about.
+    /// This member's records among `names`. A Device passes from patient to patient, so one that
+    /// was updated does not say whom an earlier record is about.
     package func found(filingSources names: [(type: String, id: String)]) throws -> [FoundRecord] {
         try names.compactMap { try found(type: $0.type, fhirID: $0.id) }.filter {
             $0.data.share == nil && ($0.row.type != "Device" || $0.row.version == 1)

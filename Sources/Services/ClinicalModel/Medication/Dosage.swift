@@ -208,7 +208,7 @@ extension Dosage {
     package init(line: String) {
         directions = line
         let halves = line.split(separator: ";", maxSplits: 1)
-        // A remark that goes on with a taper must not leave the first step as the whole course.
+        // If the remark continues a taper, do not parse the first step as the whole course.
         let schedule =
             /(?i)\d|then|after(wards| that)|until|follow|reduc|creas|taper|day|week|luego|d[ií]a/
         guard !halves.dropFirst().contains(where: { $0.contains(schedule) }) else { return }

@@ -93,7 +93,7 @@ package struct MedicationEntry: Sendable {
 /// A patient's medicines at all members, as far as a reader may see them. The newest come first.
 package struct MedicationList: Sendable {
     package private(set) var current: [MedicationEntry] = []
-    /// Complete only if it was asked for.
+    /// Past medication. The list is complete only if `withPast` was set.
     package private(set) var past: [MedicationEntry] = []
     /// Records that cannot be read now. Whoever shows or checks the list MUST say so.
     package private(set) var unread: [VersionRow] = []
@@ -143,7 +143,7 @@ package struct MedicationList: Sendable {
             if entry.state.isCurrent { current.append(entry) }
             if case .past = entry.state { past.append(entry) }
         }
-        // A report that came by itself is filed under a Patient that is not here.
+        // A stop report that was shared on its own is filed under a Patient that this node lacks.
         let reports = try StopReport.all(
             about: current.map(\.stored.row.record), in: reader.records
         )

@@ -26,7 +26,8 @@ package struct BodySize {
         atMs = ms
     }
 
-    /// Of a weight, to one decimal place. A height from before the age of 20 holds for a month.
+    /// The BMI for this weight, to one decimal place. A height that was measured before the age of
+    /// 20 is valid for a month.
     package func bodyMassIndex(height: BodySize, born: String?) -> Double? {
         let years = born.flatMap {
             FHIRTime.years(from: $0, to: FHIRTime.date(min(atMs, height.atMs)))

@@ -33,7 +33,8 @@ package struct Measurement {
     package var when: String { time.map(Local.date) ?? localized("undated") }
     package var isCancelled: Bool { status == "cancelled" }
     package var valueWithUnit: String { unit.isEmpty ? value : "\(value) \(unit)" }
-    /// The status, unless it goes without saying; else the extremes of a mean. Then its source.
+    /// The status if it is preliminary, amended or corrected, else a mean's minimum and maximum. A
+    /// note follows if the value is patient-reported.
     package var remark: String? {
         let told = [
             translatable("preliminary"), translatable("amended"), translatable("corrected"),
@@ -86,7 +87,7 @@ package struct Measurement {
         }
     }
 
-    /// A monitor's summary as one value. Its sum and count are no measurements.
+    /// A monitor's summary as a single mean value. Its sum and count are not measurements.
     private static func mean(_ resource: JSONView, _ stored: StoredVersion, _ whole: Interpretation)
         -> Measurement?
     {

@@ -19,7 +19,7 @@ package final class ChannelLedger: Sendable {
     let checkpoints: CheckpointSigner
     /// Whether other members may be ahead of it.
     package let restored: RestoredLedger
-    /// What follows the ordering node; `nil` on that node itself.
+    /// The follower of the ordering node; `nil` on that node itself.
     let leaderFollower: Follower?
     let clock: @Sendable () -> UInt64
     private let forwarding = Forwarding()
@@ -50,7 +50,7 @@ package final class ChannelLedger: Sendable {
         return ledger
     }
 
-    /// - Parameter head: where the recovered chain and state stand.
+    /// - Parameter head: the tip of the recovered chain and state.
     init(
         _ configuration: NodeConfiguration, _ identity: NodeIdentity, _ reader: LedgerReader,
         head: (tip: LedgerTip, headerBytes: [UInt8]), name: String, passkeys: PasskeyTable,
@@ -96,7 +96,7 @@ package final class ChannelLedger: Sendable {
     package var feed: BlockFeed { BlockFeed(reader: reader, engine: engine) }
     /// Whether this node orders it.
     package var isLeader: Bool { leaderFollower == nil && !consortium.isOrdering }
-    /// What follows the node that orders; `nil` where this one or etcd does.
+    /// The follower of the ordering node; `nil` if this node or etcd orders.
     package var follower: Follower? { leaderFollower.flatMap { consortium.isOrdering ? nil : $0 } }
 
     /// This node's progress in following the ordering node or etcd; `nil` if it orders itself.
@@ -162,7 +162,8 @@ package final class ChannelLedger: Sendable {
         guard isLeader, try Consensus.etcd(state.overlay) == nil else {
             return (followed, followed)
         }
-        // A held ledger must not make even an empty block to publish a state root.
+        // A restored ledger that may not order yet must not even make an empty block to publish a
+        // state root.
         let local = LocalOrdering(
             startHeight: tip.height + 1, lastSealedMs: tip.isSealed ? tip.timeMs : 0,
             lastBatchSealed: tip.isSealed || isHeld, clock: clock, check: { _ in .accept })
@@ -192,7 +193,7 @@ package final class ChannelLedger: Sendable {
     }
 }
 
-/// Where a channel stands.
+/// A channel's tip, newest header and newest checkpoint.
 package struct ChannelHead: Sendable {
     package let tip: LedgerTip
     package let header: Header

@@ -89,7 +89,8 @@ struct Filing {
             file = waiting?.original
         }
         guard let item else {
-            // It may hold data of others, which the chosen patient must not read or erase.
+            // An unreadable input may hold other patients' data, which the chosen patient must not
+            // read or erase.
             if importer.format.hasOnePatient { owner = chosen?.row.fhirID }
             return try await queue(key, because: problem)
         }
@@ -104,7 +105,7 @@ struct Filing {
         } catch let error as Misfiled { throw error.refusal }
     }
 
-    /// What names an input's Provenance and its queue item.
+    /// The key from which the ids of an input's Provenance and queue item are made.
     static func key(of content: [UInt8], _ format: ImportFormat) -> String {
         name(Array("\(format.name) ".utf8) + content)
     }
@@ -126,7 +127,7 @@ struct Filing {
             owner = patient.row.fhirID
             try await item.finish?(patient.row.fhirID, reader)
             if var waiting, waiting.state != .stored {
-                // A move names two patients, and its item now becomes the record of one.
+                // A move names two patients, but its queue item now becomes the record of only one.
                 let isMove =
                     waiting.isContested && item.finish != nil && item.authority == .registers
                 let files = Set([waiting.original.reference, waiting.content.reference])
@@ -242,7 +243,7 @@ struct Filing {
         next.classes.formUnion(try await classes(of: original))
         // A step after the commit may have failed, and that commit completed the item.
         next.version = try QueueItem.version(of: next.id, records)
-        // Together, so that an interruption leaves no file that is nobody's.
+        // Write both in one transaction, so that an interruption leaves no orphaned file.
         let entries =
             try (original.isStored(in: records) ? [] : [original.entry])
             + (next == waiting ? [] : [next.entry])
@@ -257,7 +258,7 @@ struct Filing {
         let context = ImportContext(
             patient: "Patient/\(original.id)", existing: nil, original: original.reference,
             reader: reader)
-        // The input waits in any case, and often because this fails.
+        // The input is queued in any case, often because this very mapping fails.
         guard let entries = try? await item?.entries(context) else { return try scannedClasses() }
         return try JSONObject(["entry": entries]).parsed().items("entry")
             .compactMap { $0["resource"] }
@@ -297,7 +298,7 @@ private struct Misfiled: Error {
 }
 
 extension NodeError {
-    /// More than staff correct in one go.
+    /// Most validation issues shown; staff do not correct more at once.
     private static let issuesShownMax = 3
 
     /// Whether an input's content causes this refusal. The others are the sender's to retry.

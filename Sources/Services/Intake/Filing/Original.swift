@@ -18,7 +18,8 @@ package struct Original: Equatable, Sendable {
     var isSeparate: Bool { reference.hasPrefix(Self.prefix) }
     package var id: String { String(reference.dropFirst(Self.prefix.count)) }
 
-    /// A separate one's id follows from its bytes and its author, so a repeated attempt finds it.
+    /// A separately stored Binary's id is derived from its bytes and its author, so a retry finds
+    /// it.
     init(_ input: ImportInput, _ format: ImportFormat, by author: Identifier, waits: Bool = false) {
         func hash() -> [UInt8] {
             input.large.map { Array($0.key.utf8) } ?? Digest.sha256(input.bytes).bytes
@@ -31,7 +32,7 @@ package struct Original: Equatable, Sendable {
         sizeBytes = input.sizeBytes
     }
 
-    /// One with an id of its own.
+    /// An original whose Binary has an id of its own.
     init(name: String, mediaType: String, sizeBytes: Int) {
         reference = Self.prefix + Records.importPrefix + name
         self.mediaType = mediaType
@@ -50,7 +51,7 @@ package struct Original: Equatable, Sendable {
         JSONObject(["contentType": mediaType, "url": reference, "size": sizeBytes])
     }
 
-    /// Under which a transaction with `entry` takes its bytes.
+    /// The `fullUrl` under which a transaction that has `entry` receives the file's bytes.
     var fullURL: String { ImportTransaction.fullURL(0) }
 
     var entry: JSONObject { entry(at: fullURL) }
@@ -88,7 +89,8 @@ package struct Original: Equatable, Sendable {
         try await reader.content(of: try await reader.file(id: id))
     }
 
-    /// The entry of a Provenance that keeps files from everybody, since they name a second patient.
+    /// The transaction entry of a Provenance that withholds files from everybody, since they name a
+    /// second patient.
     package static func withholding(
         _ files: Set<String>, of patient: String, _ reader: RecordReader
     ) -> JSONObject {

@@ -43,7 +43,7 @@ extension ImportWorker {
         let reader = try access.reader(try author(of: row.record), access.trail(), records)
         guard let patient = try await intake.patient(in: read, importer, reader) else { return }
         let id = String(row.fhirID.dropFirst(Records.queuePrefix.count))
-        // In the order in which a replay takes them.
+        // Take the locks in the same order as a replay does.
         let itemTurn = await intake.turns.take(["item \(id)"])
         defer { itemTurn.end() }
         let inputTurn = await intake.turns.take(["input \(id)"])
@@ -60,7 +60,7 @@ extension ImportWorker {
             let importer = intake.importer(named: item.format),
             let input = try await input(item.content, of: item)
         else { return nil }
-        // Its entries would keep the whole input in memory.
+        // Drop the item's `entries` closure, which would keep the whole input in memory.
         return try await importer.readable(input).map {
             (importer, ImportItem(patient: $0.patient, title: $0.title) { _ in [] })
         }
@@ -77,12 +77,14 @@ extension ImportWorker {
         return input
     }
 
-    /// Gives each file of an interrupted import a discarded item, by which it finds its patient.
+    /// Creates a discarded queue item for each file of an interrupted import, so that the file can
+    /// be matched to its patient.
     ///
-    /// - Parameter files: that no record names.
+    /// - Parameter files: files that no record references.
     func adopt(_ files: [FoundRecord]) async throws {
         guard !files.isEmpty else { return }
-        // Only an earlier version of its item names a correction that was corrected again.
+        // A correction that was corrected again is referenced only by an earlier version of its
+        // queue item.
         let items = try await all("Task", [QueueItem.isItem]) { $0.row.version > 1 }
         let superseded = Set(try await records.erasure.files(of: items.map(\.row), all: true))
         for row in files.map(\.row) where !superseded.contains(row) {
@@ -107,7 +109,7 @@ extension ImportWorker {
         try await BundleProcessor(records, WriteRequest(caller: author.caller)).write([item.entry])
     }
 
-    /// Whether an item without a patient cannot be ruled out to be about this Patient.
+    /// Whether a queue item without a patient could be about this Patient.
     package func mayBe(_ row: VersionRow, about patient: JSONView) async throws -> Bool {
         guard let item = try QueueItem(try await records.open(row)) else { return false }
         guard !item.isContested, let importer = intake.importer(named: item.format) else {

@@ -38,7 +38,7 @@ extension IntakeService {
         try await reader.opening(Array(found)) { try QueueItem($0)?.shown(to: reader) }
     }
 
-    /// What a replay reads, audited.
+    /// The input that a replay of the item reads. The read is audited.
     package func input(of item: QueueItem, _ reader: RecordReader) async throws -> ImportInput {
         var input = ImportInput([], source: item.source, place: item.place, options: item.options)
         guard item.content.sizeBytes > Self.fileBytesMax,
@@ -48,7 +48,7 @@ extension IntakeService {
             return input
         }
         let file = try await reader.file(id: item.content.id)
-        // No correction is this large, so it is the input whose key became the item's id.
+        // No correction is this large, so the file is the original, whose key is the item's id.
         input.large = LargeFile(sizeBytes: file.sizeBytes, key: item.id) {
             try await reader.bytes(of: file, in: $0)
         }
@@ -67,7 +67,8 @@ extension IntakeService {
             try await QueueItem.find(id, reader).map {
                 try $0.isRestricted(for: reader) && !$0.isHidden(from: reader)
             } == true
-        // The original would be read through the Provenance of a harmless correction.
+        // Refuse new content for a restricted item: the original would become readable through the
+        // Provenance of a harmless correction.
         guard !isRestricted || correction.content == nil else { throw QueueItem.restriction }
         var (filing, outcome) = try await refile(id, correction, reader, mayBeDiscarded: true)
         try await resume(after: filing, outcome)
@@ -168,7 +169,7 @@ extension IntakeService {
         return try await patient(in: read, importer, reader)
     }
 
-    /// The same of what an importer has read.
+    /// Like `match`, for an input that an importer has already read.
     func patient(in read: ImportItem, _ importer: any Importer, _ reader: RecordReader)
         async throws -> FoundRecord?
     {
@@ -188,7 +189,8 @@ extension IntakeService {
 }
 
 extension QueueItem {
-    /// Whether the caller sees it only to match it, and MUST NOT be shown its content.
+    /// Whether the caller sees the item only to match it to a patient, and MUST NOT be shown its
+    /// content.
     package func isRestricted(for reader: RecordReader) throws -> Bool {
         var reader = reader
         reader.isForQueue = false

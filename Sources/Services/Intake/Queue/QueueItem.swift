@@ -48,7 +48,7 @@ package struct QueueItem: Equatable, Sendable {
     private static let prefix = Records.queuePrefix
     private static let optionPrefix = "option "
 
-    /// How an item's identifier gives a name, which may hold a patient's number.
+    /// Hashes an awaited name for the item's identifier, since it may hold a patient's number.
     static func token(_ name: String) -> String { Filing.name(Array(name.utf8)) }
 
     /// What a replay reads.
@@ -133,7 +133,8 @@ package struct QueueItem: Equatable, Sendable {
             == false
     }
 
-    /// A correction that names nobody leaves the item with the patient whom its original names.
+    /// Puts the item back in the queue. If a correction names no patient, the item keeps the one
+    /// whom its original names.
     mutating func wait(because reason: String, patient: String?) {
         state = .waiting
         self.reason = reason
@@ -174,7 +175,7 @@ package struct QueueItem: Equatable, Sendable {
                 JSONObject(["type": JSONObject(["text": name]), "valueAttachment": file.attachment])
             )
         }
-        // Nothing tells how sensitive an input is that was not mapped.
+        // The sensitivity of an unmapped input is unknown, so label it as restricted.
         let labels = JSONObject.labels(patient == nil ? classes : classes.union(["r"]))
         let task = JSONObject([
             "meta": isOpen ? JSONObject(["security": labels]) : nil,

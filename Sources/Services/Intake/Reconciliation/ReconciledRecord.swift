@@ -12,12 +12,12 @@ package final class ReconciledRecord {
     package let reference: String
     /// `nil` for a new one.
     package let row: VersionRow?
-    /// `nil` if no import has named one, empty if several state it.
+    /// The sending system; `nil` if no import has named one, empty if several state the record.
     package var sender: String?
     /// The resource as stated: without its withdrawal, which a later input may undo.
     package var content: JSONValue
     package private(set) var withdrawal: Withdrawal?
-    /// Whether the input is about it, and whether it came after a newer one.
+    /// Whether the input is about this record, and whether it arrived after a newer input.
     var isNamed = false
     var hasNewer = false
     let stored: JSONValue?
@@ -77,7 +77,7 @@ package final class ReconciledRecord {
         Withdrawal.consistent(withdrawal?.applied(to: content) ?? content)
     }
 
-    /// Whether it must be written even if the input is not about it.
+    /// Whether the record must be written even if the input is not about it.
     var isChanged: Bool { times != storedTimes || resource != stored.map(Withdrawal.consistent) }
 
     /// The resource with the extensions that `init` reads.
@@ -113,7 +113,7 @@ package final class ReconciledRecord {
     /// The time of the newest input that stated it.
     package var statedAt: SourceTime? { self[latest: "stated"] }
 
-    /// Whether no import has left a time in it.
+    /// Whether no import has stored a time in the record.
     package var isUndated: Bool { times.isEmpty }
 
     /// Whether any input after this time has left a trace in it.

@@ -11,14 +11,14 @@ package import SearchIndex
 /// docs/guides/reconciliation.md has the rules.
 package final class Reconciliation {
     package let reader: RecordReader
-    /// Of the patient, and of the Patients that were merged into them.
+    /// The subject ids of the patient, and of the Patients that were merged into them.
     package let subjects: [Identifier]
     private var context: ImportContext?
     private var loaded: [String: ReconciledRecord] = [:]
     private var order: [ReconciledRecord] = []
     private var deleted = Set<String>()
 
-    /// Above the names that `ImportTransaction` gives its entries.
+    /// The first number for a new entry's `fullUrl`, above those that `ImportTransaction` uses.
     private static let firstName = 1_000_000
 
     package init(_ reader: RecordReader, subjects: [Identifier]) {
@@ -123,7 +123,7 @@ package final class Reconciliation {
         return try await find(type, [.token(parameter: "identifier", anyOf: values)], atMost: limit)
     }
 
-    /// Those of these that `record` finds.
+    /// Looks up each reference with `record`, and omits those that are not found.
     package func records(_ references: [String]) async throws -> [ReconciledRecord] {
         var all: [ReconciledRecord] = []
         for reference in references { if let one = try await record(reference) { all.append(one) } }
@@ -147,7 +147,8 @@ package final class Reconciliation {
         return record
     }
 
-    /// Ends the sender's other records of a type. If it has sent a newer list, that one ends these.
+    /// Withdraws the sender's other records of a type. If the sender has already sent a newer list,
+    /// the listed records are withdrawn by that one.
     ///
     /// - Parameters:
     ///   - listed: the records that the input has just stated or confirmed.
@@ -167,7 +168,7 @@ package final class Reconciliation {
         let newest = source.time.latest((own + others).listedAt)
         for record in others { record.withdraw(.unlisted, at: source.time) }
         let isLate = source.time.isOlder(than: newest)
-        // Where the list has no item of the sender's alone, those that it ended keep its time.
+        // If no listed record is this sender's alone, store the list's time in the withdrawn ones.
         for record in own.isEmpty ? others : own {
             record[latest: "list"] = isLate ? source.time : newest
         }
@@ -192,7 +193,7 @@ package final class Reconciliation {
             guard record.sender == sender, record.withdrawal == nil, try isMember(record) else {
                 continue
             }
-            // Each different list asks again.
+            // The topic includes the list's items, so each different list gets a new follow-up.
             let items = listed.compactMap { ($0.content["code"] ?? $0.content["payor"])?.sorted }
             context.followUp(
                 "list \(type) \(sender) \(items.map { Filing.name($0.bytes) }.sorted())",
@@ -231,7 +232,7 @@ extension [ReconciledRecord] {
         reduce(nil) { newest, record in record[latest: "list"]?.latest(newest) ?? newest }
     }
 
-    /// Ends those that no input has stated since a time.
+    /// Withdraws the records that no input has stated since a time.
     package func withdraw(_ reason: Withdrawal, statedBefore time: SourceTime?) {
         for record in self where record.statedAt?.isOlder(than: time) == true {
             record.withdraw(reason, at: time)

@@ -11,7 +11,7 @@ struct Slot {
     var value: JSONValue?
 
     private static let unslotted: Set = ["id", "meta", "resourceType"]
-    /// Every choice has one of these types beside any other.
+    /// Type suffixes that reveal a choice element: each allows one of these beside any other type.
     private static let choices = [
         "String", "DateTime", "Boolean", "Reference", "CodeableConcept", "Period", "Integer",
     ]

@@ -14,13 +14,13 @@ package struct Source: Sendable {
 }
 
 /// When an input was written, by its sender's clock. It is a range, as wide as the time is
-/// imprecise. Of two inputs that neither is older, the later arrival counts.
+/// imprecise. If neither of two inputs is certainly older, the later arrival wins.
 package struct SourceTime: Hashable, Sendable {
     private var lowMs, highMs: Int64
     /// When the content was last changed, which a resend leaves as it is.
     package var revisedMs: Int64?
 
-    /// Older than nothing, and nothing is older.
+    /// An unknown time, which is neither older nor newer than any other.
     static let unknown = SourceTime(0...Int64.max)
 
     package init(_ rangeMs: ClosedRange<Int64>, revisedMs: Int64? = nil) {
@@ -49,7 +49,8 @@ package struct SourceTime: Hashable, Sendable {
         !isOlder(than: other) && !other.isOlder(than: self)
     }
 
-    /// The time that no input older than either of the two reaches.
+    /// The later of two times. If they tie, the result is such that an input older than either of
+    /// them is also older than the result.
     package func latest(_ other: SourceTime?) -> SourceTime {
         guard let other, !other.isOlder(than: self) else { return self }
         if isOlder(than: other) { return other }

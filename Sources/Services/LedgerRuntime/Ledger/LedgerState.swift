@@ -101,8 +101,8 @@ package struct LedgerState: Sendable {
         try pendingOrApplied(.record(id)).map { try Wire.entry(WireRecordState.self, from: $0) }
     }
 
-    /// What became of a proposed intent, by the intent's id; `nil` where it was never proposed, or
-    /// so long ago that it cannot be again.
+    /// The state of a proposed intent, by the intent's id; `nil` if it was never proposed, or so
+    /// long ago that it cannot be proposed again.
     package func proposal(_ intent: Digest) throws -> WireProposalState? {
         try value(.proposal(intent), as: WireProposalState.self)
     }
@@ -242,9 +242,9 @@ package struct LedgerState: Sendable {
         return execution
     }
 
-    /// Whether a transaction was accepted in a block stored here. Earlier ids rest on the
-    /// snapshot's maker, and their windows have ended. They count only before the strict rules are
-    /// active, when every node checks for duplicates first.
+    /// Whether a transaction was accepted in a block stored here. For ids from before the snapshot
+    /// there is only its maker's word, and their validity windows have ended. They count only
+    /// before the strict rules are active, when every node checks for duplicates first.
     private func isAccepted(_ id: Digest) throws -> Bool {
         guard let place = try store.transaction(id) else { return false }
         return try store.block(place.height)?.isHere == true || !ContractVersions.isStrict(overlay)

@@ -18,7 +18,7 @@ extension NodeSecrets {
     /// Time for other nodes to deliver what they encrypted to an older key.
     private static let sealedMs = Duration.days(60).ms
 
-    /// What the ledger says of this node; `nil` while this node has yet to catch up so far.
+    /// The ledger's entries for this node and its member; `nil` until the local ledger has them.
     private func described() throws -> (node: WireNodeState, member: WireMemberState)? {
         guard let node = try ledger.node(identity.node),
             let member = try ledger.member(identity.member)

@@ -7,7 +7,7 @@ import Synchronization
 package struct DataDirectory: Sendable {
     /// Absolute or relative path, without a trailing slash.
     package let path: String
-    /// Opens the node's keys, where they are under a passphrase or a token.
+    /// Unlocks the node's keys, if they are protected by a passphrase or a token.
     package var secrets = SecretSource.none
 
     package init(_ path: String) {

@@ -136,7 +136,7 @@ extension DataVerifier {
             do {
                 _ = try Sidecar(bytes: try result.get().sidecar)
             } catch VaultError.unknown {
-                // It is being destroyed, or never came.
+                // The copy is being destroyed, or never arrived.
             } catch {
                 let place = "copy of record \(copy.record) version \(copy.version)"
                 if try inspector.keysLeft(of: [locator]).isEmpty { return }

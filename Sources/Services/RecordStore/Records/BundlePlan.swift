@@ -165,7 +165,8 @@ struct BundlePlan {
         guard let claim = step.target.held.first, step.target.satisfiedBy == nil else { return }
         var found = try resolver.entries(meeting: claim.criteria, of: step.target.type)
         guard step.target.conditional || found.isEmpty else { throw overlap(step.entry) }
-        // Creates come before updates, so only an update of this very resource takes its place.
+        // Creates run before updates, so an update satisfies the condition only if it updates this
+        // very resource.
         found = try found.filter { [step] in
             try $0.isCreate || resolver.finds($0.target, step.entry, as: step.target)
         }

@@ -148,8 +148,8 @@ package struct BundleProcessor: Sendable {
         _ bundle: BundleReader, _ plan: BundlePlan, _ committed: CommittedTransaction?,
         since start: ContinuousClock.Instant
     ) async -> BundleOutcome {
-        // The transaction is written: a failure is the entry's own, such as the read of what the
-        // transaction deleted.
+        // The transaction is committed, so a failure now affects only its own entry, such as a read
+        // of a resource that the transaction deleted.
         var others = await answers(
             to: bundle.entries.filter { plan.position[$0.index] == nil }, since: start)
         for (index, position) in plan.position {

@@ -193,7 +193,7 @@ package struct IntentSubmitter: Sendable {
 }
 
 extension Planner {
-    /// The write of a content that its author committed to.
+    /// Plans the write of content for which its author has made the commitment.
     func submitted(
         _ target: Target, _ write: RecordsCommand.Write, _ content: SubmittedContent,
         form: Sidecar.Form, resource: JSONView?, author: Identifier

@@ -40,7 +40,7 @@ extension Planner {
             let isKnown = try request.reader?.knows(found) ?? true
             classes.bits |= found.data.sensitivity.bits & (isKnown ? UInt32.max : former)
         }
-        // Any record that it refers to may bring its patient.
+        // Any record that this one references may later determine its patient.
         if patient == nil {
             write.sidecar.awaited = Set(write.sidecar.awaited + write.related).sorted()
         }

@@ -108,7 +108,7 @@ package struct Planner {
             position: position)
     }
 
-    /// The target that follows `current`. The ledger refuses it if a newer version exists.
+    /// The target for the version after `current`. The ledger refuses it if a newer version exists.
     func updateTarget(
         after current: VersionRow?, type: String, id: String, ifMatch: String?, position: Int
     ) throws -> Target {

@@ -26,7 +26,8 @@ extension RecordIndex {
         return ReplacedMark.isIn(try ask { try $0.entries(row.record) })
     }
 
-    /// Whether a Patient of this member that none replaced has an identifier with this value.
+    /// Whether one of this member's Patients has an identifier with this value, and is not
+    /// replaced.
     package func isInUse(identifier value: String) throws -> Bool {
         let named = IndexClause.token(parameter: "identifier", anyOf: [.anySystem(code: value)])
         let query = IndexQuery(

@@ -24,7 +24,7 @@ package final class ResponseMemoryBudget: Sendable {
         self.make = make
     }
 
-    /// - Throws: `tooLarge` for what does not fit beside what was taken before.
+    /// - Throws: `tooLarge` if the bytes exceed what is left of the budget.
     func take(_ bytes: Int) async throws {
         let all = isShared ? try add(bytes) : bytes
         try await make?(all)

@@ -12,11 +12,11 @@ package struct CustomParameter: Codable, Equatable, Sendable {
     let expression: String
     let targets: [String]
     let url: String?
-    /// What its entries are called in the index. It follows from all that determines them, so the
-    /// entries of an earlier definition never match.
+    /// The name of its entries in the index. It is derived from everything that determines them, so
+    /// the entries of an earlier definition never match.
     package let entryName: String
 
-    /// How every entry name begins. No code of R4 and no mark does.
+    /// The prefix of every entry name. No R4 parameter code and no internal index parameter has it.
     package static let entryPrefix = "custom/"
 
     init(_ resource: JSONView) {

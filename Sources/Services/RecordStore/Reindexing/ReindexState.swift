@@ -28,7 +28,7 @@ package struct ReindexState: Codable, Equatable, Sendable {
     static let metaKey = "reindex"
     /// The job that upgrades an earlier release's entries.
     static var upgradeName: String { "reading-\(Index.reading)" }
-    /// The first reading with all of R4's parameters, that of release 0.5.0.
+    /// The first index version (`Index.reading`) with all of R4's parameters, from release 0.5.0.
     private static let standardReading: Int64 = 5
 
     /// The state of an index, with a job for its upgrade where it needs one.
@@ -39,11 +39,11 @@ package struct ReindexState: Codable, Equatable, Sendable {
             self = stored
         }
         guard try !index.isCurrent, upgrade == nil else { return }
-        // Drop an unfinished upgrade to an earlier reading.
+        // Drop an unfinished upgrade to an earlier index version.
         jobs.removeAll { $0.types == nil }
         let stored = try index.storedReading
         let last = try index.lastPosition
-        // The two advance together, so each record is read once.
+        // The two jobs advance together, so each record is read once.
         for reading in (stored < Self.standardReading ? [Self.standardReading] : []) + [
             Index.reading
         ] {

@@ -15,9 +15,10 @@ package struct ChannelParent: Sendable {
     var peers: PeerNetwork { consortium.peers }
 
     /// - Parameters:
-    ///   - consortium: that of `main`.
-    ///   - leaderURL: where the ordering node has announced that it listens; empty if it has not.
-    ///   - secret: waits for the key of the channel's values in etcd, which those peers may have.
+    ///   - consortium: the consortium of `main`.
+    ///   - leaderURL: the address that the ordering node has announced; empty if it has not.
+    ///   - secret: waits for the key of the channel's values in etcd, which the given peers may
+    ///     have.
     package init(
         _ consortium: Consortium, creator: Identifier,
         isMember: @escaping @Sendable (Identifier) -> Bool,

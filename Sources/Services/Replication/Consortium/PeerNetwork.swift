@@ -16,7 +16,7 @@ package struct PeerAddress: Sendable, Hashable {
     /// The ledger that requests are about.
     package var channel = NodeIdentity.channel
 
-    /// The path on a channel of a peer route of `main`.
+    /// Converts the path of a peer route on `main` to the same route's path on a channel.
     package static func path(_ path: String, on channel: String) -> String {
         guard channel != NodeIdentity.channel else { return path }
         return "/peer/v1/channels/\(channel)" + path.dropFirst("/peer/v1".count)

@@ -30,7 +30,7 @@ final class ProxiedOrdering: Sendable {
     private struct Answered: Error {}
 
     private static let pause = Duration.milliseconds(500)
-    /// After a peer has answered and been of no use.
+    /// The pause after a peer has answered but could not serve as the proxy.
     private static let refusalPause = Duration.seconds(2)
     /// A proxy that owes a block and sends nothing of it for so long is replaced.
     private static let stallTime = Duration.seconds(30)
@@ -49,8 +49,8 @@ final class ProxiedOrdering: Sendable {
         return forwarded
     }
 
-    /// Keeps to one proxy across cuts, since it has the transfers that broke off. Runs until it is
-    /// cancelled, or needs a new `etcd`.
+    /// Keeps the same proxy across disconnections, since it holds the interrupted transfers. Runs
+    /// until it is cancelled, or needs a new `etcd`.
     func run(_ etcd: EtcdOrdering, _ dialer: PeerDialer) async throws {
         var last = PeerAddress?.none
         var useless = Set<PeerAddress>()

@@ -26,9 +26,9 @@ package final class PublishedKeys: Sendable {
     /// Creates an empty cache.
     package init() {}
 
-    /// The keys at an address, none where they cannot be read.
+    /// The keys published at a URL; empty if they cannot be fetched.
     ///
-    /// - Parameter id: `kid` of the one that is looked for; `nil`: any.
+    /// - Parameter id: the `kid` of the wanted key; `nil` for any.
     package func keys(
         at url: String, for id: String?, over transport: OutsideTransport?, nowMs: UInt64
     ) async -> [JWK] {

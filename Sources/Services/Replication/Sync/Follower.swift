@@ -226,9 +226,9 @@ package final class Follower: Sendable {
         }
     }
 
-    /// Notes where the other node stands.
+    /// Records the ordering node's height and time.
     ///
-    /// - Parameter bytes: of the message that says so.
+    /// - Parameter bytes: the size of the message that carried the header.
     private func hear(_ header: Header, isBlock: Bool, bytes: Int) throws {
         let now = clock()
         let silenceMsMax = Follower.silenceMsMax + UInt64(bytes / Follower.bytesPerMs)
@@ -237,7 +237,7 @@ package final class Follower: Sendable {
             guard now <= shared.connectionHeardMs + silenceMsMax else { return true }
             shared.status.heardMs = now
             shared.status.problem = nil
-            // While it catches up, blocks come that are older than what was said at first.
+            // While this node catches up, it receives blocks below the height first announced.
             if !isBlock || header.height >= shared.status.leaderHeight {
                 shared.status.leaderHeight = header.height
                 shared.status.leaderTimeMs = header.timeMs
