@@ -2,29 +2,29 @@ import BreakGlass
 import CairnKit
 import FoundationEssentials
 
-/// Carries reads of copies back to the member that keeps the records, so that its patients see them
-/// beside its own.
+/// Forwards the audit events for reads of copies to the records' custodian, so that its patients
+/// see them beside its own events.
 ///
 /// Contract:
-/// - Each read comes once and in its order, however often either node is stopped. Nothing is kept
-///   for that: both journals say how far it has come.
-/// - What the reading member's policy shows of those who read, and no more, leaves its node.
-/// - Nothing that goes wrong here keeps shares or emergencies waiting. It is told again.
+/// - Each read arrives once and in order, however often either node is stopped. This needs no extra
+///   state: the two journals show the progress.
+/// - Only as much about the readers as the reading member's policy shows leaves its node.
+/// - No failure here delays shares or break-glass access. The events are sent again.
 final class AuditEventForwarder: Sendable {
     let access: AccessControl
     /// Logs a failed step. The next exchange repeats it.
     private let failures: RetryQueue<String>
-    /// Up to where others have this node's reads, as they say it.
+    /// By custodian: how far it reports having received this node's reads.
     private let heard = Mutex<[Identifier: WireToldPlace]>([:])
-    /// Up to where the reads of others' nodes are here, as far as that was looked up.
+    /// By node: how far its reads are stored here. Filled on first lookup.
     private let known = Mutex<[Identifier: WireToldPlace]>([:])
     private let allowance = Mutex(RateLimiter())
-    /// A node's reads come by whichever of the two reaches the other.
+    /// Serialises each node's reads, which can arrive over a connection in either direction.
     private let turns = KeyedMutex()
 
-    /// Of one message.
+    /// Most reads in one message.
     private static let readsMax = 256
-    /// Of one person.
+    /// Most roles forwarded for one reader.
     private static let rolesMax = 16
 
     init(_ access: AccessControl) {
@@ -36,13 +36,13 @@ final class AuditEventForwarder: Sendable {
 
     // MARK: Where copies are read
 
-    /// Takes note of what a member's node has already.
+    /// Records how far a custodian's node has received this node's reads.
     func note(_ batch: WireShareBatch, from custodian: Identifier) {
         guard batch.hasTold else { return }
         heard.withLock { $0[custodian] = batch.told }
     }
 
-    /// Adds what it does not have to what it is told anyway.
+    /// Adds the reads that the custodian lacks to a progress message for it.
     func add(to list: inout WireShareProgressList, for custodian: Identifier) throws {
         guard let place = heard.withLock({ $0[custodian] }) else { return }
         let reads = try next(for: custodian, after: place)
@@ -62,7 +62,7 @@ final class AuditEventForwarder: Sendable {
             || last < count
                 && receipt(last, of: custodian).map(AuditEventForwarder.digest)?.field
                     == place.digest
-        // This journal was restored, and had other receipts then: what came since is new.
+        // The journal was restored and its events differ, so resume by time instead of by number.
         if !isKnown { last = try newest(of: custodian, upTo: count, atMs: place.atMs) }
         let end = min(count, last + UInt64(AuditEventForwarder.readsMax))
         let page = try log.receipts(of: custodian, newest: Int(end - last), before: end + 1)
@@ -77,7 +77,7 @@ final class AuditEventForwarder: Sendable {
         }
     }
 
-    /// The last receipt up to a time.
+    /// The ordinal of the last audit event for a custodian up to a time.
     private func newest(
         of custodian: Identifier, upTo count: UInt64, atMs: UInt64
     ) throws -> UInt64 {
@@ -101,7 +101,7 @@ final class AuditEventForwarder: Sendable {
         AccessChain.digest(of: receipt).bytes
     }
 
-    /// A receipt as another member sees it.
+    /// An audit event in the form that is forwarded to another member.
     private func told(_ receipt: WireAccessReceipt, readers: String) throws -> WireToldRead {
         var read = WireToldRead()
         read.place.atMs = receipt.atMs
@@ -123,7 +123,7 @@ final class AuditEventForwarder: Sendable {
 
     // MARK: Where the records are kept
 
-    /// Says to a node up to where its reads are here.
+    /// Tells a node, in a batch, how far its reads are stored here.
     func mark(_ batch: inout WireShareBatch, for node: Identifier) async {
         await failures.attempt("mark") { batch.told = try place(of: node) }
     }
@@ -133,7 +133,7 @@ final class AuditEventForwarder: Sendable {
         let newest = try log.receipts(of: node, newest: 1).receipts.first
         let place = newest?.there?.place ?? WireToldPlace()
         return known.withLock { known in
-            // Some may have come while the log was asked.
+            // More reads may have arrived during the lookup in the log.
             if let newer = known[node] { return newer }
             known[node] = place
             return place
@@ -145,11 +145,12 @@ final class AuditEventForwarder: Sendable {
         await failures.attempt("take") { try await take(list, from: peer) }
     }
 
-    /// Keeps reads that follow on those that are here.
+    /// Stores forwarded reads, if they continue where the stored ones end.
     ///
-    /// - Throws: `NodeError` for what the node did not sign, or where no receipt can be kept.
+    /// - Throws: `NodeError` for a read that the node did not sign, or if no audit event can be
+    ///   stored.
     func take(_ list: WireShareProgressList, from peer: PeerDirectory.Node) async throws {
-        // Who never got anything from here has nothing to tell.
+        // A member that never received copies from this one has no reads to report.
         guard !list.reads.isEmpty, access.shares.isPartner(peer.member) else { return }
         let turn = await turns.take(["\(peer.id)"])
         defer { turn.end() }
@@ -192,7 +193,7 @@ final class AuditEventForwarder: Sendable {
                 listing.subject = subject.bytes.field
                 listing.records = [data.record.bytes.field]
                 listing.salt = WireAccessReceipt.freshSalt()
-                // These name the first patient's consent and other records.
+                // Clear the fields that name the first patient's consent and other records.
                 listing.basis = [UInt8]().field
                 listing.clearTold()
                 return listing
@@ -200,8 +201,8 @@ final class AuditEventForwarder: Sendable {
         }
     }
 
-    /// Has a patient told whose emergency set was read, where this node handed nothing over: it may
-    /// have been away until the emergency was over.
+    /// Notifies a patient whose emergency set was read although this node sent no records: it may
+    /// have been offline until the emergency was over.
     private func noteEmergency(_ receipt: WireAccessReceipt) throws {
         guard receipt.rule == AccessStep.emergency.rawValue,
             let subject = Identifier(receipt.subject)
@@ -219,7 +220,7 @@ final class AuditEventForwarder: Sendable {
         var receipt = WireAccessReceipt()
         receipt.atMs = access.clock()
         receipt.member = member.bytes.field
-        // A node speaks of its own member's people, and not of those who work here.
+        // A node may name only its own member's people as readers, not this member's.
         let person = try Identifier(read.person).flatMap { try access.state.person($0) }
         if person?.member == receipt.member { receipt.person = read.person }
         receipt.roles = read.roles
@@ -238,25 +239,25 @@ final class AuditEventForwarder: Sendable {
             patient = try access.subject(of: share)
         }
         receipt.subject = (patient?.bytes ?? []).field
-        // The patient sees what these are: none of another one's is among them.
+        // The patient sees this list, so it must include no other patient's records.
         for (record, subject) in zip(records, subjects) where subject != nil && subject == patient {
             receipt.records.append(record.bytes.field)
         }
         return receipt
     }
 
-    /// Whom a record is about, as this node names them; `nil` where it is not here any more.
+    /// This node's subject id for a record's patient; `nil` if the record is no longer here.
     private func subject(of record: Identifier) throws -> Identifier? {
         let index = access.records.index
         guard let found = try index.found(record: record) else { return nil }
-        // A file is about whom the records are that name it.
+        // A file belongs to the patient of the records that reference it.
         let naming = found.row.type == "Binary" ? try index.found(naming: found.row) : []
         return ([found] + naming).lazy.compactMap(\.data.subject).first
     }
 }
 
 extension WireToldRead {
-    /// Whether it has the form of a receipt: it is shown as one.
+    /// Whether its fields are valid for an audit event, since it is displayed as one.
     fileprivate var isSound: Bool {
         AccessNote.Kind(rawValue: kind) != nil && PurposeOfUse(rawValue: purpose) != nil
             && (rule.isEmpty || AccessStep(rawValue: rule) != nil)

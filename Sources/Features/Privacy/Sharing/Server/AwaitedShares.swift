@@ -2,8 +2,8 @@ package import CairnKit
 
 /// Shares whose copies a request is waiting for.
 ///
-/// A message names thousands of shares and is answered for one. While somebody waits, messages name
-/// only the awaited ones, so the wait does not grow with all that two members share.
+/// A progress message lists thousands of shares, and gets a batch for one. While somebody waits,
+/// messages list only the awaited ones, so the wait does not grow with all that two members share.
 final class AwaitedShares: Sendable {
     private struct State {
         /// How many wait for each.

@@ -42,7 +42,8 @@ package struct Disclosure: Hashable, Sendable {
     /// Readers must ask for this purpose.
     package var purpose: PurposeOfUse
     package var ground: Ground
-    /// The record for whose sake they go, such as a Claim. Its erasure ends the disclosure.
+    /// The record that is the reason for the disclosure, such as a Claim. Its erasure ends the
+    /// disclosure.
     package var topic: Identifier
     /// The standing legal duty under which they go. The patient sees the hand-over only after that
     /// statute's delay.
@@ -84,7 +85,7 @@ package struct Disclosure: Hashable, Sendable {
         terms.patient = patient.bytes.field
         terms.records = records.sorted().map { $0.bytes.field }
         terms.provision.sensitivity = classes.codes
-        // A code that nodes of all versions keep, and by which none decides.
+        // Nodes of all releases preserve this field, and none uses it in access decisions.
         terms.legal = "\(ground.rawValue)/\(topic)" + (duty.map { "/\($0)" } ?? "")
         terms.provision.whom = audience.whom
         return terms

@@ -19,7 +19,7 @@ extension Disclosures {
             rules += try patients(subject).flatMap { access.consents.given(about: $0) }
                 .compactMap { try consent($0, to: disclosure) }
         }
-        // What a patient says of a member's staff holds for this audience too.
+        // A patient's rules about a member's staff apply to this audience too.
         let staff = AccessCaller(
             person: member, member: member, roles: [.practitioner], attributes: [])
         switch try step(data, by: staff, for: disclosure.purpose, under: rules) {
@@ -41,9 +41,9 @@ extension Disclosures {
         return try step(found.data, by: person, for: purpose, under: rules) == .objection
     }
 
-    /// For what leaves without a share, and would be stopped by an objection.
+    /// A check for data that leaves without a share, and that an objection would stop.
     ///
-    /// - Throws: `NodeError.unavailable` while one that was lost in a restore is in force.
+    /// - Throws: `NodeError.unavailable` while an objection that was lost in a restore is in force.
     package func requireAllObjections() throws {
         try access.requireAllObjections(for: "automatic", atMs: access.clock())
     }

@@ -8,11 +8,11 @@ import FoundationEssentials
 /// objection or the end of a consent has overtaken is replaced by a narrower one, so that the
 /// recipient destroys its copies and signs a receipt.
 package final class Disclosures: Sendable {
-    /// One that is in force.
+    /// A disclosure that is in force.
     struct Entry {
         let disclosure: Disclosure
         let subject: Identifier?
-        /// Of sensitive data that its terms reach.
+        /// The sensitivity classes that its terms cover.
         let classes: Choice<Sensitivity>
     }
     private struct State {
@@ -24,7 +24,7 @@ package final class Disclosures: Sendable {
         var changes = 0
         var reviewed: Review?
     }
-    /// As of when all entries were right.
+    /// The point at which all entries were last known to be valid.
     private struct Review {
         let changes: Int
         let sequence: UInt64
@@ -37,10 +37,11 @@ package final class Disclosures: Sendable {
     private let bases: RecordBases
     private let state: Mutex<State>
     private let turns = KeyedMutex()
-    /// Looking them up among the services costs more than a decision.
+    /// Cached, since looking them up among the services costs more than an access decision.
     let linkSources = Mutex<[any PatientLinkSource]>([])
 
-    /// An objection may begin without a block. Reads stop on time, and copies go this much later.
+    /// The interval between full reviews, since an objection may take effect without a block. Reads
+    /// stop on time, and copies are destroyed at most this much later.
     private static let reviewMs: UInt64 = 600_000
 
     init(_ access: AccessControl, _ eraser: Eraser, _ bases: RecordBases) {
@@ -53,8 +54,8 @@ package final class Disclosures: Sendable {
 
     var records: Records { access.records }
 
-    /// Shares those of the records that nothing keeps back, unless they are shared already. What a
-    /// person has ended stays ended.
+    /// Shares each record that has no obstacle, unless it is shared already. A disclosure that a
+    /// person has ended is not reopened.
     ///
     /// - Parameter serves: whether a disclosure for another topic will do for its records.
     /// - Returns: the shares that cover any of the records.
@@ -98,7 +99,7 @@ package final class Disclosures: Sendable {
         for id in ids { try await end(id, because: reason) }
     }
 
-    /// Those in force that have a patient's records.
+    /// The disclosures in force that include a patient's records.
     package func all(about subject: Identifier) throws -> [(id: Digest, disclosure: Disclosure)] {
         try entries(about: subject).map { ($0.id, $0.entry.disclosure) }
     }
@@ -116,7 +117,7 @@ package final class Disclosures: Sendable {
         try found.filter { try obstacle(to: $0, in: wanted) == nil }
     }
 
-    /// The caller has the patient's turn.
+    /// The caller must hold the patient's lock in `turns`.
     private func share(_ found: [FoundRecord], of subject: Identifier, as wanted: Disclosure)
         async throws -> [Digest]
     {
@@ -178,7 +179,7 @@ package final class Disclosures: Sendable {
         }
     }
 
-    /// Brings the entries up to the ledger.
+    /// Updates the entries from the ledger.
     private func read() throws {
         try state.withLock { state in
             for id in state.unread {
@@ -211,8 +212,8 @@ package final class Disclosures: Sendable {
             classes: Choice(codes: terms.provision.sensitivity) ?? Choice<Sensitivity>.none)
     }
 
-    /// Ends or narrows what may not be shared any more. What fails keeps nothing else back, and is
-    /// tried again.
+    /// Ends or narrows the disclosures that are no longer permitted. One that fails does not block
+    /// the others, and is retried.
     func review() async throws {
         let patients = records.committer.indexer.changes
         let now = access.clock()
@@ -253,8 +254,8 @@ package final class Disclosures: Sendable {
     }
 
     /// Ends disclosures for payment or public health that were opened after the backup from which
-    /// this node came. Nobody knows any more whose records they have, and their features open them
-    /// anew.
+    /// this node was restored. Their terms are lost, so nobody knows whose records they cover;
+    /// their features open them again.
     private func endLost() async throws {
         for id in state.withLock({ $0.unread }) {
             guard let basis = try access.state.basis(id), basis.endedBy.isEmpty,

@@ -3,16 +3,16 @@ import Consent
 import Erasure
 import FoundationEssentials
 
-/// To what of a share its patient objects.
+/// The parts of a share that its patient objects to.
 struct ForbiddenParts {
-    /// Whether that is all: nothing of it goes to the other member, and nobody reads what is there.
+    /// Whether the whole share is forbidden: nothing is sent, and nobody reads the existing copies.
     private(set) var isAll = false
-    /// Objections to parts. What they cover stays here.
+    /// The objections to parts of the share. The records that they cover are not sent.
     private(set) var rules: [AccessRule] = []
-    /// The same as the other node is told, which has what went before.
+    /// The same objections as sent to the grantee's node, which applies them to earlier copies.
     private(set) var parts: [WireShareTerms] = []
 
-    /// What is told of one share: a message names thousands.
+    /// The size limit for one share's parts, since a message lists thousands of shares.
     private static let partsBytesMax = 2_048
 
     static let all = ForbiddenParts()
@@ -20,8 +20,9 @@ struct ForbiddenParts {
     private init() { isAll = true }
 
     /// - Parameters:
-    ///   - objections: those that are in force.
-    ///   - tellsParts: whether the other node can be told of parts. One that cannot gets nothing.
+    ///   - objections: the objections that are in force.
+    ///   - tellsParts: whether the other node supports partial objections. If not, any objection
+    ///     forbids the whole share.
     init(_ objections: [AccessRule], of given: ShareSender.Given, tellsParts: Bool) {
         let purposes = given.rule.provision.purposes
         for rule in objections.sorted(by: { $0.source < $1.source }) {
@@ -31,7 +32,8 @@ struct ForbiddenParts {
             }
             rules.append(rule)
             var provision = rule.provision
-            // What is there already is read for none of them, as nothing more of it comes.
+            // Nothing more is sent for any of the share's purposes, so forbid them all for the
+            // existing copies too.
             if rule.isToEach(of: purposes) { provision.purposes.bits |= purposes.bits }
             var part = WireShareTerms(forbidding: provision, but: rule.untouched)
             part.records = rule.records.map(\.bytes.field)
@@ -41,17 +43,17 @@ struct ForbiddenParts {
             parts.filter(\.records.isEmpty).sizeBytes > ForbiddenParts.partsBytesMax
                 || parts.sizeBytes > (tellsParts ? ShareReceiver.forbiddenBytesMax / 2 : 0)
         else { return }
-        // Whoever says so much gets more than they asked for, and nobody else waits for it.
+        // Objections this large forbid the whole share, so that they delay no other patient's.
         isAll = true
         parts = []
     }
 
-    /// Whether the other node has yet to hear of some of it.
+    /// Whether some of this is forbidden that the other node does not know of yet.
     func isMore(than told: WireShareProgress) -> Bool {
         isAll && !told.withheld || !parts.allSatisfy(told.forbidden.contains)
     }
 
-    /// Whether the other node holds back what is not forbidden any more.
+    /// Whether the other node withholds something that is no longer forbidden.
     func isLess(than told: WireShareProgress) -> Bool {
         !isAll && told.withheld || !told.forbidden.allSatisfy(parts.contains)
     }
@@ -62,7 +64,7 @@ extension [WireShareTerms] {
 }
 
 extension ShareSender.Given {
-    /// As the rule has it, but for what the patient forbids the grantee.
+    /// Whether the share's rule may cover a record, and no objection keeps it from the grantee.
     func mayReach(
         _ record: Identifier, in contexts: [Identifier], _ sensitivity: Choice<Sensitivity>,
         dataMs: Int64?
@@ -74,14 +76,14 @@ extension ShareSender.Given {
             }
     }
 
-    /// False for what is decided before objections, and for a patient's own reading.
+    /// Whether objections apply: not to access that overrides them, nor to a patient's own reads.
     var yieldsToObjections: Bool {
         if rule.kind == .order, let ground = terms.disclosureGround { return ground != .required }
         if rule.kind == .order, terms.areOfAttachments { return true }
         return ![.emergency, .duty, .order].contains(rule.kind) && terms.portalToken == nil
     }
 
-    /// Whether it matters when what the data say was so.
+    /// Whether the rule or an objection depends on the data's clinical date.
     var hasPeriod: Bool { rule.hasPeriod || objections.contains(where: \.hasPeriod) }
 }
 
@@ -105,7 +107,7 @@ extension ShareSender {
             .contains { $0.isInForce(atMs: clock()) && $0.isToAll(for: purposes) }
     }
 
-    /// Tells another member's node what a patient forbids there.
+    /// The batch that tells the grantee's node what the patient forbids.
     func word(
         of forbidden: ForbiddenParts, _ given: Given, about share: WireShareProgress,
         to member: Identifier
@@ -118,7 +120,7 @@ extension ShareSender {
             batch.withdrawn = try issues(
                 barredBy: forbidden.rules, in: given, through: share.height)
         }
-        // What was lost here may be an objection that the other node knows.
+        // Keep the objections that the other node knows: this one may have lost them in a restore.
         if !table.lost.isEmpty {
             batch.forbidden += share.forbidden.filter { !forbidden.parts.contains($0) }
         }
@@ -129,7 +131,7 @@ extension ShareSender {
 extension ShareReceiver {
     fileprivate static let forbiddenBytesMax = 64 * 1_024
 
-    /// Takes note of what the patient behind a share forbids this member.
+    /// Stores what a share's patient forbids this member.
     func note(forbidden batch: WireShareBatch, of id: Digest, _ earlier: WireKeptShare) throws {
         guard batch.forbidden.sizeBytes <= ShareReceiver.forbiddenBytesMax else {
             throw NodeError(.tooLarge, "the share's objections exceed the size limit")
@@ -137,13 +139,13 @@ extension ShareReceiver {
         var kept = earlier
         kept.progress.withheld = batch.withheld
         kept.progress.forbidden = batch.forbidden
-        // What is permitted again stayed there, and comes with all the rest.
+        // Records that are permitted again were never sent, so fetch the share from its start.
         let isLess = !earlier.progress.forbidden.allSatisfy(batch.forbidden.contains)
         if isLess {
             kept.progress.height = 0
             kept.progress.locator = Data()
         }
-        // What a patient forbids outlasts a loss of power, also while the custodian is away.
+        // An objection must survive a power failure, even while the custodian is unreachable.
         try vault.keystore.keep(
             kept, of: id, durable: batch.withheld || !batch.forbidden.isEmpty)
         if isLess { arriving.expectAgain(id) }

@@ -2,13 +2,13 @@ import CairnKit
 import Erasure
 import FoundationEssentials
 
-/// Lets an order reach the member that is to carry it out, for as long as it stands, and what
-/// follows from it whoever ordered it: nobody else there, and without a consent on file.
+/// Shares an order with the member that is to perform it, for as long as it is valid, and shares
+/// its results with the requester alone. Neither needs a consent on file.
 final class Orders: Sendable {
     private struct State {
-        /// What was looked at, of the time that is looked at again.
+        /// The writes already handled within the period that is scanned again.
         var seen: Set<OrderMark.Row> = []
-        /// Reports that came before their results, with the ids of these.
+        /// Reports that arrived before their Observations, with the ids of the missing ones.
         var early: [OrderMark.Row: [String]] = [:]
         /// The oldest write that is still to be looked at; `Orders.never` if there is none.
         var fromMs: UInt64
@@ -19,19 +19,19 @@ final class Orders: Sendable {
     private let bases: RecordBases
     private let state: Mutex<State>
 
-    /// After a start, what was written so long before the last block is looked at; and so long
-    /// results may come after their report.
+    /// How far before the last block writes are scanned after a start, and how long after their
+    /// report Observations may arrive.
     static let lookBackMs = Duration.days(1).ms
     private static let never = UInt64(Int64.max)
-    /// Results may come so long after an order is due: some cultures grow for months.
+    /// How long after an order is due results may arrive: some cultures grow for months.
     private static let resultsMs = Duration.days(180).ms
-    /// Of orders that nobody is to carry out.
+    /// The statuses of orders that must not be performed.
     private static let void: Set<String> = [
         "cancelled", "draft", "entered-in-error", "revoked", "stopped",
     ]
-    /// What an order, or a prescription, attaches.
+    /// The elements by which an order or a prescription attaches other records.
     private static let attaching = ["reasonReference", "supportingInfo", "supportingInformation"]
-    /// Records that are attached to one.
+    /// Most records attached to one order.
     private static let attachedMax = 256
 
     init(_ access: AccessControl, _ eraser: Eraser, _ bases: RecordBases) {
@@ -39,13 +39,13 @@ final class Orders: Sendable {
         records = access.records
         self.eraser = eraser
         self.bases = bases
-        // What an index that was built anew has is no news.
+        // Discard the changes from a rebuild of the index, which are not new writes.
         _ = records.committer.indexer.changes.takeOldestMs()
         state = Mutex(State(fromMs: Orders.startMs(eraser.engine)))
     }
 
-    /// From when writes are looked at after a start. At a node that has sent offline writes, the
-    /// last blocks may hold some that are a month old.
+    /// The time from which writes are scanned after a start. At a node that has sent offline
+    /// writes, the last blocks may hold some that are a month old.
     static func startMs(_ engine: LedgerEngine) -> UInt64 {
         let sent = FailureLog.attempt("reading the outbox's counter") {
             try Deferrals.head(of: engine.node, engine.state.overlay).counter
@@ -57,13 +57,13 @@ final class Orders: Sendable {
     private var member: Identifier { records.committer.member }
     private var ledger: LedgerState { records.state }
 
-    /// Opens and ends what is to be since the last time. What fails keeps nothing else back, and is
-    /// tried again.
+    /// Opens and ends shares for the orders and results written since the last call. One that fails
+    /// does not block the others, and is retried.
     ///
-    /// - Parameter hasCopies: whether there may be orders of others.
+    /// - Parameter hasCopies: whether this node may hold copies of other members' orders.
     func carry(hasCopies: Bool) async throws {
         let now = access.clock()
-        // What waited for its block, or for space, says when it was written.
+        // A write that waited for its block or for disk space keeps its original time.
         let oldestMs = UInt64(clamping: records.committer.indexer.changes.takeOldestMs())
         var (fromMs, seen, early) = state.withLock { state in
             state.fromMs = min(state.fromMs, oldestMs)
@@ -82,7 +82,7 @@ final class Orders: Sendable {
                     Contracts.Name.basis.rawValue, Contracts.version, ledger.overlay)
         else { return }
         var problem: (any Error)?
-        // A write that may yet be held opens nothing.
+        // A write in the outbox may still be put on hold, so it opens no share.
         let accepted = found.filter { !ledger.pending.contains(record: $0.record) }
         for row in accepted.filter({ !seen.contains($0) }) + completed {
             do {
@@ -109,7 +109,7 @@ final class Orders: Sendable {
 
     // MARK: Orders
 
-    /// Opens an order to the members that are to carry it out, and ends what others have of it.
+    /// Shares an order with the members that are to perform it, and ends its other shares.
     private func carryOut(_ row: OrderMark.Row) async throws {
         let performers = try row.references.compactMap { try performer(String($0)) }
         let earlier = try bases.ofOrder(row.record)
@@ -121,7 +121,7 @@ final class Orders: Sendable {
         let isVoid = order == nil || Orders.void.contains(status)
         var wanted = [Orders.terms(of: row.record)]
         if let subject = found.data.subject, let patient = try patient(subject) {
-            // Who carries an order out has to know for whom.
+            // The performer needs the Patient too.
             wanted[0].patient = patient.bytes.field
             wanted[0].records = [row.record, patient].sorted().map { $0.bytes.field }
             if let order, !isVoid, !performers.isEmpty {
@@ -135,14 +135,14 @@ final class Orders: Sendable {
             }
             let known = try records.vault.keystore.shareTerms(basis.opened.terms)
             if found.row.type == "MedicationRequest", try isOfReferral(known) { continue }
-            // It may have been about somebody else, by mistake, or have had something else with it.
+            // An earlier version may have named the wrong patient, or had other attachments.
             let isMeant =
                 performers.contains { $0.bytes.field == basis.opened.grantee }
                 && wanted.contains { $0.isAbout(known) }
             if isVoid || !isMeant { try await eraser.end(id, because: "order-revoked") }
         }
         guard let order, status == "active", order["doNotPerform"]?.bool != true,
-            // The others are proposals and plans.
+            // The other intents are proposals and plans.
             order["intent"]?.string?.hasSuffix("order") ?? false, found.data.subject != nil
         else { return }
         let dueMs = Orders.dueMs(order)
@@ -163,7 +163,7 @@ final class Orders: Sendable {
         } == true
     }
 
-    /// When an order is to be carried out at the latest, in ms since 1970; 0 where it says nothing.
+    /// The latest time for performing an order, in ms since 1970; 0 if it states none.
     private static func dueMs(_ order: JSONView) -> UInt64 {
         let due =
             order["occurrenceDateTime"] ?? order["occurrencePeriod"]?["end"]
@@ -171,14 +171,14 @@ final class Orders: Sendable {
         return UInt64(clamping: due?.string.flatMap { FHIRTime.range($0)?.highMs } ?? 0)
     }
 
-    /// Whether an order is opened once more: it went to somebody else meanwhile, or has more time.
-    /// What a person ended stays so.
+    /// Whether an order is shared again: because it went to another performer meanwhile, or its
+    /// deadline was extended. A share that a person ended is not reopened.
     private func mayFollow(_ basis: WireBasisState, dueMs: UInt64) -> Bool {
         guard basis.endedBy.isEmpty else { return basis.endedBy == basis.opener }
         return basis.opened.untilMs < dueMs + Orders.resultsMs
     }
 
-    /// Another member that an organisation is; `nil` for any other.
+    /// The other member that an Organization represents; `nil` if it represents none.
     private func performer(_ reference: String) throws -> Identifier? {
         guard case .relative(let type, let id, _) = ReferenceTarget(reference),
             let row = try records.index.current(type: type, fhirID: id), !row.deleted,
@@ -188,8 +188,9 @@ final class Orders: Sendable {
         return named
     }
 
-    /// What an order attaches, with the results and documents that this names: of the same patient,
-    /// no more sensitive than the order itself, and nothing that its author may not read.
+    /// The records that an order attaches, with the results and documents that those reference.
+    /// Each must be the same patient's, no more sensitive than the order, and readable by its
+    /// author.
     private func attached(
         to order: JSONView, _ found: FoundRecord
     ) async throws -> [Identifier] {
@@ -210,12 +211,14 @@ final class Orders: Sendable {
         var all: Set<Identifier> = []
         for text in texts.prefix(Orders.attachedMax) {
             guard case .relative(let type, let id, _) = ReferenceTarget(text),
-                // Another order goes to who carries that out, but a referral names the medicines.
+                // Another order goes only to its own performer, but a referral may attach
+                // prescriptions.
                 !OrderMark.isOrder(type)
                     || type == "MedicationRequest" && found.row.type == "ServiceRequest",
                 let one = try find(type, id),
                 all.insert(one.row.record).inserted,
-                // What cannot be read at the moment goes by itself.
+                // An attachment that cannot be read now is shared without the records that it
+                // references.
                 let resource = await FailureLog.attempt(
                     "reading an order's attachment", { try await self.resource(one.row) })
             else { continue }
@@ -237,11 +240,11 @@ final class Orders: Sendable {
 
     // MARK: Results
 
-    /// Opens a result to who ordered it, and of a report also what it is made of.
+    /// Shares a result with the order's requester, together with a report's Observations.
     ///
-    /// - Returns: ids of Observations that are yet to come.
+    /// - Returns: the ids of the Observations that have not arrived yet.
     private func bringBack(_ row: OrderMark.Row) async throws -> [String] {
-        // A newer version has a row of its own, or follows from no order any more.
+        // Skip an outdated row: a newer version has its own row, or is no longer based on an order.
         guard let found = try records.index.found(record: row.record), !found.row.deleted,
             found.data.subject != nil, TimeText.text(found.row.lastUpdatedMs) == row.time
         else { return [] }
@@ -270,12 +273,12 @@ final class Orders: Sendable {
         else { return nil }
         guard let origin = try await sidecar(found.row).origin else { return nil }
         if let requester = origin.requester { return (origin.custodian, requester) }
-        // Others may have changed it since.
+        // Use the first version's author, since others may have changed the order since.
         let first = try records.index.version(record: found.row.record, 1) ?? found.row
         return (origin.custodian, try await sidecar(first).author)
     }
 
-    /// Observations of the same patient that a report names, and ids of those that are not there.
+    /// The same patient's Observations that a report references, and the ids of the missing ones.
     private func results(
         of report: FoundRecord
     ) async throws -> (here: [Identifier], missing: [String]) {
@@ -308,8 +311,8 @@ final class Orders: Sendable {
         try Sidecar(bytes: try await records.vault.openSidecar(row.locator))
     }
 
-    /// Terms of what is attached to an order, each while it is no more sensitive than that.
-    /// The order itself is among them, so that they end with it.
+    /// The terms for an order's attachments, which cover each while it is no more sensitive than
+    /// the order. They include the order itself, so that they end with it.
     private func terms(
         of attached: [Identifier], with order: FoundRecord, _ patient: Identifier
     ) -> WireShareTerms {
@@ -323,7 +326,7 @@ final class Orders: Sendable {
     /// Terms that reach one record and nothing else, however sensitive it is.
     static func terms(of record: Identifier) -> WireShareTerms {
         var terms = WireShareTerms()
-        // Each record of a patient says whose it is.
+        // Any of a patient's records identifies the patient, so it can stand in for the Patient.
         terms.patient = record.bytes.field
         terms.provision.sensitivity = Choice<Sensitivity>.all.codes
         terms.records = [record.bytes.field]
@@ -336,7 +339,7 @@ extension WireShareTerms {
     /// their records.
     var areOfAttachments: Bool { records.count > 1 && !records.contains(patient) }
 
-    /// Whether others are about the same records, to the same end.
+    /// Whether other terms have the same patient, records and sensitivity classes.
     fileprivate func isAbout(_ other: WireShareTerms?) -> Bool {
         patient == other?.patient && records == other?.records
             && provision.sensitivity == other?.provision.sensitivity
@@ -344,7 +347,8 @@ extension WireShareTerms {
 }
 
 extension ShareSender {
-    /// Whether it went back to a requester, and has since been taken off their order.
+    /// Whether a share sent a result to a requester, and the result is no longer linked to their
+    /// order.
     func isUnlinkedResult(_ given: Given) throws -> Bool {
         guard given.rule.kind == .order, given.terms.disclosureGround == nil,
             given.records.count == 1,

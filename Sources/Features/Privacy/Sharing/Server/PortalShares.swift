@@ -6,8 +6,9 @@ import Erasure
 // while its own records do not say that the signer is that patient or their guardian.
 
 extension ShareSender {
-    /// Whether it is a `PortalConsent` of somebody who no longer speaks for its patient, or was
-    /// signed with a stolen key.
+    /// Whether a share must be withheld: it was signed with a stolen key, is for a result that was
+    /// unlinked from its order, or is a `PortalConsent` whose signer no longer acts for its
+    /// patient.
     func isDisowned(_ given: Given) throws -> Bool {
         if try rules.isVoid(given.id) || isUnlinkedResult(given) { return true }
         guard given.terms.portalToken != nil else { return false }

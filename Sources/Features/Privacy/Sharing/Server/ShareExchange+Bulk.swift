@@ -1,11 +1,12 @@
 package import CairnKit
 package import FoundationEssentials
 
-/// Hands over many new shares at once, for a feature that opens them by the hundred and carries the
+/// Sends many new shares at once, for a feature that opens them by the hundred and carries the
 /// messages in its own calls.
 ///
-/// The exchange takes a round trip and a write to the vault for each share. This takes two and one
-/// for all, with the same checks. The exchange brings whatever it leaves out.
+/// The regular exchange takes a round trip and a vault write for each share. This takes two round
+/// trips and one write for all, with the same checks. The regular exchange sends whatever this
+/// leaves out.
 extension ShareExchange {
     /// How far a grantee's node has come with some shares.
     package struct Progress: Codable, Sendable {
@@ -26,7 +27,7 @@ extension ShareExchange {
         }
     }
 
-    /// At the grantee.
+    /// At the grantee: its progress on some of a custodian's shares.
     package func progress(of shares: [Digest], from custodian: Identifier) throws -> Progress {
         let known = try shares.prefix(ShareSender.versionsMax)
             .compactMap { id in try access.state.share(id).map { (id: id, share: $0) } }
@@ -77,7 +78,7 @@ extension ShareExchange {
         }
     }
 
-    /// At the grantee.
+    /// At the grantee: stores the batches that the custodian sent.
     package func take(_ messages: [Data], from custodian: Identifier) async throws {
         let batches = try messages.map {
             try Wire.decode(

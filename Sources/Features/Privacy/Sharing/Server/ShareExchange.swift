@@ -5,10 +5,10 @@ import Directory
 import Erasure
 import FoundationEssentials
 
-/// Carries what members share between this node and others, and ends what is over.
+/// Exchanges shared records with other members' nodes, and cleans up shares that have ended.
 ///
-/// Whichever node reaches the other speaks for both directions, so that a member whose node nobody
-/// can reach shares and is shared with all the same.
+/// Whichever node reaches the other carries both directions, so a member whose node accepts no
+/// connections can still send and receive shares.
 package final class ShareExchange: Sendable {
     package let sender: ShareSender
     package let receiver: ShareReceiver
@@ -21,7 +21,7 @@ package final class ShareExchange: Sendable {
     let relationships: Relationships
     private let receipts: OthersReceipts
     private let retries: RetryQueue<String>
-    /// What does not go on.
+    /// The current error of each failing job.
     private let problems = Mutex<[Job: String]>([:])
     /// The members whose last fetch failed, or left more to come.
     private let lagging = Mutex(Set<Identifier>())
@@ -34,16 +34,16 @@ package final class ShareExchange: Sendable {
         case orders, labels, relationships, disclosures
     }
 
-    /// How often the others are asked at most, and at least: that bounds how soon a change arrives
-    /// that no block told of here.
+    /// The shortest and the longest pause between polls of other nodes. The longest bounds the
+    /// delay of a change that no block announced here.
     private static let pauseMs = 50
     private static let idleMs = 1_000
-    /// So long one of two members gives in a row: then the other one may have to say what a patient
-    /// forbids.
+    /// How long one member sends without a break. Then the other gets a turn, since it may have an
+    /// objection to report.
     private static let turn = Duration.seconds(10)
-    /// The longest wait of work that only a block makes necessary.
+    /// The longest pause of a job that gets work only from blocks.
     private static let restMs = 15_000
-    /// After a failure.
+    /// The pause after a failure.
     private static let retryMs = 1_000
     /// Members asked for directory listings in a second, at most. Listings are passed on, so a
     /// large network need not ask each member often.
@@ -81,12 +81,12 @@ package final class ShareExchange: Sendable {
         problems.withLock { $0.min { $0.key < $1.key }?.value } ?? sender.problem
     }
 
-    /// Works in the background until it is cancelled. A node that answers slowly, or never, keeps
-    /// neither the others waiting nor what is over.
+    /// Works in the background until it is cancelled. A node that answers slowly, or never, delays
+    /// neither other nodes nor the clean-up of ended shares.
     ///
     /// - Parameters:
     ///   - partners: nodes that the operator named, beside those that `peers` knows.
-    ///   - mayGive: whether this node knows what may go out; after a restore it has to catch up
+    ///   - mayGive: whether this node knows what it may send; after a restore it has to catch up
     ///     first.
     func run(
         _ peers: PeerNetwork, partners: [SharingTransport],
@@ -108,7 +108,8 @@ package final class ShareExchange: Sendable {
                 await repeating(.disclosures) { if mayGive() { try await disclosures.review() } }
             }
             for (index, partner) in partners.enumerated() {
-                // Nor does what takes its time for another member.
+                // Each partner gets its own thread, so that slow work for one member delays no
+                // other.
                 group.addTask(executorPreference: SerialThread("cairn.partner")) { [self] in
                     let link = ShareLink(receiver, isSlow: peers.isLinkSlow)
                     await repeating(.partner(index), isCalled: true) {
@@ -181,21 +182,21 @@ package final class ShareExchange: Sendable {
         }
     }
 
-    /// - Parameter isCalled: whether emergencies do not wait for the next turn.
+    /// - Parameter isCalled: whether a break-glass request cuts the pause between runs short.
     private func repeating(
         _ job: Job, isCalled: Bool = false, _ work: () async throws -> Void
     ) async {
         while !Task.isCancelled {
             let start = ContinuousClock.now
-            // Read first: what comes meanwhile is not slept through.
+            // Read this before the work, so that a change during it is not missed.
             let before = table.news.withLock { $0 }
             var problem: String?
             do { try await work() } catch { problem = ShareExchange.words(error) }
             problems.withLock { [problem] in $0[job] = problem }
             let isUrgent = isCalled && access.emergencies.isUrgent
-            // Where there is much to look through, most of the time is left to others.
+            // Pause four times as long as the work took, to leave most of the time to other tasks.
             var pause = max(.milliseconds(ShareExchange.pauseMs), (ContinuousClock.now - start) * 4)
-            // What takes long between nodes is the way, and nothing that comes next waits for that.
+            // An exchange spends its time on the network, so its duration must not delay the next.
             if isCalled {
                 pause = min(
                     pause, .milliseconds(isUrgent ? ShareExchange.pauseMs : ShareExchange.idleMs))
@@ -212,7 +213,7 @@ package final class ShareExchange: Sendable {
         }
     }
 
-    /// Whether neither the time nor another member can give a job work.
+    /// Whether a job gets work only from blocks, and not from the clock or another member.
     private func followsBlocksOnly(_ job: Job) -> Bool {
         switch job {
         case .orders, .labels: true
@@ -229,8 +230,8 @@ package final class ShareExchange: Sendable {
         }
     }
 
-    /// Gives new keys to what is not shared any more, has copies purged whose share is over, asks
-    /// for files that were replaced, and ends what former guardians said.
+    /// Rotates the keys of ended shares, has their copies purged, requests files that were
+    /// replaced, and ends the consents and objections of former guardians.
     private func settle() async throws {
         try sender.settle()
         var over: [Data] = []
@@ -245,7 +246,7 @@ package final class ShareExchange: Sendable {
             over.append(share.terms)
             table.drop(id)
         }
-        // Who could read the copies says nothing any more.
+        // The copies are gone, so the terms that say who could read them are not needed.
         try table.forget(over, eraser.vault.keystore)
         try await receiver.renewFiles()
         try await endGuardianships()
@@ -255,12 +256,12 @@ package final class ShareExchange: Sendable {
     private func exchange(with transport: SharingTransport, _ link: ShareLink, mayGive: () -> Bool)
         async throws
     {
-        // Nobody is bothered who shares nothing with this member.
+        // Contact no member that has no share with this one.
         guard table.hasPartners else { return }
         let peer = try await transport.peer()
         guard table.isPartner(peer.member), try sender.state.member(peer.member)?.isStruck != true
         else { return }
-        // What cannot be taken keeps nothing back that this member gives, or its patients forbid.
+        // A failed fetch must not hold back this member's own shares or its patients' objections.
         var isDone = false
         var problem = (any Error)?.none
         do { isDone = try await fetch(from: peer, transport, link) } catch { problem = error }
@@ -274,7 +275,7 @@ package final class ShareExchange: Sendable {
         }
     }
 
-    /// What the other member shares with this one; returns whether that was all.
+    /// Fetches what the other member shares with this one; returns whether that was all.
     private func fetch(
         from peer: PeerDirectory.Node, _ transport: SharingTransport, _ link: ShareLink
     ) async throws -> Bool {
@@ -288,7 +289,7 @@ package final class ShareExchange: Sendable {
                 continue
             }
             progress = try await receiver.take(batch, from: peer.member)
-            // Receipts that are refused are not brought for ever.
+            // Make only one extra round for receipts, so that refused ones are not resent for ever.
             let hasNews = !progress.receipts.isEmpty || !progress.reads.isEmpty
             let brings = hasNews && !hasBrought
             guard !batch.share.isEmpty || brings else { return true }
@@ -297,7 +298,7 @@ package final class ShareExchange: Sendable {
         return false
     }
 
-    /// What this member shares with the other; returns whether that was all.
+    /// Sends what this member shares with the other; returns whether that was all.
     private func hand(to peer: PeerDirectory.Node, _ transport: SharingTransport, _ link: ShareLink)
         async throws -> Bool
     {

@@ -3,46 +3,46 @@ package import CairnKit
 import Erasure
 import FoundationEssentials
 
-/// What this member has of others' records: copies, sealed anew under keys of its own, and indexed
-/// beside its own records.
+/// Receives copies of other members' records, re-encrypts them under this member's keys, and
+/// indexes them beside its own records.
 ///
 /// Contract:
-/// - It takes only what a share in force covers, what its custodian's node signed keys for, and
-///   whose content the ledger commits to. One batch is taken whole or not at all; what a crash cuts
-///   off comes again.
-/// - Copies read as any record does, also while the custodian's node is away, and end with their
-///   share or their record.
+/// - It accepts only content that a share in force covers, whose keys the custodian's node signed,
+///   and that the ledger commits to. A batch is stored whole or not at all; one that a crash
+///   interrupts is sent again.
+/// - Copies are read like any record, even while the custodian's node is offline, and end with
+///   their share or their record.
 package final class ShareReceiver: Sendable {
     let index: RecordIndex
     let vault: Vault
     let state: LedgerState
     package let engine: LedgerEngine
     let identity: NodeIdentity
-    /// Whether keyrings may be sealed to X25519 alone.
+    /// Whether keyrings may be encrypted to X25519 alone.
     private let byX25519: Bool
     private let eraser: Eraser
     let receipts: ReceiptFolder
     private let space: SpaceGuard
     private let grown: GrownLabels
     let clock: @Sendable () -> UInt64
-    /// Taking copies and destroying them go one after the other.
+    /// Serialises the storing and the destruction of copies.
     let turns: KeyedMutex
     let table: ShareTable
     let emergencies: BreakGlassService
     let reads: AuditEventForwarder
     /// Versions that come in several segments.
     let arriving: LargeArrivals
-    /// Records of others that were replaced, and may be files of which there are copies.
+    /// Other members' records that have a new version, and may be files with copies here.
     let replaced = Mutex<Set<Identifier>>([])
 
     let awaited = AwaitedShares()
 
-    /// Shares of which something was refused, and until when they are left alone: others go on.
+    /// Shares with a refused batch, and until when each is skipped so that the others continue.
     private let refused = Mutex<[Digest: ContinuousClock.Instant]>([:])
     private static let refusedFor = Duration.seconds(10)
     let partials = PartialBatches()
 
-    /// Files that are asked for before further records; a batch names fewer.
+    /// Most files that are requested before further records; one batch references fewer.
     static let filesMax = 16_384
 
     init(_ context: NodeContext, reads: AuditEventForwarder) {
@@ -64,9 +64,9 @@ package final class ShareReceiver: Sendable {
         clock = context.clock
     }
 
-    /// How far this node has come with everything that a member shares with it.
+    /// This node's progress on everything that a member shares with it.
     func progress(for custodian: Identifier) throws -> WireShareProgressList {
-        // Neither an emergency nor what is under way waits for its turn.
+        // Break-glass shares and transfers in progress go first.
         let urgent = emergencies.asking().map(\.id)
         var first = urgent
         for id in partials.shares(of: custodian) + arriving.shares where !first.contains(id) {
@@ -92,7 +92,7 @@ package final class ShareReceiver: Sendable {
             && refused.withLock({ $0[id].map { $0 <= .now } ?? true })
         {
             var progress = try vault.keystore.kept(id)?.progress ?? WireShareProgress()
-            // Nothing is asked for of a share that this member suspended itself.
+            // Request nothing for a share that this member suspended itself.
             if table.isWithheld(id), !progress.withheld { continue }
             progress.share = id.bytes.field
             progress.segments = arriving[id]?.segments ?? 0
@@ -101,13 +101,13 @@ package final class ShareReceiver: Sendable {
         return list
     }
 
-    /// Takes what a custodian's node hands over; gives how far this node has come then.
+    /// Stores a batch that a custodian's node pushed, and returns this node's new progress.
     package func take(_ batch: [UInt8], from custodian: Identifier) async throws -> [UInt8] {
         let batch = try WireShareBatch(decoding: batch)
         return Wire.encode(try await take(batch, from: custodian, isAsked: false))
     }
 
-    /// - Parameter isAsked: whether it is the answer to a question of this node.
+    /// - Parameter isAsked: whether the batch is the response to a request of this node.
     func take(
         _ batch: WireShareBatch, from custodian: Identifier, isAsked: Bool = true
     ) async throws -> WireShareProgressList {
@@ -123,9 +123,10 @@ package final class ShareReceiver: Sendable {
             given: Digest(batch.share), hasMore: batch.isFull, by: custodian, isAsked: isAsked)
         var list = try progress(for: custodian)
         var sizeBytes = 0
-        // The others go with a later message.
+        // Receipts beyond the size limit go with a later message.
         for id in batch.lacking.compactMap({ Digest($0) }) where sizeBytes < ShareSender.bytesMax {
-            // What others erased, or shared with this member, is not this one's to know.
+            // A custodian gets receipts only for its own records, not for other members' erasures
+            // or shares.
             guard try isAbout(id, recordsOf: custodian), let receipt = try receipts.read(id) else {
                 continue
             }
@@ -147,7 +148,7 @@ package final class ShareReceiver: Sendable {
     func take(
         _ batches: [WireShareBatch], from custodian: Identifier, intents: Arrivals.Intents? = nil
     ) async throws {
-        // Everybody's copies wait for these, also in an emergency.
+        // All other copies wait for these batches, even in an emergency, so limit their size.
         guard batches.reduce(0, { $0 + $1.versions.count }) <= ShareSender.versionsMax else {
             throw NodeError(.tooLarge, "the shared batch contains too many versions")
         }
@@ -182,27 +183,27 @@ package final class ShareReceiver: Sendable {
         else { return nil }
         var kept = try vault.keystore.kept(id) ?? WireKeptShare()
         let withdrawn = Set(batch.withdrawn.compactMap { Identifier($0) })
-        // What the patient forbids is told by itself, and no key comes with it.
+        // A batch without a keyring carries only the patient's objections.
         guard batch.hasKeyring else {
             try await eraser.withdraw(withdrawn, of: id, from: share.custodian)
             try note(forbidden: batch, of: id, kept)
             return nil
         }
-        // It was on its way before that.
+        // Ignore a batch that was sent before the share was withheld.
         guard !kept.progress.withheld, !table.isWithheld(id) else { return nil }
-        // It came before, and another file is awaited by now.
+        // Ignore a repeated file if another one is awaited by now.
         guard
             !batch.file || batch.locator.isEmpty
                 || batch.locator == kept.progress.files.first?.record
         else { return nil }
         let (ring, terms) = try open(batch.keyring, id, share, newest: kept.epoch)
-        // What came otherwise is read by them, too.
+        // The terms also govern copies that came under other shares.
         if !share.isByEmergency {
             try keep(terms, share.terms)
             try table.note(id, terms, vault.keystore)
         }
         try await eraser.withdraw(withdrawn, of: id, from: share.custodian)
-        // In an emergency they come as long as there is any.
+        // Break-glass copies are accepted as long as there is any disk space.
         if !batch.versions.isEmpty, !share.isByEmergency { try space.checkForOthers() }
         let namedBy = batch.file ? kept.progress.files.first?.namedBy : nil
         let arrivals = try await Arrivals(
@@ -223,9 +224,9 @@ package final class ShareReceiver: Sendable {
             if arrivals.isWhole, !kept.progress.files.isEmpty { kept.progress.files.removeFirst() }
         } else if arrivals.isWhole, !arriving.isLate(id) {
             kept.progress.height = batch.height
-            // Whatever it says: this has to be read again at the next start.
+            // Store only a valid locator, since the progress must be readable at the next start.
             kept.progress.locator = (Identifier(batch.locator)?.bytes ?? []).field
-            // Of a large one that is here already, nothing more is asked for.
+            // Skip the remaining segments of a large version that is here already.
             if let passed = arrivals.passed {
                 kept.progress.height = passed.height
                 kept.progress.locator = passed.locator
@@ -240,7 +241,7 @@ package final class ShareReceiver: Sendable {
         try Identifier(record).map { try index.current(record: $0) == nil } ?? false
     }
 
-    /// What opens keyrings, the newest first.
+    /// The keys that decrypt keyrings, the newest first.
     private func keys() throws -> [SealingKeys] {
         try identity.keys.sealingKeys.map { key in
             SealingKeys(xWing: key, x25519: byX25519 ? try NodeKeys.x25519(of: key) : nil)
@@ -266,7 +267,7 @@ package final class ShareReceiver: Sendable {
             do throws(KeyringFault) {
                 return try Ring.open(keyring, with: own, place: place, terms: terms)
             } catch {
-                // It may be sealed to an older key.
+                // The keyring may be encrypted to an older key.
                 guard error == .altered else { throw error }
             }
         }
@@ -303,19 +304,19 @@ package final class ShareReceiver: Sendable {
         }
     }
 
-    /// Copies lie by share, so that all of one can go at once.
+    /// Each share's copies have their own key scope, so that they can be destroyed at once.
     func compartment(of share: Digest) throws -> KeyScope {
         try vault.keystore.compartment(
             patient: Identifier(share.bytes.prefix(Identifier.size)), sensitivityClass: 0)
     }
 
-    /// Brings copies into the index that it lacks, as far as they are here. One that was built anew
-    /// from the blocks has none, and a loss of power takes the newest, which no block brings again.
+    /// Indexes the stored copies that the index lacks. An index rebuilt from blocks has no copies,
+    /// and a power failure loses the newest, which no block restores.
     func reindex() async throws {
         try vault.dropHollowCopies()
         var places: [(height: UInt64, copy: HeldCopy)] = []
         try vault.keystore.forEachCopy { copy in
-            // Keys that are gone, or a crash before they came.
+            // Skip a copy whose keys were destroyed, or were never stored because of a crash.
             guard try !index.ask({ try $0.has(copy.record, UInt64(copy.version)) }),
                 try vault.keystore.slot(copy.locator) != nil,
                 let height = try state.store.transaction(copy.transaction)?.height
@@ -333,7 +334,8 @@ package final class ShareReceiver: Sendable {
                 // The index is damaged, or has no room.
                 throw error
             } catch {
-                // No record of another member keeps this node from starting: it comes again.
+                // Another member's record must not keep this node from starting; it is fetched
+                // again.
                 FailureLog.note("indexing a shared copy", error)
                 try vault.keystore.beginAgain(copy.share)
             }
@@ -351,15 +353,15 @@ package final class ShareReceiver: Sendable {
 }
 
 extension WireShareBatch {
-    /// Of contents, and of the intents that wrote them: one that wrote thousands of records has a
-    /// quarter of a megabyte, whatever is given of these.
+    /// The size of the contents and of the intents that wrote them. An intent that wrote thousands
+    /// of records takes a quarter of a megabyte, however few of them are sent.
     var sizeBytes: Int {
         let intentBytes = intents.reduce(0) { $0 + $1.count }
         return versions.flatMap { $0.segments }.reduce(intentBytes) { $0 + $1.sealed.count }
     }
 
-    /// Whether more records may come after these at once. Of those that are looked through for a
-    /// batch some are left out.
+    /// Whether more records may follow this batch at once. Half the limit counts as full, since
+    /// some of the versions scanned for a batch are left out.
     fileprivate var isFull: Bool {
         let isLarge = sizeBytes > ShareSender.bytesMax
         return !file && (isLarge || versions.count > ShareSender.versionsMax / 2)

@@ -33,7 +33,8 @@ extension ShareSender {
     private func isBeyond(_ given: Given, _ quoted: [FoundRecord?], of patient: Identifier) throws
         -> Bool
     {
-        // Whoever names the issue need not name these too. Labels, periods and objections count.
+        // A share that names the issue need not name the quoted records, but labels, periods and
+        // objections still apply to them.
         var given = given
         if !given.records.isEmpty { given.rule.records = [] }
         return try quoted.contains { found in

@@ -1,11 +1,11 @@
 package import CairnKit
 import FoundationEssentials
 
-/// Versions on their way to a grantee's node.
+/// Builds the batches of versions for a grantee's node.
 extension ShareSender {
     typealias Found = (row: VersionRow, place: Records.Place)
 
-    /// What there is to give of a share.
+    /// What a share has to send next.
     enum Next {
         case nothing
         /// The grantee's ledger does not have it yet.
@@ -13,11 +13,11 @@ extension ShareSender {
         case batch(WireShareBatch)
     }
 
-    /// What comes next of one share.
+    /// The next batch of one share.
     func next(
         _ given: Given, _ progress: WireShareProgress, through height: UInt64
     ) async throws -> WireShareBatch? {
-        // In an emergency no allergy waits for a scan, and never for one that cannot be read.
+        // In an emergency, files go last: an allergy must not wait for a large or unreadable scan.
         var unread: (any Error)?
         if let wanted = progress.files.first, given.rule.kind != .emergency {
             do { return try await file(wanted, given, progress, through: height) } catch {
@@ -35,9 +35,9 @@ extension ShareSender {
         return nil
     }
 
-    /// The versions that come after what is there.
+    /// The versions that follow the grantee's progress.
     ///
-    /// - Parameter height: up to where the grantee has the ledger.
+    /// - Parameter height: the height of the grantee's ledger.
     func versions(
         _ given: Given, after progress: WireShareProgress, through height: UInt64
     ) async throws -> Next {
@@ -54,7 +54,7 @@ extension ShareSender {
         batch.height = progress.height
         batch.locator = progress.locator
         batch.withdrawn = barred.issues
-        // Of one block, as far as they are not in the batch.
+        // The current block's intents that are not in the batch yet.
         var intents: (height: UInt64, left: [Digest: Data]) = (0, [:])
         for one in found where one.place.height <= height {
             var next: Part? = Part()
@@ -70,14 +70,14 @@ extension ShareSender {
                     batch.withdrawn += try await claims(revealing: one, given, of: subject)
                 }
             } catch {
-                // Who may be dying does not wait for what is damaged, or out of reach, and nobody
-                // for what is lost. Else what came before it goes, and it is tried again.
+                // Skip a lost version, and in an emergency also a damaged or unreachable one.
+                // Otherwise send the versions before it, and retry it later.
                 var isPassed = given.rule.kind == .emergency
                 if !isPassed { isPassed = try await vault.isLost(one.row.locator) }
                 guard isPassed || batch.locator != progress.locator else { throw error }
                 if !isPassed { break }
             }
-            // What spans packs goes alone.
+            // A version that spans packs needs a batch of its own.
             guard let part = next else { break }
             if let version = part.version {
                 batch.versions.append(version)
@@ -97,16 +97,16 @@ extension ShareSender {
         return .batch(batch)
     }
 
-    /// What of one version goes at once.
+    /// The part of one version that goes into a batch.
     private struct Part {
         var version: WireSharedVersion?
-        /// Whether nothing more of it is to come.
+        /// Whether this is the version's last part.
         var isWhole = true
         var isWithdrawn = false
     }
 
-    /// - Parameter isFirst: whether nothing else goes with it.
-    /// - Returns: `nil` for what has to go alone, a segment at a time, since it spans packs.
+    /// - Parameter isFirst: whether the batch is still empty.
+    /// - Returns: `nil` for a version that spans packs, and so must go alone, a segment at a time.
     private func part(
         of one: Found, _ given: Given, _ subject: Identifier, _ progress: WireShareProgress,
         isFirst: Bool
@@ -120,7 +120,7 @@ extension ShareSender {
             try stored.sidecar.patient == subject && mayReach(given, one.row, stored)
                 && (billed.isEmpty || given.mayReach(one.row.record, as: billed))
         }
-        // That they got the first one they only say: each is decided about.
+        // The grantee only claims to have the first segment, so check access for each one.
         var isHeldBack = try await quotesBeyond(given, one.row, of: subject)
         if segment > 0, !isHeldBack { isHeldBack = try await !isMeant(records.open(one.row)) }
         if !isHeldBack,
@@ -133,15 +133,15 @@ extension ShareSender {
         return Part(isWithdrawn: try await isWithdrawn(one, given, of: subject))
     }
 
-    /// A file that a record names which is shared: its newest version, or that it was deleted;
-    /// nothing of one that is lost. `nil` where the grantee's ledger does not have it yet.
+    /// A file that a shared record references: its newest version or its deletion, or an empty
+    /// batch if it is lost. `nil` if the grantee's ledger does not have it yet.
     func file(
         _ wanted: WireWantedFile, _ given: Given, _ progress: WireShareProgress,
         through height: UInt64
     ) async throws -> WireShareBatch? {
         var batch = WireShareBatch()
         batch.file = true
-        // Which one it is about: the same may come twice.
+        // Name the file, since the same batch may arrive twice.
         batch.locator = wanted.record
         guard let record = Identifier(wanted.record), let namedBy = Identifier(wanted.namedBy),
             try isOwn(record), try isOwn(namedBy), try covers(given, namedBy),
@@ -170,8 +170,8 @@ extension ShareSender {
         return Identifier(entry.custodian) == identity.member && entry.erasure.isEmpty
     }
 
-    /// Whether a version made a record more sensitive than the share reaches, after the grantee
-    /// may have had what was before. Of a record that it never had, it learns nothing.
+    /// Whether a version made a record more sensitive than the share covers, after the grantee may
+    /// have received an earlier one. The grantee learns nothing of a record that it never had.
     func isWithdrawn(
         _ found: Found, _ given: Given, of patient: Identifier
     ) async throws -> Bool {
@@ -188,14 +188,14 @@ extension ShareSender {
             && mayReach(given, before, stored, as: stored.sidecar.sensitivity, wasThere: true)
     }
 
-    /// Whether anybody there could read a version. The newest label of its record counts, and what
-    /// it was itself; and so it is with the visit that it belongs to, and with who wrote it.
+    /// Whether anybody at the grantee could read a version. Both the version itself and the
+    /// record's newest version must qualify, by label, by visit and by author.
     private func mayReach(
         _ given: Given, _ row: VersionRow, _ stored: StoredVersion
     ) throws -> Bool {
-        // A decision about a patient's identity names their records at third members.
+        // A patient-matching decision references the patient's records at third members.
         if row.type == "Linkage", row.fhirID.hasPrefix("patient-link-") { return false }
-        // What was filed wrongly goes to nobody once that is mended.
+        // Once a misfiled record is corrected, its misfiled versions are never sent.
         guard let newest = try records.index.found(record: row.record),
             newest.data.subject == stored.sidecar.patient, try reaches(given, newest),
             try records.moves.formerPatient(shownIn: stored) == nil,
@@ -204,23 +204,23 @@ extension ShareSender {
         return try mayReach(given, row, stored, as: newest.data.sensitivity(of: stored.sidecar))
     }
 
-    /// Whether anybody there could read the newest version of a record. Where not, also as it was
-    /// deleted, nothing of it goes there, and what is there is withdrawn; else nothing is. Or two
-    /// shares of a patient would bring a record and take it away in turns, for ever.
+    /// Whether anybody at the grantee could read a record's newest version, which may be a
+    /// deletion. Only if not is the record held back and its copy withdrawn. Otherwise two shares
+    /// of a patient would send and withdraw a record in turns, for ever.
     func reaches(_ given: Given, _ newest: FoundRecord) throws -> Bool {
         let data = newest.data
-        // Who the patient is has no time, and neither has a deletion.
+        // A Patient and a deletion have no clinical date.
         let hasTime = data.type != "Patient" && !newest.row.deleted
         let contexts = given.rule.namesContexts ? try records.contexts.ids(of: data) : []
         return given.mayReach(
             data.record, in: contexts, data.sensitivity, dataMs: hasTime ? data.dataMs : nil)
     }
 
-    /// The same under a label: sensitive data, and data of another time, stay here. Who the patient
-    /// is has no time.
+    /// The same check with a given label: sensitive data and data outside the share's period are
+    /// not sent. A Patient has no clinical date.
     ///
-    /// - Parameter wasThere: whether a visit that is gone counts as one that was there: what went
-    ///   out with it is taken back, too.
+    /// - Parameter wasThere: whether a visit that is gone still counts, so that the records that
+    ///   were sent under it are withdrawn too.
     private func mayReach(
         _ given: Given, _ row: VersionRow, _ stored: StoredVersion, as label: Choice<Sensitivity>,
         wasThere: Bool = false
@@ -255,14 +255,13 @@ extension ShareSender {
         return try references(of: stored).contains { $0.target == "Binary/\(file.record)" }
     }
 
-    /// One version with one segment of its content; what stands beside the content comes with the
-    /// first.
+    /// One version with one segment of its content; the sidecar goes with the first segment.
     ///
     /// - Parameters:
-    ///   - isMeant: whether it goes there at all, which is asked with the first segment. Somebody
-    ///     there must be able to read it, and it must be about the patient: a record may once have
-    ///     been filed wrongly.
-    ///   - maySay: whether a medicine of these classes is named that it names by a Medication.
+    ///   - isMeant: whether to send the version, asked with the first segment. Somebody at the
+    ///     grantee must be able to read it, and it must be about the patient: a record may once
+    ///     have been misfiled.
+    ///   - maySay: whether to include the name of a referenced Medication with these classes.
     func version(
         _ found: Found, under ring: Ring, segment: Int, adding classes: Choice<Sensitivity> = .none,
         where isMeant: (StoredVersion) throws -> Bool = { _ in true },
@@ -304,7 +303,7 @@ extension ShareSender {
         let data = try records.index.found(record: stored.row.record)?.data
         var classes = data?.sensitivity(of: stored.sidecar) ?? stored.sidecar.sensitivity
         classes.bits |= more.bits
-        // A Medication is about nobody and stays here. What it is called goes along.
+        // A Medication has no patient and is not shared, so send its name along.
         if let medicine = try await records.medicine(of: stored), maySay(medicine.classes) {
             var reference = WireSharedReference()
             reference.text = Medicine.mark
@@ -314,7 +313,7 @@ extension ShareSender {
         }
         wire.sensitivity = classes.codes
         wire.requester = (try requester(of: stored)?.bytes ?? []).field
-        // By what is there alone, nobody there could tell.
+        // The grantee could not derive the contexts from its copies alone.
         wire.contexts = try records.contexts.ids(of: stored).map(\.bytes.field)
         return wire
     }
@@ -330,8 +329,8 @@ extension ShareSender {
         }
     }
 
-    /// What the references of a resource mean to others, who know records by their ids on the
-    /// ledger: each text once.
+    /// Maps each distinct reference in a resource to its target's ledger id, by which other members
+    /// know records.
     private func references(of stored: StoredVersion) throws -> [WireSharedReference] {
         guard stored.sidecar.form == .fhirJSON else { return [] }
         let root = try JSONDocument(parsing: stored.content).root
@@ -341,7 +340,7 @@ extension ShareSender {
         var references: [WireSharedReference] = []
         for occurrence in ReferenceFinder.references(in: root) where occurrence.kind != .narrative {
             guard known.insert(occurrence.text).inserted else { continue }
-            // As it was resolved when it was written.
+            // Use the reference as it was resolved when the version was written.
             let edit = edits[occurrence.range.lowerBound - root.range.lowerBound]
             let resolved = edit.flatMap { try? JSONDocument(parsing: $0.inserted).root.string }
             let text = resolved ?? occurrence.text
@@ -355,7 +354,7 @@ extension ShareSender {
     }
 
     private func target(_ text: String) throws -> String? {
-        // Of a file the newest version goes there, however an attachment names it.
+        // A file's newest version is shared, whichever version an attachment names.
         if let file = Attachments.file(at: text) {
             return try records.index.current(type: "Binary", fhirID: file.id).map {
                 "Binary/\($0.record)"
@@ -367,14 +366,14 @@ extension ShareSender {
         return "\(type)/\(row.record)" + (version.map { "/_history/\($0)" } ?? "")
     }
 
-    /// The intents that wrote versions, each once: they say what the contents are committed to.
+    /// The intents that wrote some versions, each once. They hold the commitments to the contents.
     func intents(of versions: [Found]) throws -> [Data] {
         try Set(versions.map(\.place.height)).sorted().flatMap { height in
             try intents(of: versions, at: height).sorted { $0.key < $1.key }.map { $0.value }
         }
     }
 
-    /// Those of them that are in one block, by transaction.
+    /// The intents of those versions that are in one block, by transaction.
     private func intents(of versions: [Found], at height: UInt64) throws -> [Digest: Data] {
         let wanted = Set(versions.filter { $0.place.height == height }.map(\.place.transaction))
         let known = lastIntents.withLock { $0.filter { wanted.contains($0.key) } }

@@ -2,23 +2,24 @@ import BreakGlass
 package import CairnKit
 import FoundationEssentials
 
-/// What this member gives to others: keyrings, and sealed versions as they lie here.
+/// Sends this member's shared records to others: keyrings, and encrypted versions as they are
+/// stored.
 ///
 /// Contract:
-/// - It gives only what a share that is in force covers, and only to nodes of its grantee.
-/// - Each recipient costs one seal for each epoch, however many records there are.
-/// - It keeps no account of who has what: whoever asks says how far they have come.
+/// - It sends only what a share that is in force covers, and only to nodes of its grantee.
+/// - Each recipient costs one keyring encryption per epoch, however many records there are.
+/// - It does not track who has what: each request states the requester's progress.
 package final class ShareSender: Sendable {
     package let records: Records
     let engine: LedgerEngine
     let identity: NodeIdentity
-    /// Whether keyrings may be sealed to X25519 alone, where a recipient asks for it.
+    /// Whether keyrings may be encrypted to X25519 alone, if a recipient asks for it.
     let takesX25519: Bool
     let receipts: OthersReceipts
     let table: ShareTable
     let emergencies: BreakGlassService
     let reads: AuditEventForwarder
-    /// Receipts of what goes out, one for each share.
+    /// Serialises writing the audit event for a hand-over, so that each share gets one.
     let handOvers = KeyedMutex()
     let access: AccessControl
     let changes: PatientChanges
@@ -27,31 +28,32 @@ package final class ShareSender: Sendable {
     private struct Recipient: Hashable {
         let share: Digest
         let node: Identifier
-        /// An emergency that is asked about from both sides at once may get two keys.
+        /// A break-glass share may get two keys if both nodes start an exchange at once.
         let handle: Identifier
         let epoch: UInt32
         let key: [UInt8]
-        /// This node's key: nobody takes what one signed that was ended since.
+        /// This node's signing key: recipients refuse a keyring signed with a key that has since
+        /// ended.
         let signer: Digest
     }
     private let sealed = Mutex<[Recipient: WireSignedKeyring]>([:])
 
-    /// Up to where there was nothing new of a share, and when that was.
+    /// The position and the moment at which a share was last found to have nothing new.
     private struct Quiet {
         let patient: Identifier
         let height: UInt64
         let locator: Data
-        /// Of `PatientChanges`.
+        /// The `PatientChanges` sequence number at that moment.
         let sequence: UInt64
-        /// When the patient may object to the grantee, or no more, as far as that is known.
+        /// The next known time at which an objection to the grantee begins or ends.
         let untilMs: UInt64
-        /// What the grantee's node held back.
+        /// The objections that the grantee's node was applying.
         let forbidden: [WireShareTerms]
     }
     private let quiet = Mutex<[Digest: Quiet]>([:])
     /// Shares to which nobody objects, as of the last objection.
     private let unopposed = Mutex<Set<Digest>>([])
-    /// Shares of which something could not be given when it was last asked for.
+    /// The error of each share for which the last request failed.
     private let troubled = Mutex<[Digest: String]>([:])
 
     /// Shares often have records of one import, whose block is slow to decode.
@@ -59,7 +61,7 @@ package final class ShareSender: Sendable {
 
     /// Keyrings that are remembered, some 2 KiB each.
     private static let sealedMax = 4_096
-    /// Versions of one batch, and after how many bytes of them it ends.
+    /// Most versions in one batch, and the size in bytes after which a batch ends.
     static let versionsMax = 128
     static let bytesMax = 4 << 20
 
@@ -81,7 +83,7 @@ package final class ShareSender: Sendable {
     var rules: RuleTable { access.rules }
     var state: LedgerState { records.state }
 
-    /// Answers a node of another member that says how far it has come with what is shared with it.
+    /// Answers the progress message of another member's node with the next batch.
     package func give(_ progress: [UInt8], to peer: PeerDirectory.Node) async throws -> [UInt8] {
         Wire.encode(try await answer(progress, to: peer))
     }
@@ -91,7 +93,7 @@ package final class ShareSender: Sendable {
             WireShareProgressList.self, from: progress, what: "progress",
             limitBytes: SharingTransport.messageBytesMax)
         progress.nameOnce()
-        // One that does not hold keeps back neither a share nor an emergency.
+        // An invalid receipt must not block a share or a break-glass request.
         for receipt in progress.receipts {
             do { try receipts.keep(receipt, of: peer.member) } catch {
                 if !(error is MalformedBytes) { FailureLog.note("storing a receipt", error) }
@@ -100,7 +102,7 @@ package final class ShareSender: Sendable {
         do {
             try emergencies.take(progress.emergencies, from: peer)
         } catch let error as NodeError where error.code == .forbidden {
-            // It gets nothing by that, and its shares go on.
+            // The refused break-glass request opens nothing, and the peer's shares continue.
         }
         await reads.tryToTake(progress, from: peer)
         var batch = try await next(progress, to: peer)
@@ -108,7 +110,7 @@ package final class ShareSender: Sendable {
         return batch
     }
 
-    /// What comes next of all that is shared with a node's member.
+    /// The next batch from any of the shares with a node's member.
     func next(
         _ progress: WireShareProgressList, to peer: PeerDirectory.Node
     ) async throws -> WireShareBatch {
@@ -116,7 +118,7 @@ package final class ShareSender: Sendable {
             takesX25519 && !progress.sealingKey.isEmpty
             ? .x25519([UInt8](progress.sealingKey)) : nil
         if let batch = try await objection(among: progress.shares, of: peer.member) { return batch }
-        // Where somebody here needs what that member keeps, it is its turn to give.
+        // While a break-glass request here awaits that member's records, let it send first.
         let isAwaited = emergencies.awaitedMembers.contains(peer.member)
         for one in progress.shares {
             guard let id = Digest(one.share), !isQuiet(id, one), let share = try state.share(id),
@@ -128,7 +130,7 @@ package final class ShareSender: Sendable {
             else { continue }
             do {
                 let forbidden = try await forbidden(given)
-                // What was lost may be the objection by which this rests there.
+                // The grantee may be applying an objection that this node lost in a restore.
                 if !table.lost.isEmpty, forbidden.isLess(than: one) { continue }
                 guard forbidden.isAll == one.withheld, forbidden.parts == one.forbidden else {
                     return try word(of: forbidden, given, about: one, to: peer.member)
@@ -144,15 +146,15 @@ package final class ShareSender: Sendable {
                 troubled.withLock { $0[id] = nil }
                 return batch
             } catch {
-                // One that cannot be read at the moment does not keep others back.
+                // A share that cannot be read now does not block the others.
                 troubled.withLock { $0[id] = error.nodeMessage }
             }
         }
         return nothing(for: peer.member)
     }
 
-    /// What a patient forbids, of what a member goes on reading. It is told before anything else:
-    /// where much is shared, that is on its way for hours.
+    /// A batch with an objection that the grantee does not apply yet. Objections are sent before
+    /// anything else, since a large transfer can take hours.
     private func objection(
         among shares: [WireShareProgress], of member: Identifier
     ) async throws -> WireShareBatch? {
@@ -164,12 +166,12 @@ package final class ShareSender: Sendable {
                 Identifier(share.grantee) == member, !share.isOver(atMs: clock()),
                 let given = try Given(id, share, state.basis(id)?.opened, vault.keystore)
             else { continue }
-            // What cannot be read at the moment is told of below.
+            // A read failure is reported later, when `next` reaches this share.
             let all = await FailureLog.attempt("reading objections") { try await objections(given) }
             guard let all else { continue }
             let forbidden = try forbidden(all, of: given)
             guard forbidden.isMore(than: one) else {
-                // One that begins later is looked at again, and so is what has changed meanwhile.
+                // Do not cache a share with a future objection, or if the rules changed meanwhile.
                 if all.isEmpty { unopposed.withLock { _ = $0.insert(id) } }
                 if rules.changes != moment { unopposed.withLock { _ = $0.remove(id) } }
                 continue
@@ -179,8 +181,9 @@ package final class ShareSender: Sendable {
         return nil
     }
 
-    /// To what the patient objects: the grantee does not get it, and nobody there reads what it has
-    /// of that, whoever opened it; but for what the decision lets pass before an objection.
+    /// The parts of a share that the patient objects to. They are not sent, and nobody at the
+    /// grantee reads existing copies of them, whoever opened the share. Access that overrides
+    /// objections is exempt.
     private func forbidden(_ given: Given) async throws -> ForbiddenParts {
         try await isDisowned(given) ? .all : forbidden(objections(given), of: given)
     }
@@ -191,21 +194,21 @@ package final class ShareSender: Sendable {
             tellsParts: try all.isEmpty || state.takesNewFields())
     }
 
-    /// Whom a share is about. Where the Patient alone was erased, what becomes of the other records
-    /// is told all the same.
+    /// A share's patient. If only the Patient was erased, changes to the other records are still
+    /// sent.
     func subject(of given: Given) throws -> Identifier? {
         guard let patient = given.patient else { return nil }
         return try given.terms.isOfOne
             ? records.index.subject(of: patient) : records.subject(ofPatient: patient)
     }
 
-    /// Looks at all shares anew: a patient may object to what was quiet.
+    /// Clears the caches, since a patient may have objected to a share that had nothing new.
     func lookAgain() {
         unopposed.withLock { $0.removeAll() }
         quiet.withLock { $0.removeAll() }
     }
 
-    /// Why something that is shared cannot be given; `nil` where all can.
+    /// Why a share cannot be sent; `nil` if all can.
     var problem: String? {
         if let known = troubled.withLock({ $0.min { $0.key < $1.key }?.value }) { return known }
         let lost = table.lost
@@ -216,23 +219,23 @@ package final class ShareSender: Sendable {
         }
     }
 
-    /// Whether it is known without a look that nothing is new.
+    /// Whether the cache shows that a share has nothing new.
     private func isQuiet(_ id: Digest, _ progress: WireShareProgress) -> Bool {
         guard progress.files.isEmpty, let known = quiet.withLock({ $0[id] }) else { return false }
         return clock() < known.untilMs && known.height == progress.height
             && known.locator == progress.locator
-            // It may have lost the last word with its power.
+            // The grantee may have lost the last update on objections in a power failure.
             && !progress.withheld && known.forbidden == progress.forbidden
             && changes.newest(of: known.patient) <= known.sequence
     }
 
-    /// Takes note that nothing is new of a share.
+    /// Caches that a share has nothing new.
     func note(
         _ given: Given, _ progress: WireShareProgress, _ sequence: UInt64
     ) async throws {
         guard let patient = try subject(of: given) else { return }
         let moment = rules.changes
-        // An objection may have come since this was asked, or ended.
+        // An objection may have begun or ended since the request.
         let forbidden = try await forbidden(given)
         guard !forbidden.isAll, forbidden.parts == progress.forbidden else { return }
         let now = clock()
@@ -242,7 +245,7 @@ package final class ShareSender: Sendable {
             patient: patient, height: progress.height, locator: progress.locator,
             sequence: sequence, untilMs: later ?? .max, forbidden: progress.forbidden)
         quiet.withLock { $0[given.id] = known }
-        // What came meanwhile may be an objection.
+        // A rule that changed meanwhile may be an objection.
         if rules.changes != moment { quiet.withLock { $0[given.id] = nil } }
     }
 
@@ -263,19 +266,19 @@ package final class ShareSender: Sendable {
         let grantee: Identifier?
         let termsBytes: [UInt8]
         let terms: WireShareTerms
-        /// Their record.
+        /// The id of the patient's record.
         let patient: Identifier?
         let ring: Ring
-        /// Whether there is a receipt that records went out.
+        /// Whether the hand-over has an audit event.
         let isHanded: Bool
-        /// What anybody there may be let read.
+        /// The most that anybody at the grantee may be allowed to read.
         var rule: AccessRule
-        /// To which parts of it the patient objects.
+        /// The patient's objections to parts of the share.
         var objections: [AccessRule] = []
 
-        /// `nil` where this node has no terms or no key of it.
+        /// `nil` if this node lacks the share's terms or key.
         ///
-        /// - Parameter basis: where it is more than a share.
+        /// - Parameter basis: the consent or other basis behind the share; `nil` for a plain share.
         init?(
             _ id: Digest, _ share: WireShareState, _ basis: WireOpenBasis?, _ keystore: Keystore
         ) throws {
@@ -307,13 +310,13 @@ package final class ShareSender: Sendable {
             self.rule = rule
         }
 
-        /// These alone go there; none: whatever the rule reaches of the patient's.
+        /// The only records to send; if empty, all of the patient's that the rule covers.
         var records: [Identifier] {
             terms.contexts.isEmpty ? terms.records.compactMap { Identifier($0) } : []
         }
     }
 
-    /// The key of a share, sealed to a node once for each epoch.
+    /// A share's key, encrypted to a node once per epoch.
     private func keyring(
         _ given: Given, to peer: PeerDirectory.Node, _ key: SealingRecipient?
     ) throws -> WireSignedKeyring {
@@ -341,9 +344,9 @@ package final class ShareSender: Sendable {
         return signed
     }
 
-    /// Ends what is over: compartments and grants get a new epoch, so that a key that was given
-    /// opens nothing of what comes, nor of what is kept. Others who share them get the new key with
-    /// what comes next.
+    /// Rotates the keys of ended shares: key scopes and grants get a new epoch, so that a key that
+    /// was sent decrypts neither future nor stored versions. Other grantees of those keys get the
+    /// new one with their next batch.
     func settle() throws {
         var over: [Digest] = []
         var handles: Set<Identifier> = []
@@ -353,7 +356,7 @@ package final class ShareSender: Sendable {
             guard let digest = Digest(share.terms) else { continue }
             guard let (kept, grant) = try vault.keystore.terms(of: share) else {
                 if !share.receipt.isEmpty {
-                    // Those that still open are not this share's.
+                    // Stored terms that can still be read belong to another share, so keep them.
                     if try vault.keystore.terms(digest) == nil {
                         try vault.keystore.forgetTerms(digest)
                     }
@@ -361,7 +364,7 @@ package final class ShareSender: Sendable {
                 }
                 continue
             }
-            // It was stamped twice, and only one of both is over.
+            // Keep the keys if the same terms were signed twice, and the other share is in force.
             let others = inForce ?? Set(table.given { !$0.isOver(atMs: now) }.map(\.share.terms))
             inForce = others
             guard !others.contains(share.terms) else {

@@ -34,7 +34,8 @@ extension ShareExchange {
         value row: VersionRow, with member: Identifier, for purpose: PurposeOfUse,
         on ground: Disclosure.Ground
     ) async throws -> SharedValue? {
-        // The audience is no person's id, so no rule opens the copy.
+        // The audience is a member's id in place of a person's, so no rule lets anybody read the
+        // copy.
         let shares = try await disclosures.open(
             Disclosure(
                 [row.record], to: .person(member), at: member, for: purpose, on: ground,

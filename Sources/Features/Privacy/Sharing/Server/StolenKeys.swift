@@ -65,8 +65,8 @@ final class StolenKeys: BlockObserver {
         return report
     }
 
-    /// Reads the chain backwards. A write under the key's token has only the node's signature, so
-    /// all of its owner's count.
+    /// Reads the chain backwards. A write made with the key's token has only the node's signature,
+    /// so all record writes of the key's owner are counted.
     private func signed(by key: Digest, of person: Identifier, sinceMs: UInt64) throws -> (
         TheftReport, grants: [Digest]
     ) {

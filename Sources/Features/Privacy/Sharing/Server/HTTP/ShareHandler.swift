@@ -4,7 +4,7 @@ import CairnKit
 struct ShareHandler: RouteHandler {
     let context: RouteContext
 
-    /// What this member gives and has, the oldest first; those that are over, too.
+    /// Lists the shares that this member has given or received, ended ones too, the oldest first.
     func list() throws -> ShareList {
         let reader = try reader
         let all = try node.engine.state.shares(of: node.identity.member)
@@ -43,7 +43,7 @@ struct ShareHandler: RouteHandler {
         return listed
     }
 
-    /// Keeps the terms of a share that somebody is about to stamp.
+    /// Stores the terms of a share that somebody is about to sign.
     func prepare() throws -> StoredShareTerms {
         try call.body.requireNone()
         guard let subject = try parameters.value("subject") else {

@@ -34,14 +34,14 @@ extension SharingFeature: EndpointProvider {
         Permissions.treating.union([.privacyOfficer]))
 }
 
-/// Whichever node reaches the other asks, for both directions.
+/// Whichever node can reach the other makes the requests, for both directions.
 extension SharingFeature: PeerEndpointProvider {
     package static func answer(_ call: PeerCall, _ responder: PeerResponder) async throws
         -> Response?
     {
         let node = responder.node
         let limit = SharingTransport.messageBytesMax
-        // The other node says how far it has come, and gets what comes next.
+        // The other node reports its progress, and gets the next batch.
         if call.posts(to: "shares") {
             return try await responder.exchange(call, limitBytes: limit, node.share)
         }
@@ -51,7 +51,7 @@ extension SharingFeature: PeerEndpointProvider {
         if call.posts(to: "copy-parts") {
             return try await responder.exchange(call, limitBytes: limit, node.takePart)
         }
-        // It hands over what it shares, and hears how far this one has come.
+        // The other node pushes a batch, and gets this node's progress.
         guard call.posts(to: "copies") else { return nil }
         return try await responder.exchange(call, limitBytes: limit, node.takeShared)
     }

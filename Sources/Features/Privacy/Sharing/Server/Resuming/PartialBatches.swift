@@ -8,7 +8,7 @@ final class PartialBatches: Sendable {
     /// By custodian, the most recently continued first.
     private let partials = Mutex<[Identifier: [Partial]]>([:])
 
-    /// Of one custodian: an emergency may interrupt another transfer.
+    /// Most partial batches per custodian: a break-glass transfer may interrupt another one.
     static let sharesMax = 2
 
     func shares(of custodian: Identifier) -> [Digest] {

@@ -5,7 +5,7 @@ import CairnKit
 /// failure.
 final class ShareLink: Sendable {
     private struct State {
-        /// Until an exchange has left nothing to carry.
+        /// Set after a failure, until an exchange leaves nothing more to transfer.
         var wasCut = false
         var budget = ShareLink.budgets.lowerBound
         /// What the other node has of this one's batch.
@@ -18,11 +18,11 @@ final class ShareLink: Sendable {
     private let isSlow: Bool
     private let state = Mutex(State())
 
-    /// From four seconds at 64 kbit/s.
+    /// The range of part sizes. The smallest takes four seconds at 64 kbit/s.
     private static let budgets = (32 << 10)...ShareSender.bytesMax
     /// Parts grow or shrink until one takes this long.
     private static let partTime = Duration.seconds(3)...Duration.seconds(10)
-    /// Until a node of 0.5.0 or earlier is asked for parts again.
+    /// The wait before a node of 0.5.0 or earlier is asked for parts again.
     private static let upgradeWait = Duration.seconds(600)
 
     init(_ receiver: ShareReceiver, isSlow: Bool) {

@@ -15,10 +15,10 @@ struct SharePart {
         var bytes = Data()
     }
 
-    /// From the grantee its progress. From the custodian the batch with names in place of blobs,
+    /// The grantee sends its progress. The custodian sends the batch with names in place of blobs,
     /// or without versions and keys unless `isLast`.
     var body: [UInt8]
-    /// From the grantee they are empty, and say where to continue.
+    /// The pieces of blobs. Those from the grantee are empty, and say where to continue.
     var pieces: [Piece] = []
     var isLast = true
     /// From the grantee: how many bytes of pieces the answer may have.
