@@ -54,7 +54,7 @@ extension BreakGlassService: ClosableService {
 
 extension BreakGlassService: HealthSource {
     package var healthWarnings: [String] {
-        // Where that one is, is no stranger's business.
+        // Health warnings are public, so they omit the journal's path.
         problem == nil ? [] : ["a break-glass journal cannot be opened; see the node's log"]
     }
 }

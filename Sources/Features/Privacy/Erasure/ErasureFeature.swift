@@ -38,7 +38,7 @@ extension ErasureFeature: StoreOwner {
 extension ErasureFeature: BackupParticipant {
     package static let backupFolders = [BackupFolder("erasures")]
 
-    /// What is erased from now on is recorded in that backup, too.
+    /// Registers the backup, so that later erasures are recorded in it too.
     package static func willBackUp(_ source: DataDirectory, to target: String) throws {
         try BackupPlaces(source).note(target)
     }
@@ -54,7 +54,7 @@ extension ErasureFeature: BackupParticipant {
 }
 
 extension CairnNode {
-    /// What is erased for good.
+    /// The service that erases records for good.
     package var eraser: Eraser { services[Eraser.self] }
 }
 

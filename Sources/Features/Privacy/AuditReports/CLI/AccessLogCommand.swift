@@ -117,7 +117,7 @@ struct AccessCheckCommand: ParsableCommand {
             case .shown(let receipt):
                 let time = Instant.format(
                     Int64(clamping: receipt.there?.place.atMs ?? receipt.atMs))
-                // Who has a node's keys is no person on the ledger.
+                // A reader who used a node's keys directly is not a person on the ledger.
                 let words = [Hex.encode(receipt.person), receipt.roles.joined(separator: ",")]
                     .filter { !$0.isEmpty }
                 let reader = words.isEmpty ? "undisclosed" : words.joined(separator: "  ")

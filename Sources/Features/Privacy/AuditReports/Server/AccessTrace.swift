@@ -1,22 +1,22 @@
 package import CairnKit
 
-/// Whose audit events somebody looks at, and how much of them they see.
+/// A view of one patient's audit events, with the limits on what the caller may see of them.
 struct AccessTrace {
-    /// What is told of those who read, as the member's policy has it.
+    /// How readers are identified, as set by the member's policy.
     enum Readers: String { case name, role, department }
 
     let subject: Identifier
-    /// Whether it is the patient, and nobody who looks after receipts.
+    /// Whether the caller is the patient or their guardian, rather than staff who review the log.
     let isOwn: Bool
     /// Classes of data that a guardian does not see.
     let unseen: Choice<Sensitivity>
     let readers: Readers
     let guardian: GuardianFilter?
-    /// Of the caller's `RecipientSource`s, by record.
+    /// The recipients' names from the `RecipientSource`s, by record.
     var recipients: [Identifier: String] = [:]
     private let node: CairnNode
 
-    /// Writes an audit event for this look at audit events.
+    /// Writes an audit event for this access to the audit log.
     init(
         _ request: AccessRequest, of patient: String, _ kind: AccessNote.Kind, _ node: CairnNode
     ) async throws {
@@ -80,32 +80,32 @@ struct AccessTrace {
         return page
     }
 
-    /// To whom the patient gave a record themselves, where only they may know that.
+    /// The recipient to whom the patient gave a record themselves. Only the patient may know it.
     func recipient(of receipt: WireAccessReceipt) -> String? {
         guard receipt.kind == AccessNote.Kind.export.rawValue else { return nil }
         return receipt.records.first.flatMap { Identifier($0) }.flatMap { recipients[$0] }
     }
 
-    /// Whether a system got the records without the doing of the person in whose name it reads.
+    /// Whether a system received the records without any action by the user in whose name it reads.
     func isAutomatic(_ receipt: WireAccessReceipt) -> Bool {
         unseen.isEmpty && [.hl7, .dicom].contains(receipt.receiver?.kind)
     }
 
-    /// Whether a read is not shown, or not yet.
+    /// Whether a read is hidden from the caller, permanently or for now.
     func withholds(_ receipt: WireAccessReceipt) throws -> Bool {
         try isOwn && node.access.withheld(receipt, hiding: unseen) != nil
     }
 
-    /// Where somebody works who read, if that is told in the place of their name and roles. Of whom
-    /// the ledger does not say it, the roles are told.
+    /// The reader's unit, if that is shown in place of their name and roles. If the ledger has no
+    /// unit for a reader, their roles are shown.
     func unit(of receipt: WireAccessReceipt) throws -> String? {
         guard readers != .role else { return nil }
         if let unit = receipt.there?.unit, !unit.isEmpty { return unit }
         return readers == .department ? try node.engine.state.unit(of: receipt) : nil
     }
 
-    /// The recipient, or else the other member at which copies were read or that got records; `nil`
-    /// for what was read here.
+    /// The recipient, or else the other member that read copies or received records; `nil` for a
+    /// read at this member.
     func place(of receipt: WireAccessReceipt) throws -> String? {
         if let recipient = recipient(of: receipt) { return recipient }
         // A host's name can tell what somebody is treated for.
@@ -132,6 +132,6 @@ struct AccessTrace {
 ///
 /// Only the patient sees these names, and they go when the records do.
 package protocol RecipientSource: Sendable {
-    /// To whom a person gave each of their records, as they know the recipient.
+    /// The recipient of each record that a person gave away, under the name that the person uses.
     func recipients(ofRecordsBy person: Identifier) async throws -> [Identifier: String]
 }

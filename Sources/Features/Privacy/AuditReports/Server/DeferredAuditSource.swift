@@ -36,7 +36,7 @@ package struct StudyQueries: Sendable {
         self.init(firstMs: number(0), lastMs: number(1), count: number(2))
     }
 
-    /// As the event has it.
+    /// The encoding that is stored in the event's `evidence` field.
     package var evidence: [UInt8] {
         [firstMs, lastMs, count, 0].flatMap { withUnsafeBytes(of: $0.bigEndian) { [UInt8]($0) } }
     }

@@ -1,19 +1,19 @@
 package import CairnKit
 
-/// Reads that a privacy officer should look at, each with its reasons. Pure: knows no clock and no
-/// store, and grows with readers and patients, not with receipts. docs/reference/access-rules.md
-/// says what the reasons mean.
+/// Reads that a privacy officer should review, each with its reasons. It uses no clock and no
+/// store, and its memory grows with readers and patients, not with audit events.
+/// docs/reference/access-rules.md explains the reasons.
 package struct InsiderReport: Sendable {
     /// A person as the report compares them: staff and patients alike.
     package struct Party: Sendable {
-        /// On the ledger.
+        /// Their person id on the ledger.
         package var person: Identifier?
-        /// Family names and addresses, each written the same way wherever it is the same.
+        /// Family names and addresses, normalised so that they can be compared.
         package var families: Set<String> = []
         package var addresses: Set<String> = []
         /// Whether they work at this member.
         package var isStaff = false
-        /// Whether the public knows them.
+        /// Whether they are a public figure.
         package var isPublic = false
     }
 
@@ -32,34 +32,37 @@ package struct InsiderReport: Sendable {
         package let person: Identifier
         package let subject: Identifier
         package let reasons: [Reason]
-        /// Numbers of the receipts, in their order.
+        /// The numbers of the audit events, in ascending order.
         package let receipts: [UInt64]
 
-        /// Who finds hundreds in lists, as reception does each day, hides no other read by that.
+        /// The sort weight. Bulk access alone has none, so that listing hundreds of patients, as
+        /// reception does each day, hides no other read.
         fileprivate var weight: Int { reasons == [.bulk] ? 0 : reasons.count }
     }
 
-    /// So many requests about a patient happen by mistake, but for those where that is no excuse.
+    /// Up to this many requests about a patient count as accidental, unless a reason is in
+    /// `inexcusable`.
     static let glancesMax = 2
     private static let inexcusable: Set<Reason> = [.sameAddress, .publicPerson]
-    /// Patients in a day (UTC) from which on one person's reads are many, and the same of those who
-    /// were only found in lists.
+    /// How many patients one person must read in a day (UTC) to count as bulk access. `listedMin`
+    /// is the threshold for patients who only appeared in lists.
     static let bulkMin = 20
     static let listedMin = 500
-    /// Patients that are named for one reader, and receipts for each of them.
+    /// Most patients reported for one reader, and most audit events for each of them.
     static let namedMax = 20
     static let receiptsMax = 64
 
-    /// What the rules of the receipts do not explain.
+    /// The reads that the access rules in their audit events do not justify.
     private var reads: [Pair: Reads] = [:]
     private var opened = Many(least: InsiderReport.bulkMin)
     private var listed = Many(least: InsiderReport.listedMin)
 
     package init() {}
 
-    /// Takes over a receipt; they come in the order of their numbers.
+    /// Adds an audit event. Events must be added in the order of their numbers.
     ///
-    /// - Parameter isTreated: whether somebody had to do with the patient on a day since 1970.
+    /// - Parameter isTreated: whether a person was involved in the patient's care on a day, which
+    ///   is counted from 1970.
     package mutating func add(
         _ receipt: WireAccessReceipt,
         isTreated: (_ subject: Identifier, _ by: Identifier, _ day: UInt64) throws -> Bool
@@ -85,25 +88,25 @@ package struct InsiderReport: Sendable {
         if !isExplained || kind == .export { opened.add(pair, receipt.number, on: day) }
     }
 
-    /// Who read without a reason that is known, and about whom.
+    /// Each reader and patient with reads that have no known justification.
     package var unexplained: [(person: Identifier, subject: Identifier)] {
         reads.filter { $0.value.count > 0 }.map { ($0.key.person, $0.key.subject) }
     }
 
-    /// Takes back what somebody opened who had to do with the patient after all. What they took
-    /// along stays one of many.
+    /// Removes the reads of a person who was involved in the patient's care after all. If they
+    /// exported anything, the patient still counts towards bulk access.
     package mutating func explain(_ person: Identifier, _ subject: Identifier) {
         let pair = Pair(person: person, subject: subject)
         let read = reads.removeValue(forKey: pair)
         if read?.isTaken == false { opened.found[pair] = nil }
     }
 
-    /// The reads that should be looked at, those with the most reasons first: of each reader, so
-    /// that nobody hides among many reads of another one.
+    /// The reads to review, those with the most reasons first. They are selected per reader, so
+    /// that one reader's many reads cannot hide another's.
     ///
     /// - Parameters:
-    ///   - staff: who reads, as far as anything is known of them.
-    ///   - patients: by subject.
+    ///   - staff: the readers, as far as anything is known of them.
+    ///   - patients: the patients, by subject id.
     package func suspicions(
         staff: [Identifier: Party], patients: [Identifier: Party]
     ) -> [Suspicion] {
@@ -129,7 +132,8 @@ package struct InsiderReport: Sendable {
         let named = found.values.flatMap {
             $0.sorted(by: InsiderReport.isFirst).prefix(InsiderReport.namedMax).enumerated()
         }
-        // An answer may have no room for all: nobody's second comes before anybody's first.
+        // The response may be truncated, so at equal weight every reader's first entry comes before
+        // any reader's second.
         return named.sorted { left, right in
             left.element.weight == right.element.weight && left.offset != right.offset
                 ? left.offset < right.offset
@@ -143,12 +147,12 @@ package struct InsiderReport: Sendable {
             : left.weight > right.weight
     }
 
-    /// Steps of the decision that say themselves why somebody read. A relationship does not: all
-    /// staff have one by a visit that names nobody.
+    /// The steps of the access decision that justify a read by themselves. A treatment relationship
+    /// does not: a visit that names no participant gives one to all staff.
     private static let explaining = Set(
         [AccessStep.emergency, .duty, .order, .consent].map(\.rawValue))
 
-    /// Of somebody who reads about a patient whom they do not treat.
+    /// The reasons to review a read by somebody who does not treat the patient.
     private static func reasons(_ reader: Party?, _ patient: Party?) -> [Reason] {
         var reasons = [Reason.noRelationship]
         guard let patient else { return reasons }
@@ -170,7 +174,7 @@ private struct Pair: Hashable {
 }
 
 extension Pair {
-    /// `nil` where a receipt is about nobody.
+    /// `nil` if the audit event has no person or no patient.
     init?(_ receipt: WireAccessReceipt) {
         guard let person = Identifier(receipt.person), let subject = Identifier(receipt.subject)
         else { return nil }
@@ -178,12 +182,12 @@ extension Pair {
     }
 }
 
-/// Who came to know of many patients in one day. Of each reader it knows a day at a time.
+/// Finds readers who accessed many patients in one day. It tracks one day at a time per reader.
 private struct Many {
-    /// Patients from which on they are many.
+    /// How many patients in one day count as bulk access.
     let least: Int
     private var days: [Identifier: Day] = [:]
-    /// One of many each, with receipts that show it.
+    /// The reader and patient pairs that were part of a bulk access, with their audit events.
     var found: [Pair: Set<UInt64>] = [:]
 
     init(least: Int) { self.least = least }
@@ -192,7 +196,8 @@ private struct Many {
         let isMany = days[pair.person, default: Day()].add(
             pair.subject, receipt, on: number, atMost: least)
         guard isMany, let day = days[pair.person] else { return }
-        // No more are named, and hundreds that everybody finds each day would fill the memory.
+        // Keep only as many as are reported: the hundreds that everybody lists each day would fill
+        // the memory.
         let first = day.patients.sorted { $0.value < $1.value }.prefix(InsiderReport.namedMax)
         for (subject, receipt) in first {
             found[Pair(person: pair.person, subject: subject), default: []].insert(receipt)
@@ -201,12 +206,12 @@ private struct Many {
 }
 
 private struct Day {
-    /// Since 1970.
+    /// Days since 1970.
     var number: UInt64 = 0
-    /// With the first receipt of each.
+    /// The patients accessed that day, each with the number of the first audit event.
     var patients: [Identifier: UInt64] = [:]
 
-    /// Whether that makes them as many as are looked at.
+    /// Adds a patient, and returns whether this brought the day's count up to `most`.
     mutating func add(
         _ patient: Identifier, _ receipt: UInt64, on number: UInt64, atMost most: Int
     ) -> Bool {
@@ -217,20 +222,21 @@ private struct Day {
     }
 }
 
-/// What one person read about one patient without a reason that is known.
+/// One person's reads about one patient that have no known justification.
 private struct Reads {
-    /// The last day that was asked about, and whether the patient was treated by them then.
+    /// The last day that was checked, and whether the reader treated the patient on that day.
     var day: UInt64?
     var isTreated = false
-    /// Requests.
+    /// The number of requests.
     var count = 0
-    /// Whether one of them took something along.
+    /// Whether one of the requests was an export.
     var isTaken = false
-    /// Numbers of the first receipts.
+    /// The numbers of the first audit events.
     var receipts: [UInt64] = []
-    /// The number of the receipt that may go on with the last request: each names so many records.
+    /// The number of the audit event that may continue the last request, since one event holds only
+    /// a limited number of records.
     private var next: UInt64?
-    /// When the last request was, and on what grounds: of each it leaves a receipt.
+    /// The time and the grounds of the last request, which leaves one audit event for each ground.
     private var atMs: UInt64 = 0
     private var grounds: Set<Ground> = []
 

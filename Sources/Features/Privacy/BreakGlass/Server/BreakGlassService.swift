@@ -1,63 +1,64 @@
 package import CairnKit
 
-/// Opens records in emergencies, whatever consents, objections and the ledger's state say, and
-/// keeps account of it.
+/// Grants and records break-glass access, whatever consents, objections and the ledger say.
 ///
 /// Contract:
-/// - Nothing is opened before the event is in the journal; nothing but that refuses it.
-/// - Every event gets onto the ledger, under one id, however long that takes.
-/// - Records open once a majority of the members vouches for the event on the ledger. Where that
-///   takes too long, they open all the same.
+/// - No record opens before the event is in the journal; only a failed journal write refuses it.
+/// - Every event reaches the ledger, under one id, however long that takes.
+/// - Records open once a majority of the members has cosigned the event on the ledger. If that
+///   takes too long, they open anyway.
 package final class BreakGlassService: Sendable {
     let records: Records
     let identity: NodeIdentity
     let shares: ShareTable
     let finality: Finality
     package let clock: @Sendable () -> UInt64
-    /// A folder for what others signed.
+    /// The folder for evidence that other nodes signed.
     let evidence: String
     private let journal: EmergencyJournal
     /// Events that the ledger does not have yet, or that may still open something elsewhere.
     let waiting = AsyncStream.makeStream(of: BrokenGlass.self)
 
     private struct State {
-        /// This node's, while they last.
+        /// This node's break-glass events that have not expired.
         var events: [Digest: BrokenGlass] = [:]
-        /// What they open, by patient. Not in the index, which may lie on a full disk.
+        /// The access rules of those events, by patient. They are not in the index, whose disk may
+        /// be full.
         var rules: [Identifier: [AccessRule]] = [:]
-        /// Of this member's people, that nobody has reviewed, and since when the ledger has them.
+        /// The unreviewed events of this member's people, each with the time it reached the ledger.
         var unreviewed: [Digest: (person: Identifier, sinceMs: UInt64)] = [:]
-        /// Why what others keep of a patient does not open.
+        /// By event: why the patient's records at other members cannot be opened.
         var problems: [Digest: String] = [:]
-        /// Those under which the custodian's node has given all that it had.
+        /// The events for which the custodian's node has sent all that it had.
         var whole: Set<Digest> = []
-        /// Those under which more comes as soon as this node asks on.
+        /// The events for which more records will come with this node's next request.
         var awaited: Set<Digest> = []
     }
     private let state = Mutex(State())
-    /// Since when other members' nodes ask under events that the ledger does not have, by member:
-    /// none of them crowds out another's.
+    /// When other members' nodes first asked for records under events that the ledger lacks. Each
+    /// member has its own table, so that none can crowd out another's.
     let heard = Mutex<[Identifier: [Digest: ContinuousClock.Instant]]>([:])
-    /// Of events that the ledger does not have, and that take space here all the same.
+    /// Limits the events that the ledger lacks, but that take up space here.
     let silence = Mutex(RateLimiter())
-    /// Of what others keep for members whose node is away; there once this node reaches any.
+    /// Opens the emergency sets that others hold for members whose node is offline. It is set once
+    /// this node can reach other nodes.
     package let opener = Mutex<(any EmergencySetSource)?>(nil)
     /// Called with each Patient record of this member that is opened, to notify the patient.
     package let onOpened = Mutex(OpeningListener())
-    /// How people showed that it was them, as far as somebody asked.
+    /// Caches how each event's user confirmed their identity, once that has been looked up.
     let confirmations = Mutex<[Digest: Confirmation]>([:])
     /// Submits events to the ledger, and opens their emergency sets.
     let submissions, openings: RetryQueue<Digest>
-    /// Moves whenever copies of others' records have come.
+    /// Signals whenever copies of other members' records have arrived.
     package let arrivals = HeadSignal(height: 0)
 
-    /// By then somebody must have looked at it.
+    /// The time within which a break-glass access must be reviewed.
     package static let reviewMs = Duration.days(3).ms
-    /// By then somebody above them is told that nobody has.
+    /// The time after which a missing review is escalated to a superior.
     package static let escalationMs: UInt64 = 2 * reviewMs
-    /// Patients with one identifier.
+    /// Most patients matched by one identifier.
     private static let patientsMax = 16
-    /// Of a system, an identifier and a date.
+    /// The combined size limit of the system, the identifier and the birth date.
     private static let wantedBytesMax = 512
 
     init(_ context: NodeContext) throws {
@@ -99,22 +100,22 @@ package final class BreakGlassService: Sendable {
     }
 
     var ledger: LedgerState { records.state }
-    /// Any other member opens only its own patients.
+    /// Whether this member is a care provider. Any other opens only its own patients' records.
     private var isCareProvider: Bool {
         get throws { try CareProviders.include(identity.member, ledger.overlay) }
     }
     var engine: LedgerEngine { records.committer.engine }
-    /// Why not every journal is written to; `nil` where all are.
+    /// Why a journal cannot be written; `nil` if all can.
     package var problem: String? { journal.problem }
 
-    /// Opens a patient's records for who asks, for a day.
+    /// Opens a patient's records to the caller for a day.
     ///
     /// - Parameters:
-    ///   - reason: a code, `[a-z0-9-]`, that stands on the ledger.
-    ///   - custodian: another member that is asked; `nil`: what is here alone.
-    /// - Returns: the event's id; the patients who can be read here now; and whether the ledger
-    ///   does not have the event for good yet.
-    /// - Throws: `NodeError`: `badRequest`, or `storageFull` where no journal takes the event.
+    ///   - reason: a code, `[a-z0-9-]`, that is recorded on the ledger.
+    ///   - custodian: another member to ask for records; `nil` opens only those that are here.
+    /// - Returns: the event's id; the patients who can be read here now; and whether the event is
+    ///   not yet final on the ledger.
+    /// - Throws: `NodeError`: `badRequest`, or `storageFull` if no journal can store the event.
     package func breakGlass(
         _ wanted: WireWantedPatient, reason: String, at custodian: Identifier?,
         by request: AccessRequest
@@ -143,9 +144,9 @@ package final class BreakGlassService: Sendable {
         }
         state.withLock { $0.events[glass.id] = glass }
         waiting.continuation.yield(glass)
-        // From here on its node is asked, for what was noted just now.
+        // Start asking that member's node for records under the event just stored.
         if let other { shares.expect(partner: other) }
-        // Before any waiting: after a crash the journal opens the records again.
+        // Notify patients before any waiting: after a crash the journal opens the records again.
         let own = identity.member.bytes.field
         for row in try find(wanted) where try ledger.record(row.record)?.custodian == own {
             note(opened: row.record)
@@ -160,7 +161,7 @@ package final class BreakGlassService: Sendable {
         return (glass.id, patients, !isFinal)
     }
 
-    /// Refuses what says too little, before somebody confirms it.
+    /// Refuses an incomplete request before the user is asked to confirm it.
     ///
     /// - Throws: `NodeError.badRequest`.
     package static func require(_ wanted: WireWantedPatient, reason: String) throws {
@@ -172,18 +173,19 @@ package final class BreakGlassService: Sendable {
         _ = try clauses(wanted)
     }
 
-    /// Has the patient told outside of this node: somebody in an emergency looks into no inbox.
+    /// Notifies the patient outside this node, since a patient in an emergency checks no inbox.
     ///
-    /// - Parameter patient: their record, which this member keeps.
+    /// - Parameter patient: the id of their Patient record, which this member keeps.
     package func note(opened patient: Identifier) { onOpened.withLock { $0.call }(patient) }
 
-    /// Has a share that the ledger does not know yet, where another member is asked.
+    /// If the event asks another member for records, registers its share ahead of the ledger.
     func expect(_ glass: BrokenGlass) {
         guard glass.custodian != nil else { return }
         shares.expect(glass.share(with: identity.member, nowMs: clock()), glass.id)
     }
 
-    /// Lets who broke the glass read what is here of the patients; gives their references.
+    /// Lets the event's user read the matching patients' records at this node, and returns those
+    /// patients' references.
     private func open(_ glass: BrokenGlass) throws -> [String] {
         let rule = AccessRule(emergency: glass.id, by: glass.person, untilMs: glass.untilMs)
         let now = clock()
@@ -195,8 +197,8 @@ package final class BreakGlassService: Sendable {
                 state.rules[subject, default: []].append(rule)
             }
         }
-        // What was asked for stands first: somebody may have registered the patient here just now,
-        // and another member's patient may have the same number.
+        // The requested member's patients come first: somebody may have registered the patient here
+        // just now, and another member's patient may have the same number.
         let asked = (glass.custodian ?? identity.member).bytes.field
         let all = try rows.map { row in
             let custodian = try ledger.record(row.record)?.custodian
@@ -205,16 +207,16 @@ package final class BreakGlassService: Sendable {
         return (all.filter { $0.isAsked } + all.filter { !$0.isAsked }).map { $0.name }
     }
 
-    /// What emergencies open of a patient's records for somebody.
+    /// The break-glass rules that give a caller access to a patient's records.
     package func rules(of subject: Identifier, for caller: AccessCaller) -> [AccessRule] {
         state.withLock { $0.rules[subject] }?.filter { $0.concerns(caller) } ?? []
     }
 
     // MARK: Who is wanted
 
-    /// Patients here who have the identifier or the id, and were born on the day that is given.
+    /// The patients here who match the identifier or the id, and the birth date if one is given.
     ///
-    /// - Parameter more: what else must hold.
+    /// - Parameter more: further conditions.
     func find(_ wanted: WireWantedPatient, _ more: [IndexClause] = []) throws -> [IndexRow] {
         for value in wanted.values {
             var wanted = wanted
@@ -272,10 +274,10 @@ package final class BreakGlassService: Sendable {
         state.withLock { $0.unreviewed[id] = isOpen ? (person, entry.sinceMs) : nil }
     }
 
-    /// Events of this member's people whose time for a review ran out after one moment, and up to
-    /// another.
+    /// The unreviewed events of this member's people whose review deadline is after `beforeMs` and
+    /// not after `nowMs`.
     ///
-    /// - Parameter termMs: that time.
+    /// - Parameter termMs: the time allowed for a review.
     package func overdue(
         after beforeMs: UInt64, upTo nowMs: UInt64,
         within termMs: UInt64 = BreakGlassService.reviewMs
@@ -287,8 +289,8 @@ package final class BreakGlassService: Sendable {
         }
     }
 
-    /// Why somebody reads no records but those that another emergency opens: nobody has reviewed
-    /// one of theirs in three days. `nil` where that is not so.
+    /// The error for a person whose access is suspended, because one of their break-glass events
+    /// has gone unreviewed for three days; otherwise `nil`. They can still use break-glass access.
     package func hold(on person: Identifier) -> NodeError? {
         let now = clock()
         let isHeld = state.withLock { state in
@@ -306,7 +308,7 @@ package final class BreakGlassService: Sendable {
         )
     }
 
-    /// Whether an emergency opens records to somebody at this moment.
+    /// Whether a person has break-glass access at this moment.
     package func opens(to person: Identifier) -> Bool {
         let now = clock()
         return state.withLock { state in
@@ -314,7 +316,7 @@ package final class BreakGlassService: Sendable {
         }
     }
 
-    /// This node's events that last, and ask another member.
+    /// This node's unexpired break-glass events that request records from another member.
     package func asking() -> [BrokenGlass] {
         let now = clock()
         return state.withLock { state in
@@ -323,7 +325,8 @@ package final class BreakGlassService: Sendable {
         }
     }
 
-    /// Why not all is here that was asked for of another member, in words; `nil` where it is.
+    /// Why the records that an event requested from another member are incomplete; `nil` if they
+    /// are complete.
     package func problem(of id: Digest) -> String? {
         let hasAll = FailureLog.attempt("reading a break-glass share") { try isWhole(id) }
         if hasAll == true { return nil }
@@ -334,18 +337,19 @@ package final class BreakGlassService: Sendable {
         }
     }
 
-    /// Whether all is here that the custodian's node gives, or else the emergency set.
+    /// Whether the custodian's node has sent everything, or else the emergency set is here.
     private func isWhole(_ id: Digest) throws -> Bool {
         try state.withLock { $0.whole.contains(id) } || records.emergencyNote(of: id) != nil
     }
 
-    /// Takes note of what a custodian's node gave last.
+    /// Updates which events are complete after a batch from a custodian's node.
     ///
     /// - Parameters:
-    ///   - share: under which; `nil`: nothing.
-    ///   - hasMore: whether more comes under it at once.
-    ///   - isAsked: whether this node asked. Who hands something over begins with nothing, before
-    ///     it knows how far this node is: that does not say that all has come.
+    ///   - share: the batch's share; `nil` for an empty batch.
+    ///   - hasMore: whether more records of that share follow at once.
+    ///   - isAsked: whether this node requested the batch. A custodian that pushes batches begins
+    ///     with an empty one, before it knows this node's progress, which does not mean that all
+    ///     has arrived.
     package func note(given share: Digest?, hasMore: Bool, by custodian: Identifier, isAsked: Bool)
     {
         let given = asking().filter { $0.custodian == custodian && isSurelyGiven($0.id) }.map(\.id)
@@ -370,7 +374,7 @@ package final class BreakGlassService: Sendable {
         }
     }
 
-    /// How often the glass was broken in the whole network since a time, by reason.
+    /// The number of break-glass events in the whole network since a time, by reason.
     package func statistics(
         sinceMs: UInt64
     ) throws -> [(reason: String, count: Int, unreviewed: Int)] {

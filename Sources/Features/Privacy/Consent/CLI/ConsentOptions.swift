@@ -54,7 +54,7 @@ struct ConsentOptions: ParsableArguments {
     @Option(help: "The last day, such as 2027-06-30 (UTC). (default: no end date)")
     var until: String?
 
-    /// What is asked for, and the name of the member that it is about.
+    /// The consent that the options describe, and the name of the member that it is about.
     func draft(forbids: Bool) throws -> (draft: ConsentDraft, member: String?) {
         var draft = ConsentDraft()
         draft.forbids = forbids
@@ -90,7 +90,7 @@ struct ConsentOptions: ParsableArguments {
         return (draft, member)
     }
 
-    /// What may be done, or not, as the ledger has it; none: all.
+    /// The permitted or forbidden operations, as the ledger encodes them; empty means all.
     func operations(forbids: Bool) throws -> [String] {
         guard operation == nil, !forbids else { return try words(operation, AccessOperation.self) }
         return [AccessOperation.read.rawValue]
@@ -114,7 +114,7 @@ struct ConsentOptions: ParsableArguments {
         return UInt64(pick(range))
     }
 
-    /// Takes `role:nurse@Clinic` apart.
+    /// Parses a grantee such as `role:nurse@Clinic`.
     private static func whom(
         _ text: String
     ) throws -> (who: WireTermsProvision.OneOf_Whom?, member: String?) {
@@ -130,7 +130,7 @@ struct ConsentOptions: ParsableArguments {
         switch parts[0] {
         case "role" where Name.isValid(value): return (.role(value), member)
         case "attribute" where value.contains("="): return (.attribute(value), member)
-        // Empty where it is a name, which is looked up.
+        // The id stays empty for a name, which `lookUp` resolves.
         case "person" where !value.isEmpty:
             return (.person((Identifier(hex: value)?.bytes ?? []).field), member)
         case "team" where !value.isEmpty:
@@ -143,7 +143,7 @@ struct ConsentOptions: ParsableArguments {
         )
     }
 
-    /// Looks up whom a text names otherwise than by an id, and with them the member that is meant.
+    /// Resolves a person or team that is given by name, and sets `member` to their member.
     private static func lookUp(
         _ text: String, _ provision: inout WireTermsProvision, at member: inout Identifier?,
         _ client: CairnHTTPClient
@@ -161,7 +161,7 @@ struct ConsentOptions: ParsableArguments {
         member = found.member
     }
 
-    /// Has the terms kept, looks whether the node made of it what was asked for, and stamps it.
+    /// Has the node store the terms, checks that its command matches the request, and signs it.
     ///
     /// - Parameter kind: a consent, an objection, or a duty with its statute.
     func carryOut(
@@ -199,12 +199,12 @@ struct ConsentOptions: ParsableArguments {
 }
 
 extension ConsentDraft {
-    /// Whether a node's command permits no more, and to nobody else, than this.
+    /// Whether a node's command permits no more than this draft, and to nobody else.
     fileprivate func isMeant(by command: WireOpenBasis, as kind: AccessRule.Kind) -> Bool {
         guard command.kind == kind.rawValue, command.purposes == provision.purposes,
             command.operations == provision.operations, command.fromMs == fromMs
         else { return false }
-        // A guardian's ends earlier than they asked, where they are none any more.
+        // A guardian's consent may end earlier than requested, when the guardianship ends.
         guard untilMs == 0 || (1...untilMs).contains(command.untilMs) else { return false }
         guard let grantee else { return command.handles.isEmpty }
         return Identifier(command.grantee) == grantee

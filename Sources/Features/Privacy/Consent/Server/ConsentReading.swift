@@ -1,15 +1,17 @@
 package import CairnKit
 
 extension ConsentDocument {
-    /// Exceptions and records of one consent: each decision about the patient looks at all of them.
+    /// Most exceptions and records in one consent: each access decision about the patient checks
+    /// them all.
     private static let partsMax = 256
-    /// Of a consent that is meant to hold: others are over, or never were any.
+    /// The statuses of a Consent that is meant to take effect. Others have ended or were never
+    /// valid.
     private static let standings: Set<String> = ["active", "draft", "proposed"]
 
-    /// Reads one.
+    /// Parses a FHIR Consent.
     ///
-    /// - Parameter named: whom a reference such as `Practitioner/7` means; `nil` for nobody.
-    /// - Returns: what it says, and of whom: a reference to a Patient.
+    /// - Parameter named: resolves a reference such as `Practitioner/7`; `nil` if it names nobody.
+    /// - Returns: the consent's terms, and the reference to its Patient.
     /// - Throws: `NodeError`: `unprocessable` with the element that is not understood.
     package static func read(
         _ consent: JSONView, named: (String) throws -> Named? = { _ in nil }
@@ -33,7 +35,7 @@ extension ConsentDocument {
         }
         var draft = ConsentDraft()
         draft.forbids = try forbids(provision)
-        // Without the rule, the others would go on reading.
+        // The policy rule denies by default but is not enforced, so others would keep their access.
         if !draft.forbids, let rule = consent["policyRule"], ConsentPolicyRule.closes(rule) {
             throw problem(
                 "policyRule", "deny everybody in the outer provision and permit in nested ones")
@@ -44,17 +46,17 @@ extension ConsentDocument {
         draft.grantee = member
         let (from, until) = try period(provision["period"])
         draft.fromMs = UInt64(clamping: from)
-        // One that ended before 1970 has an end all the same.
+        // 0 means no end, so an end before 1970 is stored as 1.
         draft.untilMs = until < 0 ? 1 : UInt64(until)
         (draft.records, draft.contexts) = try data(provision)
         if draft.forbids {
             if provision["actor"] == nil { draft.provision.everyone = true }
         } else {
-            // The one action that FHIR calls understood.
+            // Without an action, a permit covers only reading, FHIR's default.
             if first.operations.isEmpty {
                 draft.provision.operations = [AccessOperation.read.rawValue]
             }
-            // Whoever names a record means it, however sensitive it is.
+            // A record that is named explicitly is permitted, however sensitive it is.
             if !draft.records.isEmpty, draft.contexts.isEmpty, provision["securityLabel"] == nil {
                 draft.provision.sensitivity = Choice<Sensitivity>.all.codes
             }
@@ -73,7 +75,7 @@ extension ConsentDocument {
                 && part.members.allSatisfy { key, _ in ["type", name].contains(key.string ?? "") }
         }
         let isForbidden = try forbids(part)
-        // Whoever may break the glass may do so whatever a consent says.
+        // Ignore a permit for BTG alone: break-glass access does not depend on consent.
         if !isForbidden, part["purpose"] != nil, try purposes(part, forbids: false).isEmpty {
             return
         }
@@ -94,7 +96,7 @@ extension ConsentDocument {
             let (records, contexts) = try data(part)
             draft.exceptedRecords += records
             draft.exceptedContexts += contexts
-            // Terms that are too large to be read would stop all others.
+            // Terms that are too large to be read back would block all other consents.
             guard draft.exceptedContexts.count <= partsMax else {
                 throw problem("data", "at most \(partsMax) visits and authors can be excepted")
             }
@@ -177,7 +179,8 @@ extension ConsentDocument {
         return (wire, member)
     }
 
-    /// Records that a provision names, and those by which it names others.
+    /// The records that a provision names, and the contexts (visits, care plans, episodes or
+    /// authors) through which it names others.
     private static func data(
         _ provision: JSONView
     ) throws -> (records: [String], contexts: [String]) {
@@ -202,7 +205,7 @@ extension ConsentDocument {
         return (records, contexts)
     }
 
-    /// Without BTG, where something is permitted: to break the glass takes no consent.
+    /// A provision's purposes. A permit omits BTG, since break-glass access needs no consent.
     private static func purposes(_ provision: JSONView, forbids: Bool) throws -> [String] {
         let known = PurposeOfUse.allCases.map { $0.rawValue.uppercased() }
         return try words(
@@ -230,9 +233,9 @@ extension ConsentDocument {
         }
     }
 
-    /// What the codes of a list mean here.
+    /// Maps a list of codings to Cairn's own codes.
     ///
-    /// - Parameter systems: of HL7: another one's codes may mean anything.
+    /// - Parameter systems: the accepted HL7 code systems; codes of any other may mean anything.
     private static func words(
         _ provision: JSONView, _ name: String, _ systems: [String], _ hint: String,
         _ meaning: (String) -> [String]?
@@ -254,7 +257,8 @@ extension ConsentDocument {
         concept["coding"]?.elements.contains { $0["code"]?.string == code } ?? false
     }
 
-    /// First and last millisecond; 0: open. The one that would be 0 is the next one inside.
+    /// A period's first and last millisecond, with 0 for an open end. A bound that is exactly 0 is
+    /// moved one millisecond into the period.
     private static func period(_ period: JSONView?) throws -> (fromMs: Int64, untilMs: Int64) {
         guard let period else { return (0, 0) }
         let members = period.members.map { $0 }
@@ -276,8 +280,8 @@ extension ConsentDocument {
         return (try time("start", inside: 1, \.lowMs), try time("end", inside: -1, \.highMs))
     }
 
-    /// A list, as FHIR has it wherever this is asked. What is none, or is empty, would narrow
-    /// nothing.
+    /// The items of an element that FHIR defines as a list. Refuses an empty list or any other
+    /// value, which would restrict nothing.
     static func elements(_ view: JSONView, _ name: String) throws -> [JSONView] {
         guard let list = view[name] else { return [] }
         let elements = list.elements.map { $0 }

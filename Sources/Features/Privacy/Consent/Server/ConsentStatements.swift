@@ -1,17 +1,17 @@
 import CairnKit
 
-/// What a FHIR Consent says of itself: when it was said, by whom and to whom, where that is signed,
-/// and which rules hold. It is kept as it came, beside what the ledger says, and decides nothing.
+/// A FHIR Consent's descriptive elements: its date, performers, organisations, signed source and
+/// policies. They are stored as received, beside the ledger's data, and affect no access decision.
 extension ConsentDocument {
-    /// The rules of docs/guides/consent.md.
+    /// The policy URI for the rules of docs/guides/consent.md.
     private static let rules = "urn:cairn:consents"
     private static let transaction = "urn:cairn:transaction"
     private static let lists = ["performer", "organization", "policy"]
 
-    /// Some references and a date have less than one.
+    /// A few references and a date take less than 1 KiB.
     private static let statedBytesMax = 4_096
 
-    /// A JSON object of these elements, without what this node says itself; empty for none.
+    /// These elements as a JSON object, without those that this node adds itself; empty for none.
     static func stated(by consent: JSONView) throws -> String {
         var stated = JSONObject()
         if let time = consent["dateTime"] {
@@ -27,7 +27,7 @@ extension ConsentDocument {
         guard !stated.members.isEmpty else { return "" }
         var draft = ConsentDraft()
         draft.stated = String(decoding: stated.bytes, as: UTF8.self)
-        // It is given back as it stands.
+        // Validate the elements now, because they are served unchanged.
         guard stated.bytes.count <= statedBytesMax,
             ResourceValidator().validate(
                 bytes: json(draft, subject: "Patient/1"), expectedType: "Consent"
@@ -46,7 +46,7 @@ extension ConsentDocument {
             || system == Actor.member.rawValue
     }
 
-    /// The stated elements, as far as the stamp does not say otherwise.
+    /// The stated elements, except where the signed transaction says otherwise.
     static func statements(
         _ stated: String, _ subject: String, _ stamped: (id: Digest, basis: WireBasisState)?
     ) -> JSONObject {
@@ -65,7 +65,7 @@ extension ConsentDocument {
                 "dateTime": time, "performer": performers, "organization": others("organization"),
             ])
         }
-        // Nobody says something after they have stamped it.
+        // A consent cannot be dated after it was signed.
         let sinceMs = Int64(clamping: basis.sinceMs)
         let isEarlier = time.flatMap { FHIRTime.range($0) }.map { $0.lowMs <= sinceMs } ?? false
         if basis.opened.capacity == Capacity.guardian.rawValue {

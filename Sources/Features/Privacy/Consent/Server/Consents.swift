@@ -1,20 +1,20 @@
 package import CairnKit
 import FoundationEssentials
 
-/// What patients of this member permit and forbid. It keeps the terms before anybody stamps them,
-/// and holds this node to what the ledger has.
+/// The consents and objections of this member's patients. It stores their terms before anybody
+/// signs them, and keeps this node's access rules in step with the ledger.
 ///
-/// The ledger has kind, members, purposes and window. Whose records they are, and who exactly may
-/// read them, stands in terms that this node keeps, and the grantee's.
+/// The ledger has the kind, members, purposes and validity period. The patient, and who exactly may
+/// read the records, are in terms that only this node and the grantee's keep.
 package final class Consents: Sendable {
-    /// What somebody stamps. Its terms are kept here for a day.
+    /// A command that is ready to be signed. Its terms are kept here for a day.
     package struct Prepared: Sendable {
         package let command: WireOpenBasis
-        /// The patient, as this member names them.
+        /// This member's reference to the Patient.
         package let reference: String
     }
 
-    /// One that is in force, or will be.
+    /// A consent or objection that is in force, or will be.
     package struct Known: Sendable {
         package let id: Digest
         package let draft: ConsentDraft
@@ -30,19 +30,19 @@ package final class Consents: Sendable {
     let clock: @Sendable () -> UInt64
 
     private struct State {
-        /// By the record of their patient, the oldest first.
+        /// This member's consents, objections and duties by Patient record, the oldest first.
         var own: [Identifier: [Digest]] = [:]
-        /// Those of them that laws demand.
+        /// The legal duties among them.
         var duties: [Digest] = []
         var patients: [Digest: Identifier] = [:]
-        /// What others ended, by who had said it.
+        /// The consents and objections that somebody else ended, by their original signer.
         var ended: [Identifier: Set<Digest>] = [:]
-        /// What others opened for this member's staff, by share.
+        /// The access that other members granted to this member's staff, by share.
         var others: [Digest: AccessRule] = [:]
     }
     private let known = Mutex(State())
     private let objectionChanged = Atomic(false)
-    /// Rules of shares that are remembered, some 200 bytes each.
+    /// Most cached rules of shares, some 200 bytes each.
     private static let othersMax = 4_096
 
     init(_ context: NodeContext) {
@@ -55,12 +55,12 @@ package final class Consents: Sendable {
     private var member: Identifier { records.committer.member }
     package var keystore: Keystore { records.vault.keystore }
 
-    /// Keeps the terms of a consent or an objection; gives what is to be stamped.
+    /// Stores the terms of a consent or an objection, and returns the command to sign.
     ///
     /// - Parameters:
     ///   - subject: the patient's FHIR id, or the id of their record.
-    ///   - person: who will stamp it, and nobody else can.
-    /// - Throws: `NodeError`: `notFound` also for a patient for whom the person does not speak.
+    ///   - person: the only person who can sign it.
+    /// - Throws: `NodeError`: `notFound` also if the person may not act for the patient.
     package func prepare(
         _ draft: ConsentDraft, of subject: String, by person: Identifier
     ) async throws -> Prepared {
@@ -68,7 +68,7 @@ package final class Consents: Sendable {
         return try prepare(draft, of: subject, by: person, speaker)
     }
 
-    /// - Parameter statute: of a duty, for which nobody speaks for the patient.
+    /// - Parameter statute: the statute of a legal duty, for which nobody acts for the patient.
     func prepare(
         _ draft: ConsentDraft, of subject: String, by person: Identifier, _ speaker: ConsentGrantor,
         statute: String? = nil
@@ -87,7 +87,7 @@ package final class Consents: Sendable {
         terms.speaker = person.bytes.field
         terms.legal = speaker.legal
         terms.untouched = speaker.except.codes
-        // They go to the grantee whole.
+        // Terms go to the grantee whole, and an earlier release would refuse this field.
         if try grantee == member || records.state.takesNewFields() { terms.stated = draft.stated }
         guard !draft.forbids || !draft.reachesOthers(from: member) || terms.mayForbidOthers else {
             throw NodeError(
@@ -110,7 +110,7 @@ package final class Consents: Sendable {
             ([terms.provision] + terms.exceptions).allSatisfy({
                 $0.role.isEmpty || parameters.knows($0.role)
             }),
-            // A retired role gives nothing new. It can be forbidden: there are people who hold it.
+            // A retired role cannot be granted access, but can be denied it: people still hold it.
             role.isEmpty || draft.forbids || parameters.roles.contains(role)
         else {
             throw NodeError(
@@ -129,13 +129,14 @@ package final class Consents: Sendable {
     }
 
     /// A patient's consents and objections that are in force or will be, the oldest first. A
-    /// guardian gets what is about data about which they decide, and a privacy officer all: whom
-    /// a patient keeps out does not see by what, and could not write down that it is over.
+    /// guardian gets those about data for which they decide. A privacy officer gets all: otherwise
+    /// one whom the patient has excluded could neither see that objection nor record its
+    /// withdrawal.
     ///
     /// - Parameters:
-    ///   - person: who asks, and speaks for the patient.
-    ///   - reader: what others said of a record that they may not know of is left out; `nil` hides
-    ///     nothing.
+    ///   - person: the caller, who acts for the patient.
+    ///   - reader: other signers' entries about a record hidden from this reader are left out;
+    ///     `nil` hides nothing.
     package func all(
         of subject: String, for person: Identifier, as reader: RecordReader? = nil
     ) async throws -> [Known] {
@@ -158,17 +159,17 @@ package final class Consents: Sendable {
         }
     }
 
-    /// What was said of a patient, by their record.
+    /// The ids of the consents, objections and duties for a Patient record.
     package func given(about patient: Identifier) -> [Digest] {
         known.withLock { $0.own[patient] ?? [] }
     }
 
-    /// What a person had said, and others ended.
+    /// The consents and objections that a person signed and somebody else ended.
     package func ended(of person: Identifier) -> Set<Digest> {
         known.withLock { $0.ended[person] ?? [] }
     }
 
-    /// What laws demand and this member's officers opened.
+    /// The legal duties that this member's officers have opened.
     var dutyIDs: [Digest] { known.withLock { $0.duties } }
 
     private func speaker(
@@ -190,11 +191,11 @@ package final class Consents: Sendable {
 
     private typealias Sourced = (rules: [AccessRule], source: Digest, subject: Identifier)
 
-    /// Rules that go into the index together.
+    /// How many rules are written to the index at once.
     private static let restoredAtOnce = 1_000
 
-    /// Puts into force what the ledger has, and nothing else: the index may be new, or lack what
-    /// came last.
+    /// Rebuilds the rules in force to match the ledger exactly: the index may be new, or lack the
+    /// latest changes.
     package func restore() throws {
         for (id, share) in shares.had() {
             shares.withhold(id, try keystore.kept(id)?.progress ?? WireShareProgress())
@@ -205,7 +206,8 @@ package final class Consents: Sendable {
         }
         var sources: Set<Digest> = []
         var some: [Sourced] = []
-        // What is over by the clock alone stays: the decision asks for the time itself.
+        // Keep rules that have expired only by the local clock: the access decision checks the time
+        // itself.
         let now = records.committer.engine.certainMs(clock())
         try records.state.bases(of: member) { id, basis in
             noteEnd(id, basis)
@@ -214,7 +216,7 @@ package final class Consents: Sendable {
             guard !basis.isOver(atMs: now), let rule = try take(id, basis) else { return }
             sources.insert(id)
             some.append(rule)
-            // All of them may be more than fits into memory.
+            // Write in batches, since all rules together may not fit into memory.
             guard some.count == Consents.restoredAtOnce else { return }
             try rules.put(some)
             some = []
@@ -238,8 +240,8 @@ package final class Consents: Sendable {
     /// Puts a basis into force, or takes it out.
     func note(changed id: Digest) throws {
         guard let basis = try own(id) else { return }
-        // Who treats them elsewhere may read no more, or again. The lookup writes to the keystore,
-        // so a full disk fails it, and that must not stop the node.
+        // The change may end or restore access for those who treat the patient elsewhere. The
+        // lookup writes to the keystore, so a full disk fails it, and that must not stop the node.
         let patient = FailureLog.attempt("finding an objection's patient") {
             try self.patient(objectingBy: basis)
         }
@@ -255,13 +257,13 @@ package final class Consents: Sendable {
         objectionChanged.store(true, ordering: .releasing)
     }
 
-    /// Whether, since the last call, a patient has objected to somebody who may have something
-    /// already, or does so no more.
+    /// Whether an objection was made or ended since the last call. It may affect a member that
+    /// already has copies.
     package func takeObjectionChange() -> Bool {
         objectionChanged.exchange(false, ordering: .acquiringAndReleasing)
     }
 
-    /// Who objects by a basis, or did; `nil` where it is no objection.
+    /// The patient of a current or former objection; `nil` for any other basis.
     private func patient(objectingBy basis: WireBasisState) throws -> Identifier? {
         guard basis.opened.kind == AccessRule.Kind.objection.rawValue,
             let terms = try keystore.shareTerms(basis.opened.terms),
@@ -270,17 +272,18 @@ package final class Consents: Sendable {
         return try records.subject(ofPatient: patient)
     }
 
-    /// Takes note that this node has no terms of what a patient said: it was stamped after the
-    /// backup from which the node came, and nobody knows any more whose it was.
+    /// Records that this node lacks the terms of a consent or objection. It was signed after the
+    /// backup from which the node was restored, so its patient is unknown.
     func miss(_ id: Digest, _ basis: WireBasisState) throws {
-        // What a member had that was struck needs none any more.
+        // A share that is over, as after its member's removal, needs no terms.
         let isDone = try records.state.share(id)?.isOver(atMs: clock()) ?? false
         guard basis.opened.isPatientsWord, !isDone else { return }
         try records.index.lost.note(consent: id)
         shares.lose(id, true)
     }
 
-    /// Whether something was stamped after the backup from which this node came, and has no terms.
+    /// Whether a basis was signed after the backup that this node was restored from, and has no
+    /// terms.
     private func isLost(_ basis: WireBasisState) throws -> Bool {
         guard let backupMs = records.index.lost.backupMs, basis.sinceMs >= backupMs,
             !basis.isOver(atMs: records.committer.engine.certainMs(clock()))
@@ -293,7 +296,8 @@ package final class Consents: Sendable {
         try records.state.basis(id).flatMap { Identifier($0.custodian) == member ? $0 : nil }
     }
 
-    /// Remembers whose it is; gives the rule, where it is about own staff or forbids.
+    /// Records a basis under its patient. Returns its rule if it concerns this member's staff or is
+    /// an objection.
     private func take(_ id: Digest, _ basis: WireBasisState) throws -> Sourced? {
         guard let terms = try keystore.shareTerms(basis.opened.terms),
             let patient = Identifier(terms.patient)
@@ -306,7 +310,7 @@ package final class Consents: Sendable {
         if basis.opened.capacity == Capacity.guardian.rawValue,
             let subject = try records.index.subject(of: patient)
         {
-            // They may be none any more by now.
+            // The signer may no longer be the patient's guardian.
             records.committer.indexer.changes.noteGuardian(of: subject)
         }
         guard try records.state.share(id) == nil,
@@ -332,10 +336,10 @@ package final class Consents: Sendable {
             known.duties.removeAll { $0 == id }
             return others
         }
-        // Where something was shared, the terms go when the grantee has nothing any more.
+        // A share's terms are removed only once the grantee has no copies left.
         guard try records.state.share(id) == nil else { return }
         try rules.remove(id)
-        // Whatever was stamped twice still needs them.
+        // If the same terms were signed twice, the other basis still needs them.
         let isNeeded = try others.contains {
             try records.state.basis($0)?.opened.terms == basis.opened.terms
         }
@@ -344,8 +348,8 @@ package final class Consents: Sendable {
         if let terms = Digest(basis.opened.terms) { try keystore.forgetTerms(terms) }
     }
 
-    /// What another member opened for this one's staff about a copy, as the decision reads it: what
-    /// the copy came under, and whatever else the same patient permits by now, or a law demands.
+    /// The rules by which another member lets this one's staff access a copy: that of the share
+    /// which brought it, and those of the same patient's other current consents and legal duties.
     package func rules(
         of data: AccessedData, under id: Digest, _ share: WireShareState
     ) throws -> [AccessRule] {
@@ -373,7 +377,7 @@ package final class Consents: Sendable {
         if let basis = try records.state.basis(id) {
             guard let terms = try keystore.shareTerms(share.terms),
                 let found = AccessRule(id, basis.opened, terms)
-                // By terms that this program does not understand, nobody may anything.
+                // Terms that this release does not understand permit nothing to anybody.
             else { return AccessRule(.consent, source: id, AccessRule.Provision(.people([]))) }
             rule = found
         } else if share.isByEmergency, let person = Identifier(share.opener) {
@@ -382,7 +386,7 @@ package final class Consents: Sendable {
             var provision = AccessRule.Provision(.staff(of: member))
             provision.purposes = share.purposes
             var shared = AccessRule(.share, source: id, provision)
-            // Before they are here, it counts for what it brought alone.
+            // Until its terms arrive, the share covers only the copies that it brought.
             guard let terms = try keystore.shareTerms(share.terms) else { return shared }
             shared.records = terms.records.compactMap { Identifier($0) }
             rule = shared

@@ -6,7 +6,7 @@ import FoundationEssentials
 /// Each takes effect here at once, and stays so whatever the ledger answers. Its signed transaction
 /// is kept until the ledger has it, and does not queue behind the outbox.
 package final class OfflineWithdrawals: Sendable {
-    /// One that other members do not know of.
+    /// A withdrawal that other members do not know of yet.
     package struct Waiting: Sendable {
         /// The consent that it ends, or the objection itself.
         package let consent: Digest
@@ -17,7 +17,7 @@ package final class OfflineWithdrawals: Sendable {
         package fileprivate(set) var refusal: String?
     }
 
-    /// Only what the ledger will show.
+    /// The stored form, which holds nothing that the ledger will not show.
     private struct Stored: Codable, Sendable {
         let transaction: Data
         let atMs: UInt64
@@ -60,7 +60,7 @@ package final class OfflineWithdrawals: Sendable {
         return WireBasisCommand(command: intent.command)?.command
     }
 
-    /// Makes the ledger's state show a command here.
+    /// Applies a command to this node's view of the ledger's state.
     private func note(_ transaction: UnverifiedTransaction, atMs: UInt64) throws {
         let author = transaction.intent.author
         guard let id = try ShareTable.changed(transaction) else { return }
@@ -107,7 +107,8 @@ extension OfflineWithdrawals: IntentValidator, OfflineCommandHandler {
             .unavailable, "this objection is not on the ledger yet", hint: "try again in a moment")
     }
 
-    /// Takes what narrows access, and the end of an objection that the ledger has refused.
+    /// Accepts a command that narrows access, or that ends an objection which the ledger has
+    /// refused.
     package func carryOut(_ transaction: UnverifiedTransaction) async throws -> Bool {
         guard let command = Self.command(transaction.intent),
             let id = try ShareTable.changed(transaction),

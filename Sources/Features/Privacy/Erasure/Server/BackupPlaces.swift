@@ -2,8 +2,8 @@ package import CairnKit
 import FoundationEssentials
 import Glibc
 
-/// `DIR/backups`: where backups of this node lie, a path a line. What is erased is told there, so
-/// that a restore of an older copy does not bring it back.
+/// `DIR/backups`: the paths of this node's backups, one per line. Erasures are recorded in each
+/// backup, so that restoring an older one does not bring erased records back.
 package struct BackupPlaces {
     private let directory: DataDirectory
 
@@ -11,7 +11,7 @@ package struct BackupPlaces {
 
     package init(_ directory: DataDirectory) { self.directory = directory }
 
-    /// Absolute, including those of backups that never finished.
+    /// The backups' absolute paths, including those of backups that never finished.
     package var paths: [String] {
         get throws {
             if FileSystem.isAbsent(directory.backups) { return [] }
@@ -33,8 +33,8 @@ package struct BackupPlaces {
         try FileSystem.write(Array(text.utf8), to: directory.backups, mode: 0o600)
     }
 
-    /// Root may make a backup of another user's node: that one has to read where it lies, and to
-    /// tell it what is erased.
+    /// Root may back up another user's node. That user must be able to read the list of backups,
+    /// and to record erasures in this backup.
     private func giveToNode(_ target: String) {
         var node = stat()
         var backup = stat()
@@ -44,14 +44,15 @@ package struct BackupPlaces {
         let erased = ErasedSince(target).folder
         mkdir(erased, 0o700)
         for path in [directory.backups, erased] { lchown(path, node.st_uid, node.st_gid) }
-        // Others pass through to that folder, and see no other.
+        // Other users may traverse the backup to reach that folder, but cannot list it.
         chmod(target, backup.st_mode & 0o7777 | 0o011)
     }
 
-    /// Copies receipts to the backups that lack them. One that is away now is told with the next
-    /// erasure, or by whoever copies the certificate there (docs/guides/erasure.md).
+    /// Copies erasure receipts to the backups that lack them. A backup that is unavailable now gets
+    /// them with the next erasure, or when somebody copies the certificate there
+    /// (docs/guides/erasure.md).
     ///
-    /// They go there under the node's first stamp key, which the keys of every backup know.
+    /// They are signed with the node's first signing key, which every key backup contains.
     func tell(_ receipts: ReceiptFolder, _ identity: NodeIdentity) throws {
         let first = SigningKey.ed25519(identity.keys.firstStamp)
         let own = try receipts.ids()
@@ -74,17 +75,17 @@ package struct BackupPlaces {
     }
 }
 
-/// `TARGET/erased`: what was erased since a backup was made, as receipts or certificates of the
-/// node that it is of.
+/// `TARGET/erased`: the erasures since a backup was made, as receipts or certificates of the
+/// backed-up node.
 struct ErasedSince {
     let folder: String
 
     init(_ target: String) { folder = target + "/erased" }
 
-    /// Destroys the keys of what was erased in a folder that is being restored, and notes for its
-    /// node that it will not find them.
+    /// Destroys the keys of erased records in a data directory that is being restored, and records
+    /// for its node that those versions are gone.
     ///
-    /// - Parameter node: whose folder it is.
+    /// - Parameter node: the id of the node that is being restored.
     func replay(in draft: DataDirectory, of node: Data) throws {
         if FileSystem.isAbsent(folder) { return }
         let keys = try NodeKeys.read(draft.nodeKeys)
@@ -93,7 +94,7 @@ struct ErasedSince {
         var locators = Set<Identifier>()
         for name in try FileSystem.names(in: folder) {
             for receipt in try self.receipts("\(folder)/\(name)") {
-                // Another member's holds nothing of this node's.
+                // Another member's receipt lists none of this node's versions.
                 guard let read = receipt.unchecked, read.node == node, let id = Digest(read.erasure)
                 else { continue }
                 guard own.contains(where: { (try? receipt.read(key: $0)) != nil }) else {
@@ -103,7 +104,7 @@ struct ErasedSince {
                             + "than this key backup contains",
                         hint: "use a newer key backup; otherwise erased records would be restored")
                 }
-                // The ledger may name it already, in blocks that this copy has not.
+                // The ledger may already reference this receipt, in blocks that the backup lacks.
                 try receipts.keep(receipt, id)
                 locators.formUnion(read.versions.compactMap { Identifier($0.locator) })
             }

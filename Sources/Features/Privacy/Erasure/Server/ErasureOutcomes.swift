@@ -21,7 +21,7 @@ struct ErasureOutcomes: Sendable {
 
     private struct Answer: Codable {
         let remainders: [Remainder]
-        /// A block that has every follow-up which the answer counts on.
+        /// A block height that includes every follow-up on which the answer relies.
         let height: UInt64
     }
 
@@ -33,7 +33,8 @@ struct ErasureOutcomes: Sendable {
     private var height: UInt64 { eraser.engine.heads.height }
     private var sources: [any RemainderSource] { eraser.services.all((any RemainderSource).self) }
 
-    /// The outcome of an approved erasure. Of another member's it has only what this one knows.
+    /// The outcome of an approved erasure. For another member's erasure it has only what this
+    /// member knows.
     ///
     /// - Parameter patience: how long to wait for what is still being erased.
     /// - Throws: `NodeError`: `notFound`; `conflict` if it was not approved.
@@ -54,7 +55,7 @@ struct ErasureOutcomes: Sendable {
                 held += remainders.map { (member, $0) }
             }
             let (erased, followUps) = try erasedSet(id)
-            // The answers do not cover what a follow-up that began meanwhile leads to.
+            // Ask again if a follow-up began meanwhile, since the answers do not cover it.
             guard erased.erasures.count == asked.erasures.count else { continue }
             var outcome = ErasureOutcome(id)
             let erasure = try approved(id)

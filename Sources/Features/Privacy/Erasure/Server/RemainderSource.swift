@@ -7,8 +7,8 @@ package import CairnKit
 package protocol RemainderSource: Sendable {
     /// What this member keeps because of the erased records, at this moment.
     func remainders(after erased: ErasedSet) async throws -> [Remainder]
-    /// What an erasure destroys that this feature's contract began for any member because of the
-    /// erased records, such as "2 dispenses"; `nil` for every other transaction.
+    /// Describes what an intent erases, such as "2 dispenses", if it is a follow-up that this
+    /// feature's contract began for any member because of the erased records; otherwise `nil`.
     func followUp(by intent: Intent, to erased: ErasedSet) throws -> String?
 }
 
@@ -46,9 +46,9 @@ package struct Remainder: Codable, Hashable, Sendable {
         isPending = false
     }
 
-    /// Something that a node erases by itself.
+    /// A remainder that a node erases by itself.
     ///
-    /// - Parameter isHeld: whether a legal hold, or a request that waits, keeps it from that.
+    /// - Parameter isHeld: whether a legal hold or an undecided erasure request delays that.
     package init(_ what: String, isHeld: Bool) {
         self.what = what
         isPending = !isHeld

@@ -18,7 +18,7 @@ package struct Account: Sendable {
         self.isWard = isWard
     }
 
-    /// Of the chart.
+    /// The path of the patient's chart.
     package var path: String { "/patients/\(row.fhirID)" }
 }
 
@@ -142,7 +142,7 @@ package struct Accounts {
 }
 
 extension Account {
-    /// The one in a request's path; anybody else's is not found.
+    /// The account that a request's path names; anybody else's is not found.
     package init(_ context: RouteContext) throws {
         let id = try context.call.resourceID(0)
         let row = try context.reader.lookup.named(id, type: "Patient")

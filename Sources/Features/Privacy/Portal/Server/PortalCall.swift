@@ -16,7 +16,8 @@ enum PortalCall: String {
     case submit = "portal.submit"
     /// A `RecordsRequest`, new or answered, from or to a node of Cairn 0.5.0.
     case request = "portal.request"
-    /// A list with the `SharedValue` of one. An empty list asks whether the node takes them so.
+    /// A list with one request's `SharedValue`. An empty list asks whether the node supports this
+    /// call.
     case sharedRequest = "portal.shared-request"
 
     /// Asks for the consents that connect a patient's records with their home member.
@@ -73,7 +74,8 @@ enum PortalCall: String {
         var translations: [String: String]?
     }
 
-    /// What a person signs to show a custodian that both persons are theirs.
+    /// What a person signs to prove to a custodian that their identities at both members are
+    /// theirs.
     static func challenge(custodian: Identifier, homePerson: Identifier) -> Digest {
         Digest.sha256(Array("cairn/v1/portal-connect\0".utf8) + custodian.bytes + homePerson.bytes)
     }

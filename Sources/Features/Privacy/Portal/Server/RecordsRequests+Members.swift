@@ -84,7 +84,7 @@ extension RecordsRequests {
             guard let person = try PeopleDirectory(state: access.state).person(request.requester),
                 person.member == member, !person.knownRoles.isDisjoint(with: Permissions.treating)
             else { throw NodeError(.forbidden, "only a member's clinicians can request access") }
-            // The answer does not tell which records are Patients.
+            // Return silently, so that the response does not reveal which records are Patients.
             guard let found = try access.records.index.found(record: request.patient),
                 found.data.share == nil, try access.state.erasure(of: request.patient) == nil
             else { return }

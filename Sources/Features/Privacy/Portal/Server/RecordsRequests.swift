@@ -18,16 +18,17 @@ final class RecordsRequests: Sendable {
     let access: AccessControl
     let store: PatientRecordStore<Kept>
     private let jobs: RetryQueue<Job>
-    /// By grantee, while its requests are counted.
+    /// A lock per grantee, held while its requests are counted.
     private let turns = KeyedMutex()
     /// New shares and when they came, until the requests that they grant are stored as granted.
     private let shares = Mutex<[Digest: UInt64]>([:])
 
     /// After this a request and its answer are deleted, and the clinician may ask again.
     static let lifetimeDays: UInt64 = 14
-    /// Of one member, so that it fills neither the disk nor, for long, the inboxes.
+    /// Most requests kept per member, so that one fills neither the disk nor, for long, the
+    /// inboxes.
     private static let keptMax = 2_000
-    /// Between two looks for expired requests, which share an erasure.
+    /// The pause between sweeps for expired requests, so that one erasure covers many.
     private static let sweepPause = Duration.hours(1)
 
     init(_ context: NodeContext) throws {
@@ -49,7 +50,7 @@ final class RecordsRequests: Sendable {
             .sorted { ($0.askedMs, $0.request.id) > ($1.askedMs, $1.request.id) }
     }
 
-    /// The same with the answers of shares that came a moment ago.
+    /// The stored requests, with those that a new share has just granted marked as granted.
     private func all() async throws -> [Kept] {
         let fresh = shares.withLock { $0 }
         return try await stored().map { kept in
@@ -154,7 +155,7 @@ extension RecordsRequests: BlockObserver {
         jobs.add(.grant)
     }
 
-    /// When one of some new shares granted a request that is not stored as granted.
+    /// The time of the new share that grants a request, if that is not yet stored as granted.
     private func grantedMs(of kept: Kept, by fresh: [Digest: UInt64]) throws -> UInt64? {
         let request = kept.request
         guard request.custodian == access.member, request.answer != .granted else { return nil }
@@ -197,7 +198,7 @@ extension RecordsRequests: PrimaryWorker {
 
     private func sweep() async throws {
         for kept in try await store.all().map(\.value) {
-            // A Patient that was a copy goes without an erasure.
+            // A Patient that was a copy can disappear without an erasure.
             if try isExpired(kept) || access.records.index.current(record: kept.patient) == nil {
                 try await store.remove(kept.filing.name)
             } else if !kept.isDelivered {

@@ -4,7 +4,7 @@ import Erasure
 /// Tells receivers of an erasure where their protocol can, and lists all of them in its outcome
 /// (GDPR Article 19). The audit log says who got which record.
 struct ErasureNotifier: ErasureParticipant, RemainderSource {
-    /// By an erasure's first record. It has counts and the names of systems.
+    /// The store, keyed by an erasure's first record. It holds counts and the names of systems.
     static let declaration = StoreDeclaration("erasure-receivers")
 
     /// The keys are not destroyed before this is over.
@@ -99,8 +99,8 @@ struct ErasureNotifier: ErasureParticipant, RemainderSource {
 }
 
 extension WireAccessReceipt {
-    /// The system behind a plain read, as pharmacies abroad are logged, and all HL7 and DICOM
-    /// before 0.7.0.
+    /// The receiving system, for an event that was logged as a plain read: that applies to
+    /// pharmacies abroad, and to all HL7 and DICOM before 0.7.0.
     fileprivate var readingSystem: Receiver? {
         guard kind == AccessNote.Kind.opening.rawValue else { return nil }
         if rule == AccessStep.order.rawValue, Digest(evidence) == .zero,

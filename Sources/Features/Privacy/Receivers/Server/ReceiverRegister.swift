@@ -76,9 +76,10 @@ final class ReceiverRegister: ReceiverPolicy {
 }
 
 extension Receiver {
-    /// The same for a new subscription of its owner to its host, which therefore evades no stop.
+    /// Identifies a receiver by its title and owner, so that a new subscription of the same owner
+    /// to the same host cannot evade a stop.
     var key: Digest { .sha256(Array(title.utf8) + (owner?.bytes ?? [])) }
 
-    /// Of its row in the register.
+    /// The id of its row in the register.
     var id: Digest { terms ?? key }
 }

@@ -95,7 +95,7 @@ struct ReleaseFetchCommand: AsyncParsableCommand {
     func run() async throws {
         let id = try LedgerArgument.id(id)
         try await server.withClient { client, wallet in
-            // Where it cannot be written, it is not asked for.
+            // Open the output file first, so that nothing is fetched that cannot be written.
             let file = try FileStreaming(out)
             try await holder.with(client, wallet) {
                 try await $0.fetchRelease(id) { try file.write($0) }
@@ -173,14 +173,14 @@ struct HolderOptions: ParsableArguments {
 }
 
 enum ReleaseID {
-    /// One that the wallet's person asked for, or is asked about, as the node shows it.
+    /// Finds a release request that the wallet's person made or is asked to approve.
     static func find(_ id: Digest, _ client: CairnHTTPClient) async throws -> ListedRelease? {
         try await client.answer(to: ReleaseRoutes.list.call()).releases.first { $0.id == "\(id)" }
     }
 }
 
 extension ReleaseContractCommand {
-    /// Stamps it and hands it in; gives the transaction's id.
+    /// Signs and submits the command, and returns the transaction's id.
     func submit(
         _ client: CairnHTTPClient, _ wallet: Wallet, _ channel: String
     ) async throws -> Digest {

@@ -32,7 +32,7 @@ extension AccessEntry {
         let day: Int
     }
 
-    /// Audit events that are summarised, the newest.
+    /// How many of the newest audit events are summarised.
     private static let eventsSummarised = 1_000
 
     /// Who else accessed a patient's records, the latest first. The caller must be the patient or
@@ -48,7 +48,7 @@ extension AccessEntry {
         let node = handlers.node
         let records = handlers.node.records
         var seen = try await AccessTrace(request, of: patient, .listing, node)
-        // The home member must not learn them.
+        // The home member must not learn the recipients' names.
         if connection != nil { seen.recipients = [:] }
         let trace = seen
         let selves = [request.caller.person, alias].compactMap { $0?.bytes.field }

@@ -48,7 +48,7 @@ extension BreakGlassFeature {
     /// How far the count goes back: a year.
     static let emergenciesMs = Duration.days(365).ms
 
-    /// How often the glass was broken in the whole network, for everybody to see.
+    /// Writes the number of break-glass events in the whole network, which everybody may see.
     static func emergencies(
         _ html: inout HTML, _ counted: [(reason: String, count: Int, unreviewed: Int)]
     ) {

@@ -1,19 +1,19 @@
 import CairnKit
 
-/// Below a search for patients, and on the page of one who is not there for whoever asks: how to
-/// open their records.
+/// The break-glass form. It appears below a patient search, and on the page of a patient whom the
+/// caller cannot see.
 struct EmergencyForm {
-    /// Who is wanted, as far as that is known: what was searched for, or the address of their page.
+    /// The prefilled patient identifier, if known: the search text, or the page's `Patient/id`.
     private let words: String
-    /// What stands above that.
+    /// The label of the identifier field.
     private let label: String
     /// Other members, by name.
     private let others: [(id: Identifier, name: String)]
     private let stamping: Stamping
-    /// Whether staff have accounts elsewhere, and can sign in there in place of a key.
+    /// Whether staff have single sign-on accounts, with which they can confirm in place of a key.
     private let hasAccounts: Bool
 
-    /// The first is what most are for; the codes stand on the ledger.
+    /// The most common reason comes first. The codes are recorded on the ledger.
     private static var reasons: [(String, String)] {
         [
             ("life-threatening", localized("Life is in danger")),
@@ -39,13 +39,14 @@ struct EmergencyForm {
             .map { ($0.id, $0.name) }
     }
 
-    /// - Parameter isOpen: whether it begins open: where nobody is found, each step counts.
+    /// - Parameter isOpen: whether the form starts expanded, to save a step if no patient was
+    ///   found.
     func write(_ html: inout HTML, isOpen: Bool) {
         var attributes: [HTML.Attribute] = [("id", "emergency")]
         if isOpen { attributes.append(("open", "")) }
         html.element("details", attributes) { html in
             html.element("summary", localized("Emergency"))
-            // Without its script it sends nothing: who is wanted must not stand in an address.
+            // Without its script the form sends nothing, so the identifier never appears in a URL.
             html.element("form", [("class", "stack"), ("method", "dialog")]) { html in
                 html.input(
                     label,

@@ -1,17 +1,17 @@
 import CairnKit
 
-/// Who is wanted in an emergency, why, and of which other member.
+/// A break-glass request: the patient, the reason, and any other member to ask for records.
 struct EmergencyQuestion: Sendable {
     let wanted: WireWantedPatient
     let reason: String
     let custodian: Identifier?
 }
 
-/// Records that are opened in emergencies, and who did so.
+/// Grants break-glass access, and lists who has used it.
 struct EmergencyHandler: RouteHandler {
     let context: RouteContext
 
-    /// Events of one answer.
+    /// Most events in one response.
     private static let shownMax = 1_000
 
     /// POST /api/v1/emergencies
@@ -20,7 +20,7 @@ struct EmergencyHandler: RouteHandler {
         return try await .json(encoding: grant(emergencyQuestion(), to: caller), status: .created)
     }
 
-    /// Who is wanted stands in the body, for addresses are logged.
+    /// Reads the request from the body, not the query, because URLs are logged.
     func emergencyQuestion() async throws -> EmergencyQuestion {
         let form = try await call.body.collect(limitBytes: GatewayLimits.formBodyBytesMax) { form in
             guard let form = String(validating: form, as: UTF8.self),
@@ -50,15 +50,15 @@ struct EmergencyHandler: RouteHandler {
         return EmergencyQuestion(wanted: wanted, reason: reason, custodian: custodian)
     }
 
-    /// Opens the records for somebody who has confirmed it; gives what they are told.
+    /// Opens the records for a caller who has confirmed the request, and returns the response.
     func grant(_ question: EmergencyQuestion, to caller: Caller) async throws -> GrantedAccess {
-        // Nothing about the place stands before an emergency.
+        // An invalid workstation name must not block emergency access.
         let request = AccessRequest(
             caller, purpose: .etreat,
             workstation: (try? call.workstation()) ?? call.accessContext.address)
         let opened = try await node.access.emergencies.breakGlass(
             question.wanted, reason: question.reason, at: question.custodian, by: request)
-        // That somebody is a patient here is something to know, too, and that nobody is.
+        // Audit the lookup too: it reveals whether or not somebody is a patient here.
         let ids = opened.patients.map { String($0.dropFirst("Patient/".count)) }
         let subjects: [Identifier?] =
             ids.isEmpty
@@ -86,8 +86,8 @@ struct EmergencyHandler: RouteHandler {
         return granted
     }
 
-    /// This member's, and others' that asked it for records, the newest first, and how many the
-    /// network had.
+    /// Lists this member's events and other members' that asked it for records, newest first, with
+    /// the counts for the whole network.
     func list() throws -> EmergencyList {
         let service = node.access.emergencies
         let now = clock()

@@ -1,7 +1,7 @@
 package import CairnKit
 package import Directory
 
-/// GET /patients/{id}/consents: what a patient permits and forbids, and where they say it.
+/// GET /patients/{id}/consents: a patient's consents and objections, and the form to add one.
 extension ConsentHandler {
     /// People and care teams to choose from; `cairn directory` has all of them.
     private static let choicesMax = 500
@@ -17,7 +17,7 @@ extension ConsentHandler {
         let members = try node.peers.members()
         let choices = try await node.access.careDirectory.choices(atMost: Self.choicesMax)
         let stamping = try Stamping(person, node)
-        // Staff writes down what a patient says before a witness, and that takes two keys.
+        // Staff record a patient's decision before a witness, which takes two signatures.
         let speaks = [Role.patient, .guardian].contains { person.knownRoles.contains($0) }
         let offline = ConsentWords.whileOffline(node)
         let systems = try await ConsentWords.treatmentSystems(node)
@@ -72,7 +72,7 @@ enum ConsentForm {
         _ html: inout HTML, patient: String, _ choices: [CareDirectory.Grantee],
         members: [PeerDirectory.Member], own: Identifier
     ) {
-        // This one comes first.
+        // This node's own member comes first.
         let members = (members.filter { $0.id == own } + members.filter { $0.id != own })
             .map { ("\($0.id)", $0.name) }
         let roles = Permissions.authors.map(\.rawValue).sorted()
@@ -96,9 +96,9 @@ enum ConsentForm {
     }
 }
 
-/// A consent as a sentence. What narrows it is at least mentioned.
+/// Describes a consent in a sentence, which at least mentions every restriction.
 package enum ConsentWords {
-    /// What somebody should know before they take something back.
+    /// The notice shown before somebody withdraws a consent or objection.
     package static var end: String {
         localized(
             """

@@ -78,8 +78,8 @@ extension ErasureHandler {
         return capacity == .patient || capacity == .guardian
     }
 
-    /// The reasons for some records' corrections and the requests for them, which repeat what the
-    /// records say.
+    /// The Provenances and Tasks about corrections of some records, which repeat those records'
+    /// content.
     private func corrections(
         of rows: [VersionRow], _ patient: StoredVersion, _ reader: RecordReader
     ) throws -> [VersionRow] {

@@ -80,8 +80,8 @@ extension ErasureHandler {
         }
     }
 
-    /// Whether a request waits for the caller's decision. Nobody hears an appeal against
-    /// themselves.
+    /// Whether a request waits for the caller's decision. Nobody decides an appeal against their
+    /// own decision.
     static func decides(_ caller: Caller, _ erasure: WireErasureState) -> Bool {
         switch erasure.standing {
         case .asked: caller.holds(.privacyOfficer)
@@ -202,12 +202,12 @@ extension ErasureHandler {
             let reason = values["decision"] ?? ""
             let isApproved = reason == ErasureWords.approved
             let count = ErasureWords.count(erasure.records.count)
-            // An administrator who hears an appeal can only ask for more.
+            // An administrator who decides an appeal can only request further erasures.
             let isOfficer = call.caller?.holds(.privacyOfficer) == true
             let more =
                 (isOfficer ? " I also erase" : " I ask a privacy officer to erase")
                 + " the merged duplicate (\(ErasureWords.count(merged.count)))."
-            // These go first: afterwards nothing would lead to them.
+            // Erase the merged duplicates first: afterwards no link would lead to them.
             let along = SignatureRequest.Command.erasures(
                 of: isApproved ? merged : [], ground: erasure.ground,
                 reason: isOfficer ? reason : nil)

@@ -1,12 +1,12 @@
 import CairnKit
 import ReleasesContract
 
-/// A file that somebody asks for, in words.
+/// Describes a request to release a file.
 struct FileRequest {
     let asked: ReleaseService.Asked
-    /// Whether whoever looks has asked for it.
+    /// Whether the viewer made the request.
     let isOwn: Bool
-    /// Of people, as far as this member knows them.
+    /// People's names, as far as this member knows them.
     var names: [Identifier: String] = [:]
     /// The name of the member at which they ask.
     var member: String?
@@ -18,7 +18,7 @@ struct FileRequest {
         .pubhlth: translatable("public health"),
         .patrqt: translatable("the patient, at their request"),
     ]
-    /// Codes that stand on the ledger, as `cairn approve --refuse` takes them.
+    /// The refusal codes that are recorded on the ledger, as `cairn approve --refuse` takes them.
     private static let reasons = [
         ("not-needed", translatable("it is not needed for this purpose")),
         ("not-for-them", translatable("the requester may not have it")),
@@ -51,7 +51,7 @@ struct FileRequest {
             : localized("\(who) of \(member) asks for \(file), for \(words).")
     }
 
-    /// Who has answered, and until when there is time.
+    /// Who has approved, and the request's status or deadline.
     var standing: String {
         let entry = asked.entry
         let agreed = entry.stamps.filter(\.refusal.isEmpty).map { name($0.person) }
