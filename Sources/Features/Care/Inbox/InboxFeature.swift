@@ -72,7 +72,7 @@ extension InboxFeature: CommandProvider {
 }
 
 extension CairnNode {
-    /// Who is told outside of this node.
+    /// The subscriptions through which people are notified outside this node.
     package var subscriptions: Subscriptions { services[Subscriptions.self] }
 }
 

@@ -2,16 +2,17 @@ import CairnKit
 import FoundationEssentials
 
 extension CairnNode {
-    /// A proof file without the people whom it does not need. With all of them it would outgrow a
-    /// call, and show the other network every patient's id and key.
+    /// Removes from a proof file the people that it does not need. With all of them, the proof
+    /// would be too large for one call and would show the other network every patient's id and key.
     ///
-    /// - Throws: `NodeError.unavailable` if it does not verify without them.
+    /// - Throws: `NodeError.unavailable` if the proof does not verify without those people.
     func trimmed(proof bytes: [UInt8]) throws -> [UInt8] {
         let whole = try ProofFile.read(bytes)
         let changes = try MembershipChange.all(whole.membership)
         let subject = [UInt8](whole.subject.transaction)
         let authors = try whole.hasSubject ? signers(of: UnverifiedTransaction(bytes: subject)) : []
-        // An administrator can leave only while there is another, who need not sign that.
+        // An administrator can leave only while another one exists, who need not sign the change.
+        // So the second attempt below includes all administrators.
         let administrators = changes.filter(\.makesAdministrator).compactMap(\.person)
         let verifier = ProofVerifier(
             trust: .genesis(identity.genesis.bytes), contracts: engine.state.registry)
@@ -24,7 +25,8 @@ extension CairnNode {
         throw NodeError(.unavailable, "this cannot be proved without naming other people")
     }
 
-    /// The changes to these people, to those who signed one of them, and to the network.
+    /// The changes that concern the people in `first`, the signers of those changes, or the whole
+    /// network.
     private func needed(_ changes: [MembershipChange], for first: Set<Data>) throws
         -> [WireProvenTransaction]
     {
@@ -45,7 +47,7 @@ extension CairnNode {
         }.reversed().map(\.proven)
     }
 
-    /// People and nodes.
+    /// The ids of the people and nodes that signed a transaction.
     private func signers(of transaction: UnverifiedTransaction) throws -> Set<Data> {
         let keys = try transaction.stamps.compactMap { try records.state.keyState($0.key) }
         return Set(keys.flatMap { [$0.person, $0.node] } + [transaction.intent.author.bytes.field])

@@ -1,7 +1,7 @@
 import CairnKit
 import Portal
 
-/// This member's records as a pass in force shows them.
+/// This member's records, limited to what a valid travel pass allows.
 struct PassGrant {
     private(set) var scope: PassScope
     let account: Account
@@ -10,7 +10,7 @@ struct PassGrant {
     private(set) var reader: RecordReader
     /// `nil` at the pass's home.
     var delegation: Delegation?
-    /// Classes that a guardian who signed does not decide on.
+    /// The sensitivity classes that the guardian who signed the pass has no authority over.
     private let except: Choice<Sensitivity>
 
     /// `nil` if the pass has expired, or does not even cover the Patient.
@@ -38,7 +38,7 @@ struct PassGrant {
             member: provider.local(provider.id),
             roles: [clinician?.isNurse == true ? .nurse : .practitioner], tier: .bearer, key: nil,
             evidence: scope.evidence)
-        // The access log takes both names from it.
+        // The access log takes the provider's and the clinician's names from this string.
         let workstation = provider.name + (clinician?.shortName.map { " | \($0)" } ?? "")
         reader = try access.reader(
             AccessRequest(caller, purpose: .treat, workstation: workstation), access.trail(),

@@ -31,7 +31,7 @@ extension PassService {
             answer.hasLostRecords = try access.services.all((any RecordLossSource).self).contains {
                 try $0.unreviewedLoss(ofSubject: grant.account.subject) != nil
             }
-            // Only now that the copy is tracked can no erasure miss it.
+            // The copy is tracked now, so no erasure can miss it from here on.
             for entry in summary.entries {
                 guard let found = try grant.covered(entry.record) else {
                     throw NodeError(
@@ -66,7 +66,7 @@ extension PassService {
             of: grant.reader.read(type: "Patient", id: grant.patient.row.fhirID), grant.reader,
             base: "https://\(access.member).invalid/fhir", gap: Self.caveat
         ) { try grant.covered($0.row.record) != nil }
-        // A member's name can tell of an illness whose records are withheld.
+        // A member's name alone can reveal an illness whose records are withheld.
         guard
             try grant.delegation == nil
                 || summary.tables(Cultures(access.services)).contains(where: { !$0.rows.isEmpty })
@@ -75,7 +75,7 @@ extension PassService {
         return summary
     }
 
-    /// Notes durably what is about to leave.
+    /// Durably records what is about to be disclosed.
     func track(_ record: Identifier, _ grant: PassGrant, _ change: (inout RemoteCopy) -> Void)
         throws
     {
@@ -101,7 +101,7 @@ extension PassService {
 }
 
 extension SummaryExtract {
-    /// The same with zeros for some hexadecimal ids, wherever they occur.
+    /// This extract with every occurrence of the given hexadecimal ids replaced by zeros.
     fileprivate func withholding(_ ids: Set<Data>) throws -> SummaryExtract {
         var json = try JSONEncoder().encode(self)
         for id in ids {

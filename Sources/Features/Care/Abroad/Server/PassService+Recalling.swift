@@ -4,7 +4,7 @@ import CairnKit
 import Erasure
 import FoundationEssentials
 
-/// A copy is recalled once it has anything that could not be sent again.
+/// A copy is recalled as soon as it contains anything that may no longer be disclosed.
 extension PassService: PrimaryWorker {
     /// How soon an expiry recalls a copy. Reads do not wait for that.
     private static let reviewInterval = Duration.seconds(300)
@@ -117,7 +117,7 @@ extension PassService: BlockObserver {
 }
 
 extension PassService: ForeignCopySource, RemainderSource {
-    /// As with a share, an erasure waits for the holder until that is removed.
+    /// As with a share, an erasure waits for the holder of a copy until that member is removed.
     private func holdings(of records: Set<Identifier>) throws -> [(what: String, isAwaited: Bool)] {
         try copies.all().flatMap { pass, all in
             try all.filter { !$0.sources.isDisjoint(with: records) }.map(\.provider).map { holder in

@@ -5,7 +5,8 @@ import Consent
 import Portal
 import Sharing
 
-/// At home: answers a provider abroad, and passes its questions on to the patient's other members.
+/// Runs at the patient's home member. It answers a provider abroad and relays that provider's
+/// requests to the patient's other members.
 final class PassService: BridgeCallHandler {
     let access: AccessControl
     let passes: PatientRecordStore<TravelPass>
@@ -17,15 +18,15 @@ final class PassService: BridgeCallHandler {
     let watched = Mutex<Set<[UInt8]>>([])
     let owner = Mutex(Owner())
 
-    /// In every summary, so that it does not reveal whether anything was withheld.
+    /// Every summary has this warning, so its presence does not reveal that anything was withheld.
     static let caveat =
         "This summary may be incomplete: patients can withhold records. Ask the patient about "
         + "allergies, medicines and conditions. What two providers recorded is listed twice."
-    /// One answer for every cause, so that it reveals no objection.
+    /// The same error for every cause, so that it does not reveal a patient's objection.
     static let refusal = NodeError(
         .gone, "this travel pass is unknown, has ended or is for another provider",
         hint: "check the code, or ask the patient for a new pass")
-    /// Less than the member call lasts that may have brought the question.
+    /// Shorter than the timeout of the member call that may have delivered the request.
     private static let relayTime = Duration.milliseconds(4_500)
 
     init(_ context: NodeContext) throws {
@@ -47,7 +48,8 @@ final class PassService: BridgeCallHandler {
         if let keys = pass.keys {
             return try keys.contains { try access.state.keyState($0)?.revoked != false }
         }
-        // A pass of 0.6.0 names no keys, so any that its signer ever lost may have signed it.
+        // A pass from release 0.6.0 names no keys, so any revoked key of its signer may have signed
+        // it.
         return try !access.state.revokedKeys(of: pass.signer).isEmpty
     }
 

@@ -17,7 +17,7 @@ struct RecordProofs: Codable, Sendable {
     /// In base64, they fit one call and its time.
     static let countMax = 256
     static let bytesMax = 1_300_000
-    /// Care does not wait long for a final checkpoint. Newer records stay unproven.
+    /// How long a request waits for a final checkpoint. Newer records stay unproven.
     private static let patience = Duration.seconds(2)
 
     private let head: Data
@@ -26,7 +26,7 @@ struct RecordProofs: Codable, Sendable {
     /// How many of the requested records it has dealt with, some perhaps without an opening.
     private(set) var count = 0
 
-    /// - Parameter mayOpen: whether a record's original content, or its intent, may leave.
+    /// - Parameter mayOpen: whether a record's original content, or its intent, may be disclosed.
     init(of rows: [VersionRow], at node: CairnNode, mayOpen: ([UInt8]) -> Bool) async throws {
         let main = node.main
         let records = node.records

@@ -1,7 +1,7 @@
 import CairnKit
 
-/// What a patient shows abroad, in Crockford's base 32: one group that tells whom to ask, and four
-/// with 100 random bits.
+/// The code that a patient shows abroad, in Crockford's base 32. One group says whom to ask, and
+/// four groups hold 100 random bits.
 enum TravelCode {
     private static let alphabet = Array("0123456789ABCDEFGHJKMNPQRSTVWXYZ")
     private static let lookalikes: [Character: Character] = ["O": "0", "I": "1", "L": "1"]

@@ -2,9 +2,9 @@ import CairnKit
 
 /// A note from a provider abroad: a DocumentReference at the pass's home.
 struct VisitNote {
-    /// Several pages.
+    /// Enough for several pages of text.
     static let bytesMax = 16 << 10
-    /// Of notes and corrections. Keeps another network from flooding a chart.
+    /// The limit on notes and corrections per pass. It keeps another network from flooding a chart.
     static let perPassMax: UInt32 = 100
     static let type = "DocumentReference"
     static let tagSystem = "urn:cairn:abroad"
@@ -28,7 +28,7 @@ struct VisitNote {
 }
 
 extension PassService {
-    /// The notes as their provider last wrote them, without what was done to them here.
+    /// The notes as their provider last wrote them, without any changes made at this member.
     func sentNotes(of pass: TravelPass) async throws -> [SentNote] {
         var sent: [SentNote] = []
         for (number, filed) in zip(1..., pass.notes) {
@@ -68,7 +68,8 @@ extension PassService {
             let former = try (draft.replaces ?? twin).map { try correctable($0, of: pass) }
             let id =
                 former?.row.fhirID ?? "\(Identifier(hashing: "\(pass.id) \(number) \(draft.text)"))"
-            // A note may repeat whatever its author was shown.
+            // A note may repeat anything that its author was shown, so it gets those sensitivity
+            // classes.
             let classes = pass.shown | (former?.data.sensitivity.bits ?? 0)
             var date = Instant.format(Int64(clamping: access.clock()))
             if let former {
@@ -104,7 +105,7 @@ extension PassService {
     }
 
     private func document(_ draft: VisitNoteDraft, classes: UInt32) throws -> JSONObject {
-        // The rules do not look into attachments, and the author cannot choose a class.
+        // The sensitivity rules do not inspect attachments, and the author cannot choose a class.
         let words = try JSONObject(["text": draft.text]).parsed()
         let restricted = draft.restricted == true ? Sensitivity.restricted.bit : 0
         let labels = Set(Choice<Sensitivity>(bits: classes | restricted).codes)

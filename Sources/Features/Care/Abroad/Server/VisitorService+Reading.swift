@@ -4,19 +4,20 @@ import FHIROperations
 import FoundationEssentials
 
 extension SummaryExtract.Entry {
-    /// Its proof would show the patient's id on the other ledger, so its member vouches for it.
+    /// A Patient's proof would reveal the patient's id on the other ledger, so the member that
+    /// holds the Patient vouches for it instead.
     var isPatient: Bool { reference.hasPrefix("Patient/") }
 }
 
 extension VisitorService {
-    /// What one read may show. Each member has audited it.
+    /// The records that one read may show. Each member has audited the read of its own part.
     struct Reading {
         let admission: PassCall.Admission
-        /// With their members' names; the home's is the first.
+        /// Each member's part, with the member's name. The home member's part comes first.
         var parts: [(name: String, part: Visitor.Part)] = []
         /// The members that did not answer.
         var silent: [String] = []
-        /// Those that have lost records.
+        /// The members that have lost records.
         var restored: [String] = []
     }
 
@@ -26,7 +27,7 @@ extension VisitorService {
         case withheld
     }
 
-    /// More than anybody has providers.
+    /// No patient has this many providers.
     private static let partsMax = 64
     static let unconfirmed = NodeError(
         .conflict, "the patient's provider sent a proof that the bridge's keys do not confirm",
@@ -66,7 +67,7 @@ extension VisitorService {
         }
         guard !changed.isEmpty else { return reading }
         try await visitors.update(entry.value.filing.name) { stored in
-            // A recall may have overtaken the answers.
+            // The copy may have been recalled while the answers were on their way.
             guard var visitor = stored,
                 try await self.entry(visitor.filing.name).row.record == entry.row.record
             else { throw Self.unknown }

@@ -19,14 +19,15 @@ struct Visitor: PatientRecordValue {
     let code: String
     let home: ForeignMember
     var untilMs: UInt64 = 0
-    /// All that have come. Only those that their member has just confirmed are shown.
+    /// All parts received so far. A part is shown only if its member has just confirmed it.
     var parts: [Identifier: Part] = [:]
 
     var id: Identifier { Identifier(hashing: code) }
     var filing: PatientFiling { PatientFiling(name: "\(id)", patient: nil) }
 }
 
-/// Abroad: keeps verified copies of summaries, and shows one only when its home has just agreed.
+/// Runs at the provider abroad. It keeps verified copies of summaries, and shows a copy only after
+/// the patient's home member has just approved the read.
 final class VisitorService: Sendable {
     typealias Entry = PatientRecordStore<Visitor>.Entry
 
@@ -60,7 +61,7 @@ final class VisitorService: Sendable {
         try await ask(.part(part, copy: entry.row.record, request), entry.value, as: clinician)
     }
 
-    /// Checks a code, and makes the empty record that its home can recall.
+    /// Checks a travel code, and creates the empty record that the home member can later recall.
     func admit(_ typed: String, as clinician: Clinician) async throws -> Identifier {
         guard let code = TravelCode.normalized(typed) else {
             throw NodeError(.unprocessable, "a code has five groups of five letters or digits")
@@ -108,7 +109,7 @@ extension VisitorService: BridgeCallHandler {
     }
 }
 
-/// A copy ends with its pass, even if its home is never heard from again or has forgotten it.
+/// Erases a copy when its pass expires, even if the home member is unreachable or has forgotten it.
 extension VisitorService: PrimaryWorker {
     func run(_ environment: WorkerEnvironment) async {
         await queue.run(startingWith: [0]) { _ in

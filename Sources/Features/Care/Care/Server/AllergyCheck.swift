@@ -1,9 +1,10 @@
 import CairnKit
 import Formulary
 
-/// Checks an allergy against current medicines. It is saved first: no warning may hold it back.
+/// Checks an allergy against current medicines. The allergy is saved first, because no warning may
+/// block it.
 extension Chart {
-    /// The path of its check's page; `nil` if that would have nothing to report.
+    /// The path of the allergy's check page; `nil` if the check has nothing to report.
     func allergyCheckPath(_ id: String) async throws -> String? {
         if case .success(let report) = try await check(handler.read("AllergyIntolerance", id)),
             report.alerts.isEmpty, report.notChecked.isEmpty

@@ -1,6 +1,7 @@
 import CairnKit
 
-/// One page, or one part of several pages, of this feature. It is made for each request.
+/// Handles one page of this feature, or one part that several pages share. A handler is created for
+/// each request.
 protocol CareHandler: RouteHandler {
     var care: CareReader { get }
     init(care: CareReader)

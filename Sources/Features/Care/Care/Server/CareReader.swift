@@ -7,7 +7,8 @@ struct CareReader: RouteHandler {
     let reader: RecordReader
     let nowMs: Int64
 
-    /// Records in one list. More than a ward's day, and few enough to open while somebody waits.
+    /// The limit on records in one list: more than a ward has in a day, and few enough to open
+    /// while the user waits.
     static let listMax = 200
 
     static let unreadable = NodeError(
@@ -25,7 +26,8 @@ struct CareReader: RouteHandler {
     var staff: CareStaff { CareStaff(care: self) }
     var service: CareService { services[CareService.self] }
 
-    /// This member's records, whoever may read them. Nothing about a patient may be shown of them.
+    /// Reads this member's records without an access check or an audit event. No patient data from
+    /// the result may be shown.
     func unaudited(_ type: String, _ clauses: [IndexClause]) async throws -> [CareRecord] {
         let query = IndexQuery(type: type, clauses: clauses + [CopyMark.absent], limit: .max)
         return try await records.open(
@@ -70,7 +72,7 @@ struct CareReader: RouteHandler {
         _ type: String, _ parameters: [(name: String, value: String)], atMost limit: Int = listMax
     ) async throws -> [CareRecord] {
         let page = try await searchPage(type, parameters, atMost: limit)
-        // A list with a gap would pass for the whole.
+        // Fail, because an incomplete list would be mistaken for a complete one.
         guard page.unread.isEmpty else { throw Self.unreadable }
         return try page.versions.map { try CareRecord($0, for: reader) }
     }
@@ -97,7 +99,7 @@ struct CareReader: RouteHandler {
     /// The value of a date or dateTime field that must not lie in the future.
     func past(_ name: String, _ values: FormValues) throws -> String? {
         guard let text = values[name], let time = LocalTime(text) else { return nil }
-        // A day begins up to 14 hours before it does in UTC.
+        // A local day begins up to 14 hours before the same day in UTC.
         let slackMs = text.contains("T") ? LocalTime.toleranceMs : Duration.hours(14).signedMs
         guard time.ms <= nowMs + slackMs else {
             throw FormError(name, localized("This must not be in the future."))
@@ -116,7 +118,7 @@ struct CareReader: RouteHandler {
             .day
     }
 
-    /// The newest, if other systems have left several open.
+    /// The patient's open visit; the newest one if other systems have left several open.
     func openVisit(of patient: CareRecord) async throws -> CareRecord? {
         try await ownRecords(
             "Encounter", of: patient,

@@ -5,7 +5,7 @@ struct CareRecord {
     let stored: StoredVersion
     let json: JSONView
 
-    /// What the front desk needs of an appointment or a visit.
+    /// The elements of an Appointment or Encounter that the front desk needs.
     private static let scheduling: Set<String> = [
         "class", "end", "extension", "location", "participant", "period", "resourceType",
         "serviceType",
@@ -17,7 +17,7 @@ struct CareRecord {
         json = try stored.parsed()
     }
 
-    /// Without its reasons, if the reader's roles do not reach them.
+    /// Keeps only the scheduling elements if the reader's roles may not see the clinical reasons.
     init(_ stored: StoredVersion, for reader: RecordReader) throws {
         self.stored = stored
         let whole = try stored.parsed()
@@ -37,7 +37,7 @@ struct CareRecord {
     var isSensitive: Bool { !stored.sidecar.sensitivity.isEmpty }
     var chartPath: String? { patientID.map { "/patients/\($0)" } }
     var reading: Reading { Reading(resource: json) }
-    /// Of a Patient.
+    /// The name, if this record is a Patient.
     var name: String { json["name"]?.humanName ?? "No name" }
     var nameAndBirth: String {
         line(name, json["birthDate"]?.string.map { localized("born \(Local.date($0))") })
@@ -54,7 +54,7 @@ struct CareRecord {
         return id
     }
 
-    /// The transaction entry that merges members into this version.
+    /// The transaction entry that merges these JSON members into this version of the resource.
     func changing(_ members: JSONObject) throws -> JSONObject {
         let merged = JSONMergePatch.apply(try members.parsed(), to: try stored.parsed())
         return .updating(reference, with: JSONValue.raw(merged[...]), etag: stored.row.etag)

@@ -1,7 +1,7 @@
 import CairnKit
 
 extension Notice.Kind {
-    /// The `Patient/id` whose appointment it is.
+    /// A reminder of an appointment. Its `about` is the `Patient/id` of the appointment's patient.
     static let appointmentReminder = Notice.Kind(
         "appointment-reminder", headline: "An appointment begins within a day"
     ) {
@@ -9,9 +9,9 @@ extension Notice.Kind {
     }
 }
 
-/// What the pages of this feature share, and the reminders of appointments.
+/// Holds the state that this feature's pages share, and produces appointment reminders.
 final class CareService: RecordNoticeSource {
-    /// Held from the check that a time, a bed or a patient is free until the write.
+    /// Locks held from the check that a time, a bed or a patient is free until the write.
     let turns = KeyedMutex()
     let drafts: PatientRecordStore<ConsultationDraft>
 

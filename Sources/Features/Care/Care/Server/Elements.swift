@@ -11,13 +11,13 @@ enum Systems {
 }
 
 extension JSONObject {
-    /// An Annotation, a CodeableConcept in words only, or nothing.
+    /// An Annotation or a CodeableConcept with only `text`; an empty object for `nil`.
     static func text(_ text: String?) -> JSONObject { JSONObject(["text": text]) }
 
     /// The same as a repeating element.
     static func texts(_ text: String?) -> [JSONObject] { text.map { [.text($0)] } ?? [] }
 
-    /// A CodeableConcept whose words are not the code system's own.
+    /// A CodeableConcept whose text is not the code system's own display.
     static func coded(_ system: String, _ code: String, text: String?) -> JSONObject {
         JSONObject(["coding": [coding(system, code)], "text": text])
     }
@@ -35,13 +35,14 @@ extension JSONObject {
 }
 
 extension [Field.Option] {
-    /// For a field. The records get the English labels.
+    /// The options with translated labels, for a form field. Records store the English labels.
     var shown: [Field.Option] { map { ($0.value, translatedTerm($0.label)) } }
 
     func label(of value: String?) -> String? { first { $0.value == value }?.label }
 }
 
-/// A FHIR dateTime. The node has no time zone, so each keeps that of the browser that sent it.
+/// A FHIR dateTime. The node has no time zone, so each value keeps the zone of the browser that
+/// sent it.
 struct LocalTime {
     let ms: Int64
     let offsetMinutes: Int

@@ -4,7 +4,7 @@ import CairnKit
 struct EntryForm: Sendable {
     /// The last segment of its path.
     let name: String
-    /// Of its button on the patient's page.
+    /// The label of the form's button on the patient's page.
     let label: String
     let title: String
     var button = translatable("Save")
@@ -14,10 +14,11 @@ struct EntryForm: Sendable {
     var query: Set<String> = []
     /// Whether it leads back to the medication list instead of the chart.
     var returnsToMedicines = false
-    /// Whether it takes a time, a bed or the patient's one open visit.
+    /// Whether the form occupies a time slot, a bed or the patient's one open visit.
     var isDeskWork = false
     var isTranslated = true
-    /// Where it leads from its first record, if not back.
+    /// The path to show after saving, given the first record written. If `nil`, the form leads
+    /// back.
     var next: (@Sendable (VersionRow) -> String)?
     let fields: @Sendable (Chart) async throws -> [Field]
     /// The entries of the transaction, for values that each field accepts.
@@ -93,7 +94,7 @@ struct EntryForm: Sendable {
     }
 }
 
-/// What every entry for one of this member's patients refers to.
+/// One of this member's patients, with the context that every new chart entry refers to.
 struct Chart {
     let handler: CareReader
     let patient: CareRecord
@@ -124,9 +125,9 @@ struct Chart {
         author = try await handler.author()
     }
 
-    /// Holds the entries back until the user has confirmed these warnings.
+    /// Delays saving the entries until the user has confirmed these warnings.
     ///
-    /// - Parameter details: shown in place of the sentences.
+    /// - Parameter details: shown in place of the warnings' text.
     func confirm(_ warnings: [String], details: PageSection? = nil) {
         doubts.warnings += warnings
         doubts.details = details

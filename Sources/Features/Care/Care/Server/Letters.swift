@@ -1,10 +1,10 @@
 import CairnKit
 
-/// What leaves on paper.
+/// Renders printable letters, such as a referral or a document from the chart.
 struct Letters: CareHandler {
     let care: CareReader
 
-    /// A sheet about a record's patient, from the member that keeps the record.
+    /// A printable letter about a record's patient, from the member that holds the record.
     func letter(
         _ title: String, about record: CareRecord, _ facts: [(String, String?)],
         isOnScreen: Bool = true, _ body: @escaping PageSection

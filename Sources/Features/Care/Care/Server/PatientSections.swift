@@ -1,10 +1,10 @@
 import CairnKit
 
-/// What this feature adds to a patient's page.
+/// Builds the actions and sections that this feature adds to a patient's page.
 struct PatientSections: CareHandler {
     let care: CareReader
 
-    /// Appointments, and requests, that the page lists.
+    /// The limit on appointments, and on requests, that the page lists.
     private static let plannedMax = 12
     /// The forms that have a rank, or another group than `record`.
     private static let places: [String: (group: PatientAction.Group, rank: Int?)] = [
@@ -40,7 +40,8 @@ struct PatientSections: CareHandler {
             + EntryForm.all.filter { care.may($0.roles) && $0.name != EntryForm.move.name }.map {
                 form in
                 var (group, rank) = Self.places[form.name] ?? (.record, nil)
-                // Notes, prescriptions and orders then stand beside the chart.
+                // During a doctor's open visit these forms come first, because the panel beside the
+                // chart covers notes, prescriptions and orders.
                 if visit != nil, care.may(CareRoles.doctors),
                     ["vitals", "allergy", "referral"].contains(form.name)
                 {
@@ -134,7 +135,8 @@ struct PatientSections: CareHandler {
         }
     }
 
-    /// The buttons that keep a booked appointment.
+    /// Adds the buttons for attending a booked appointment, such as joining its meeting or checking
+    /// in.
     func keep(_ record: CareRecord, _ html: inout HTML) {
         if let link = record.meetingLink, record.reading.state != "cancelled" {
             html.element(

@@ -12,7 +12,8 @@ struct Consultation {
     }
 }
 
-/// /care/requests/{id}
+/// Serves /care/requests/{id}, where a referral or a request for an opinion is read, answered and
+/// closed.
 struct RequestPage: CareHandler {
     let care: CareReader
 

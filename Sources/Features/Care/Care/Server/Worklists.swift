@@ -1,6 +1,6 @@
 import CairnKit
 
-/// The lists of the home page and the page of requests.
+/// Builds the worklists of appointments and requests for the home page and /care/requests.
 struct Worklists: CareHandler {
     let care: CareReader
 
@@ -105,7 +105,7 @@ struct Worklists: CareHandler {
                     isWaiting
                 ))
         }
-        // An empty list must not pass for no requests.
+        // An incomplete list must not be mistaken for having no requests.
         guard let gap else { return items }
         let note = WorkItem(
             "Requests may be missing", path: nil, detail: ConsolePage.sentence(gap))

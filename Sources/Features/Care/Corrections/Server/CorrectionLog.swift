@@ -5,7 +5,7 @@ import CairnKit
 /// All of it is derived from the records and the audit log, so a restart loses nothing. Other
 /// members are asked for the corrections of what was read here: their copy may be gone by then.
 final class CorrectionLog: Sendable {
-    /// One corrected version, as members tell each other.
+    /// One corrected version, in the form that members exchange.
     struct Entry: Codable, Sendable {
         let record: String
         let version: UInt32
@@ -20,13 +20,13 @@ final class CorrectionLog: Sendable {
         let entry: Entry
         let record: Identifier
         let custodian: Identifier
-        /// Under which the audit log has reads of the old version.
+        /// The subject under which the audit log has the reads of the old version.
         let subject: Identifier
         /// Who corrected it, if that was here.
         let author: Identifier?
         /// When this node learned of it.
         let noticedMs: UInt64
-        /// Up to when a read was one of the old version.
+        /// Reads up to this time were reads of the old version.
         var cutoffMs: UInt64
         /// Whether the old version is still served here, as a copy.
         var isStale = false
@@ -34,9 +34,10 @@ final class CorrectionLog: Sendable {
         var readers: [Identifier: UInt64] = [:]
         /// Other members whose people read the record, and what for.
         var members: [Identifier: PurposeOfUse] = [:]
-        /// Those of them that were told of the correction, as the patient's access log has it.
+        /// Those members that were notified of the correction, according to the patient's access
+        /// log.
         var told: Set<Identifier> = []
-        /// The newest audit event that was looked at; `nil` before the first look.
+        /// The newest audit event that was scanned; `nil` before the first scan.
         var scanned: UInt64?
     }
 
@@ -67,13 +68,13 @@ final class CorrectionLog: Sendable {
     private let failures: RetryQueue<String>
     private let thread = SerialThread("cairn.correct")
 
-    /// As far back as an inbox goes.
+    /// Corrections are kept for as long as an inbox goes back.
     static let keptMs = Duration.days(30).ms
-    /// By default a node that hears nothing stops serving its copies after this long.
+    /// By default, a node that is cut off from the others stops serving its copies after this long.
     private static let staleMs = Duration.hours(1).ms
-    /// Of one search or answer; a call carries 4 MiB.
+    /// The limit on entries in one search or answer, because a member call carries 4 MiB.
     private static let entriesMax = 20_000
-    /// Audit logs that one request waits for. The worker reads the others.
+    /// The limit on audit logs that are scanned during one request. The worker scans the rest.
     private static let scansMax = 64
     private static let callName = "corrections"
     /// Types that other systems correct by a plain update, and the parameter of their status.
@@ -131,7 +132,7 @@ final class CorrectionLog: Sendable {
             return try index.rows(query, in: .whole).map(\.row)
         }
         var rows: [VersionRow] = []
-        // What cannot be opened keeps no other correction from its readers.
+        // A record that cannot be opened must not keep other corrections from their readers.
         var unread: (any Error)?
         for row in try changed("Provenance", .isCorrection) {
             do { rows += try await targets(of: row) } catch { unread = error }
@@ -152,7 +153,7 @@ final class CorrectionLog: Sendable {
         await failures.attempt("open") { if let unread { throw unread } }
     }
 
-    /// The same for callers that go on after a failure, which is reported.
+    /// Like `discover`, but reports a failure instead of throwing it.
     func refresh() async { await failures.attempt("search", discover) }
 
     /// The versions that a Provenance is about.
@@ -251,7 +252,7 @@ final class CorrectionLog: Sendable {
         }
     }
 
-    /// A Patient of any member as this node's audit log has them, also after the copy is gone.
+    /// The audit log's subject for a Patient of any member, even after its copy is gone.
     private func subject(ofPatient id: String) throws -> Identifier? {
         guard let record = Identifier(hex: id),
             try access.state.record(record)?.erasure.isEmpty == true
@@ -318,7 +319,8 @@ extension CorrectionLog: BackgroundWorker {
             await failures.attempt("partners") { dueMs = try queuePartners(at: now, after: nodes) }
             let isOpen = { (event: Event) in event.scanned == nil || event.isStale }
             await scan(where: isOpen)
-            // A copy is replaced without a block.
+            // Keep polling while events are open: replacing a copy produces no block to wake this
+            // loop.
             guard !state.withLock({ $0.events.values.contains(where: isOpen) }) else { continue }
             let restMs = min(dueMs - min(dueMs, now), QuestionSchedule.fullQuestionMs)
             await writers.wait(
@@ -329,7 +331,7 @@ extension CorrectionLog: BackgroundWorker {
         }
     }
 
-    /// Has the members asked that are due, and returns when the first one is.
+    /// Queues a request to each partner member that is due, and returns the earliest due time.
     private func queuePartners(at nowMs: UInt64, after writers: Set<Identifier>) throws -> UInt64 {
         for node in try writers.compactMap(PeerDirectory(state: access.state).node) {
             state.withLock { $0.schedules[node.member]?.noteWrite() }

@@ -9,12 +9,13 @@ struct CorrectionRequest: Sendable {
 
         let id: String
         let record: String
-        /// Who asks, at their own member.
+        /// The requester's person id at their own member.
         let person: String
         /// Empty once it is answered.
         var text: String
         var atMs: UInt64
-        /// The ledger id of the Patient; `nil` in the note of a request to another member.
+        /// The ledger id of the Patient; `nil` in a note, which is the local record of a request to
+        /// another member.
         var patient: String?
         /// Who wrote the record.
         var authors: [String] = []
@@ -22,9 +23,9 @@ struct CorrectionRequest: Sendable {
         var home: String?
         /// The ledger id of the Task that answers it, and with which it is erased.
         var answer: String?
-        /// Set in a note until the other member has taken the request.
+        /// Set in a note until the other member has accepted the request.
         var isUnsent: Bool?
-        /// At that member, the ledger id of the note, with which it is erased.
+        /// At the other member, the ledger id of the note. The request is erased with that note.
         var origin: String?
 
         var filing: PatientFiling {

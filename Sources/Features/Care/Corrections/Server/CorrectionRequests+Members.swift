@@ -9,7 +9,8 @@ import Sharing
 /// comes back with the patient's other records.
 extension CorrectionRequests {
     private enum CallName: String {
-        /// A request without its text. The custodian refuses it as it would the whole.
+        /// A request without its text. The custodian refuses it if it would refuse the full
+        /// request.
         case check = "correction-request.check"
         /// The `SharedValue` of a note.
         case shared = "correction-request.shared"
@@ -27,7 +28,7 @@ extension CorrectionRequests {
             member, name.rawValue, question)
     }
 
-    /// The terms of those of some shares by which a person has connected two members.
+    /// The terms of those given shares through which a person has connected two members.
     private func connections(
         of person: Identifier, among shares: [(id: Digest, share: WireShareState)]
     ) throws -> [WireShareTerms] {
@@ -54,7 +55,7 @@ extension CorrectionRequests {
         do {
             try await ask(custodian, .check, note)
         } catch let error as NodeError where error.code == .notFound {
-            // It does not know the call.
+            // The custodian's node does not support this call.
             throw NodeError(
                 .unavailable, "the keeper's node must be upgraded before it can take this request")
         }
@@ -65,7 +66,7 @@ extension CorrectionRequests {
         do { try await send(request.id) } catch { jobs.add(.send(request.id)) }
     }
 
-    /// Shares a note, and has the custodian take it.
+    /// Shares a note with the custodian and asks the custodian to accept the request.
     func send(_ id: Identifier) async throws {
         guard let entry = try await store.get("\(id)"), entry.value.isUnsent == true,
             entry.value.answer == nil,

@@ -9,7 +9,7 @@ final class CorrectionRequests: Sendable {
     private static let idSystem = "urn:cairn:correction-request"
     /// The system of a Task's tag, whose code is the person who asked.
     private static let personSystem = "urn:cairn:correction-requester"
-    /// Open requests of one person: nobody floods the queue.
+    /// The limit on one person's open requests, so that nobody can flood the queue.
     private static let openMax = 20
     /// Answers that a patient's page lists.
     private static let answersMax = 100
@@ -17,7 +17,7 @@ final class CorrectionRequests: Sendable {
     enum Job: Hashable {
         /// A request that has an answer, and is still stored as open.
         case close(Identifier)
-        /// One that another member has yet to take.
+        /// A request that another member has yet to accept.
         case send(Identifier)
         case findUnsent
     }
@@ -25,7 +25,7 @@ final class CorrectionRequests: Sendable {
     let access: AccessControl
     let store: PatientRecordStore<CorrectionRequest.Content>
     let jobs: RetryQueue<Job>
-    /// By person, while their open requests are counted.
+    /// A lock per person, held while that person's open requests are counted.
     private let turns = KeyedMutex()
 
     init(_ context: NodeContext) throws {
@@ -67,12 +67,12 @@ final class CorrectionRequests: Sendable {
             }.sorted { ($0.content.atMs, $0.id) < ($1.content.atMs, $1.id) }
     }
 
-    /// Those of them about some records that this member has to answer.
+    /// The unanswered requests about the given records that this member has to answer.
     func waiting(about records: Set<Identifier>) async throws -> [CorrectionRequest] {
         try await unanswered { $0.isLocal && records.contains($0.record) }
     }
 
-    /// Those of them that the caller may answer.
+    /// The unanswered requests that the caller may answer.
     func waiting(
         for reader: RecordReader, where isMeant: (CorrectionRequest) -> Bool = { _ in true }
     ) async throws -> [(request: CorrectionRequest, row: VersionRow)] {
@@ -179,7 +179,7 @@ final class CorrectionRequests: Sendable {
     /// Closes requests whose answers were just written.
     func close(_ requests: [CorrectionRequest]) async {
         for request in requests {
-            // The answer counts already, so a failure here must not fail the correction.
+            // The answer is already in effect, so a failure here must not fail the correction.
             do { try await close(request.id) } catch { jobs.add(.close(request.id)) }
         }
     }

@@ -16,7 +16,7 @@ struct Corrector {
     let reader: RecordReader
     let stored: StoredVersion
     let resource: JSONView
-    /// Under whom the record is filed.
+    /// The Patient under whom the record is filed.
     let patient: VersionRow
 
     /// More corrections than a record gets, and few enough to open for a panel.
@@ -119,7 +119,7 @@ struct Corrector {
         let requests = node.access.correctionRequests
         let records = Set(versions.map(\.row.record))
         let settled = answersRequests ? try await requests.waiting(about: records) : []
-        // The reason for a move may tell of the other patient.
+        // The reason for a move may reveal something about the other patient.
         let outcome = correction == .move ? "Removed from your record" : correction.outcome
         entries += try settled.map {
             try requests.answer(
@@ -127,7 +127,7 @@ struct Corrector {
         }
         let written = try await reader.corrections.write(entries)
         await requests.close(settled)
-        // Fixes the moment after which a read is one of the new version.
+        // Records the time after which a read counts as a read of the new version.
         await node.access.corrections.refresh()
         if correction == .move {
             try await moves.endResultShares(of: records)
@@ -136,7 +136,7 @@ struct Corrector {
             }
         }
         if correction == .error, stored.row.type == "DocumentReference" {
-            // It leaves the chart as by a move, so what it had ended stands again.
+            // The document leaves the chart as in a move, so whatever it had ended is reinstated.
             for rule in node.services.all((any MoveRule).self) {
                 try await rule.complete(moveOf: stored.row.record) { reader.request.caller }
             }
@@ -260,7 +260,7 @@ struct Corrector {
         return all
     }
 
-    /// Its last target files it with the patient.
+    /// The Provenance of a correction. Its last target files it under the patient.
     static func provenance(
         _ correction: Correction, _ rows: [VersionRow], _ patient: VersionRow, _ reason: String,
         _ author: JSONObject, atMs: UInt64

@@ -8,7 +8,8 @@ struct EditableValue {
         case choice([String])
         /// An Annotation, which is removed if its text is cleared.
         case note
-        /// A CodeableConcept or Dosage. New words replace all of it, as its codes meant the old.
+        /// A CodeableConcept or Dosage. New text replaces the whole element, because its codes
+        /// described the old text.
         case worded
         /// An Attachment with plain text inside.
         case attachment
@@ -21,7 +22,7 @@ struct EditableValue {
     /// Whether it is a bound, such as ">500".
     private let isBound: Bool
 
-    /// Where values are looked for; `*` is each element of an array.
+    /// The paths at which editable values occur; `*` stands for each element of an array.
     private static let places: [(path: String, label: String, kind: Kind)] =
         [
             ("code", "Name", .worded), ("name/0/given/*", "Given name", .text),
@@ -87,7 +88,7 @@ struct EditableValue {
         _ value: JSONView, in parent: JSONView, at path: [String], _ kind: Kind, label: String
     ) {
         guard let raw = EditableValue.text(of: value, kind) else { return nil }
-        // As a form returns it.
+        // Normalizes the text to what a form would return.
         var text = raw.replacing("\r\n", with: "\n").drop(while: \.isWhitespace)
         while text.last?.isWhitespace == true { text.removeLast() }
         guard !text.isEmpty, text.unicodeScalars.count <= EditableValue.charactersMax,

@@ -1,12 +1,14 @@
 import CairnKit
 import Erasure
 
-/// Holds every move to what a correction does: the record shows nothing of its former patient, and
-/// members that had it as that patient's destroy their copies.
+/// Applies the guarantees of a correction to every move of a record to another patient: the record
+/// shows nothing of its former patient, and members that hold it as that patient's destroy their
+/// copies.
 struct MovedRecords: MoveRule {
     let access: AccessControl
 
-    /// The start of a removal's id. Those of 0.5.0, which left files behind, have random ids.
+    /// The prefix of a removal's id. Removals by release 0.5.0, which left files behind, have
+    /// random ids.
     private static let removalPrefix = "removal-"
 
     private var records: Records { access.records }
@@ -46,10 +48,11 @@ struct MovedRecords: MoveRule {
         }
     }
 
-    /// What stays with the wrong patient: that records left, and nothing of what they say or where
-    /// they went. By it, the patient's shares withdraw their copies.
+    /// The record that stays with the wrong patient. It says that records were removed, but not
+    /// what they contain or where they went. It causes the patient's shares to withdraw their
+    /// copies.
     ///
-    /// - Parameter rows: their last versions under that patient; at least one.
+    /// - Parameter rows: the records' last versions under that patient; at least one.
     func removal(of rows: [VersionRow], from patient: VersionRow, by author: JSONObject)
         -> JSONObject
     {

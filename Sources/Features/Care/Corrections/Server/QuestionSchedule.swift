@@ -1,14 +1,14 @@
 import CairnKit
 
-/// When another member is asked for its corrections. Times are milliseconds since 1970.
+/// Schedules the requests to another member for its corrections. Times are milliseconds since 1970.
 ///
-/// A correction is a write on the ledger, but its member tells of it only once our reads have been
-/// reported there. So each write is followed by a few questions at growing intervals, and then
-/// there is silence.
+/// A correction is a write on the ledger, but its member reports it only after this member's reads
+/// have been reported there. So each write triggers a few requests at growing intervals, which then
+/// stop.
 struct QuestionSchedule {
-    /// The shortest time between two questions.
+    /// The shortest time between two requests.
     static let pauseMs: UInt64 = 2_000
-    /// Versions become visible, and reads are reported, this much later than their time says.
+    /// A version may become visible, and a read may be reported, this long after its timestamp.
     static let overlapMs = Duration.minutes(1).ms
     /// A member is asked for everything this often, in case reads were reported later than that.
     static let fullQuestionMs = Duration.minutes(10).ms
@@ -16,10 +16,10 @@ struct QuestionSchedule {
     private(set) var dueMs: UInt64 = 0
     private var intervalMs = pauseMs
     private var answeredMs: UInt64 = 0
-    /// When the member last told of everything.
+    /// When the member last reported all its corrections.
     private var fullMs: UInt64 = 0
 
-    /// From when on corrections are asked for; `nil` for all.
+    /// The time from which corrections are requested; `nil` for all.
     func sinceMs(at nowMs: UInt64) -> UInt64? {
         fullMs + Self.fullQuestionMs <= nowMs ? nil : answeredMs - Self.overlapMs
     }
@@ -30,7 +30,7 @@ struct QuestionSchedule {
         intervalMs = Self.pauseMs
     }
 
-    /// The member has answered a question of that time.
+    /// Notes that the member has answered the request made at that time.
     mutating func noteAnswer(at nowMs: UInt64) {
         if sinceMs(at: nowMs) == nil { fullMs = nowMs }
         answeredMs = nowMs

@@ -10,7 +10,7 @@ struct Reassignment {
     let patient: VersionRow?
     /// `Type/id` of the records that move together.
     let moving: Set<String>
-    /// The wrong patient's names and numbers, as `words(of:besides:)` gives them.
+    /// The wrong patient's names and identifiers, as `words(of:besides:)` returns them.
     let words: [String]
     /// All strings of the wrong patient's last version. Numbers, references and files that are not
     /// among them were added for the right patient, and stay. `nil` if nothing was added.
@@ -36,7 +36,7 @@ struct Reassignment {
         "Withheld when this record was moved, because it may name another patient. Check the file "
         + "at its source, and add it again."
 
-    /// How a text may name the wrong Patient, and not the right one.
+    /// The strings by which a text may name the wrong Patient but not the right one.
     static func words(of wrong: JSONView, besides right: JSONView?) -> [String] {
         let own = right.map(words(of:)) ?? []
         return words(of: wrong).filter { word in !own.contains { $0.contains(word) } }
@@ -98,7 +98,8 @@ struct Reassignment {
 
     private func redacted(_ text: String) -> String { redacted(text, isTerm: false) }
 
-    /// A family name alone goes only as a whole word, and stays in a term: Parkinson's disease.
+    /// A family name alone is redacted only as a whole word, and never in a clinical term such as
+    /// Parkinson's disease.
     private func redacted(_ text: String, isTerm: Bool) -> String {
         let rest = words.filter { !$0.allSatisfy(\.isLetter) }
             .reduce(text) { $0.replacing($1, with: "[removed]") }
@@ -127,7 +128,8 @@ struct Reassignment {
         return result
     }
 
-    /// An object without what it loses, and whether that was one of its own references.
+    /// An object without the wrong patient's data, and whether one of its own references was
+    /// removed.
     private func members(of view: JSONView, in element: String = "") throws
         -> (object: JSONObject, hasLost: Bool)
     {
@@ -145,7 +147,8 @@ struct Reassignment {
                 hasLost = hasLost || kept == nil
                 result.add(name, kept?.object)
             } else if value.kind == .array, value.elements.allSatisfy({ $0.kind == .object }) {
-                // An extension or a diagnosis says nothing without its reference; a note does.
+                // An extension or a diagnosis is meaningless without its reference, but a note is
+                // not.
                 let kept = try value.elements.filter { !isNumber($0, in: name) }
                     .compactMap { try object($0, in: name) }
                     .filter { !$0.object.isEmptyJSON && (!$0.hasLost || name == "note") }

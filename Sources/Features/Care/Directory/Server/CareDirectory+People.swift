@@ -1,27 +1,28 @@
 import CairnKit
 
-/// People and care teams, of whom a consent can name one.
+/// The directory's people and care teams, any of which a consent can name.
 extension CareDirectory {
     /// Somebody who works at a member.
     struct Colleague {
         let person: PeopleDirectory.Person
-        /// Those by which they work there; none: they left.
+        /// The person's staff roles at that member; empty if the person has left.
         let roles: [String]
-        /// `nil` where their member does not say it.
+        /// `nil` if the person's member does not publish the name.
         let name: Name?
 
-        /// Whether they still work there. Who logs in with a work account has no key.
+        /// Whether the person still works there. Someone who logs in with a work account has no
+        /// key.
         var isActive: Bool { !roles.isEmpty }
     }
 
-    /// What a Practitioner says that somebody is called.
+    /// A person's name, taken from their Practitioner resource.
     struct Name {
         let text: String
         let family: String?
         let given: [String]
     }
 
-    /// A care team that is about no patient.
+    /// A care team that is not tied to a patient.
     struct Team {
         let record: Identifier
         let member: Identifier
@@ -32,26 +33,28 @@ extension CareDirectory {
         var more: [(name: String, json: ArraySlice<UInt8>)] = []
     }
 
-    /// Somebody to choose, or a team.
+    /// A person or care team that a user can choose as a grantee.
     package struct Grantee: Sendable {
-        /// `person:ID` or `team:ID`, and behind another colon the member, where it is another one.
+        /// `person:ID` or `team:ID`, followed by `:MEMBER` if the grantee belongs to another
+        /// member.
         package let value: String
         package let name: String
-        /// What another member is called.
+        /// The name of the grantee's member; `nil` for this member.
         package let place: String?
     }
 
-    /// Practitioners and teams of this member that are looked at.
+    /// The limit on this member's Practitioners, and on its CareTeams, that are read.
     private static let recordsMax = 10_000
-    /// Given names of somebody.
+    /// The limit on one person's given names.
     private static let namesMax = 8
-    /// Of a team's record: some hundred people. All teams are in memory together, so that whoever
-    /// writes records could fill it.
+    /// The size limit of a CareTeam record, enough for a few hundred people. All teams are in
+    /// memory together, so without a limit anyone who writes records could exhaust memory.
     private static let teamBytesMax = 64 << 10
 
-    /// Whoever holds a role at a member beside those of patients and guardians.
+    /// Everyone who holds a role other than patient or guardian at a member.
     ///
-    /// - Parameter earlier: those who come along also without one; then they have no name, either.
+    /// - Parameter earlier: people to include even if they hold no such role. They then have no
+    ///   name.
     func colleagues(and earlier: Set<Identifier> = []) throws -> [Colleague] {
         let names = try names()
         let listed = try listings.others()
@@ -72,18 +75,18 @@ extension CareDirectory {
         }
     }
 
-    /// Members that take no part any more: nothing can be given to their people and teams.
+    /// Members that have been removed. Their people and teams cannot be granted anything.
     private func struck() throws -> Set<Identifier> {
         let members = try PeerDirectory(state: records.state).members()
         return Set(members.filter { $0.until != nil }.map(\.id))
     }
 
-    /// Everybody who was in the directory when somebody asked last.
+    /// Everyone who was in the directory as of the last query.
     func earlierColleagues() -> Set<Identifier> {
         listings.times.ids(of: "Practitioner").union(listings.times.ids(of: "PractitionerRole"))
     }
 
-    /// By person. Where several records say who somebody is, the oldest counts.
+    /// Names by person. If several Practitioners name the same person, the oldest record is used.
     private func names() throws -> [Identifier: Name] {
         let named = IndexClause.token(
             parameter: "identifier", anyOf: [.system(Records.personSystem)])
@@ -117,7 +120,8 @@ extension CareDirectory {
         return names
     }
 
-    /// People and active care teams for whoever picks one: this member's first, and by name.
+    /// The people and active care teams that a user can choose: this member's first, sorted by
+    /// name.
     package func choices(atMost limit: Int) async throws -> [Grantee] {
         let places = try memberNames()
         func choice(
@@ -153,9 +157,9 @@ extension CareDirectory {
         let names = try memberNames()
         return try colleagues(and: earlierColleagues()).map { known in
             let person = known.person
-            // Those of a patient are nobody's business.
+            // The attributes of someone without a staff role, such as a patient, stay private.
             let specialties = (known.roles.isEmpty ? [] : person.vouched).map { vouched in
-                // Whose word it is.
+                // The member that vouches for the attribute.
                 let member = names[vouched.member] ?? "\(vouched.member)"
                 return JSONObject.concept("urn:cairn:attribute", vouched.text)
                     .adding(["text": "\(vouched.text) (\(member))"])
@@ -177,10 +181,10 @@ extension CareDirectory {
         try await ownTeams() + listings.others().sorted { $0.key < $1.key }.flatMap(\.value.teams)
     }
 
-    /// Those of this member that are about no patient: a ward, a tumour board. Who treats one
-    /// patient is a part of that patient's records.
+    /// This member's care teams that have no patient, such as a ward or a tumour board. A team that
+    /// treats one patient is part of that patient's records.
     func ownTeams() async throws -> [Team] {
-        // Not by a search: that would go through all the teams of patients, who have millions.
+        // A search would scan all patients' care teams, of which there can be millions.
         let found = try records.index.ask {
             try $0.records(aboutNobody: "CareTeam", limit: CareDirectory.recordsMax)
         }
@@ -197,16 +201,16 @@ extension CareDirectory {
         let now = Int64(clamping: records.clock())
         return try await records.open(some, isDecided: true).compactMap { stored in
             let team = try stored.parsed()
-            // A visit has a patient.
+            // A team that names an encounter belongs to a patient, too.
             guard team["subject"] == nil, team["encounter"] == nil else { return nil }
-            // Those who left go on standing in it.
+            // People who have left stay in `participant`, so skip those whose period has ended.
             let references = team.items("participant").compactMap { one in
                 one.period("period")?.endMs ?? .max < now ? nil : one.reference("member")?.literal
             }
             return Team(
                 record: stored.row.record, member: records.committer.member,
                 name: team["name"]?.string,
-                // One that does not say is taken for it.
+                // A team without a status counts as active.
                 status: team["status"]?.string ?? "active",
                 people: try references.flatMap {
                     try records.index.people(behind: $0, atMs: now)
@@ -217,8 +221,8 @@ extension CareDirectory {
         }
     }
 
-    /// All of them, with those that are none any more. Of a member that is not heard nobody knows
-    /// which these are.
+    /// All care teams, including former ones as inactive. A member's former teams are unknown while
+    /// no listing has been received from it.
     func teamsAndFormer() async throws -> [Team] {
         let heard = try struck().union(listings.others().keys).union([records.committer.member])
         let teams = try await teams()

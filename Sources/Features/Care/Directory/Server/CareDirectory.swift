@@ -1,12 +1,13 @@
 package import CairnKit
 
-/// Whom records can be given to, as FHIR has them: members, their nodes, people and care teams.
+/// The directory of possible recipients of records, as FHIR resources: members, their nodes, people
+/// and care teams.
 ///
-/// It says what the ledger says, and is made anew once that changed. What people and teams are
-/// called comes from this member's records, and from what others list. Patients, and who speaks for
-/// them, are not in it.
+/// It is derived from the ledger and rebuilt when the ledger changes. The names of people and teams
+/// come from this member's records and from other members' listings. Patients and their
+/// representatives are not included.
 package struct CareDirectory: Sendable {
-    /// What it has.
+    /// The resource types in the directory.
     package static let types = [
         "CareTeam", "Endpoint", "Organization", "Practitioner", "PractitionerRole",
     ]
@@ -26,7 +27,7 @@ package struct CareDirectory: Sendable {
         let id: Identifier
         var json: JSONObject
 
-        /// - Parameter system: of the identifier by which a consent names it.
+        /// - Parameter system: the system of the identifier by which a consent names the resource.
         init(
             _ type: String, _ id: Identifier, _ system: String,
             _ members: KeyValuePairs<String, (any JSONWritable)?>
@@ -54,10 +55,10 @@ package struct CareDirectory: Sendable {
         package let entries: [Entry]
         /// What `_include` and `_revinclude` add.
         package let included: [Entry]
-        /// `nil` where it was not wanted.
+        /// `nil` if no total was requested.
         package let total: Int?
         package let nextCursor: String?
-        /// What changed since has this time or a later one, in milliseconds since 1970.
+        /// Any later change has this timestamp or a later one, in milliseconds since 1970.
         package let timeMs: UInt64
     }
 
@@ -66,7 +67,7 @@ package struct CareDirectory: Sendable {
     /// This node.
     let node: Identifier
 
-    /// All entries of a type, with those who left since somebody asked.
+    /// All entries of a type, including people and teams that have left since an earlier query.
     func entries(_ type: String) async throws -> [Draft] {
         switch type {
         case "CareTeam":
@@ -81,7 +82,7 @@ package struct CareDirectory: Sendable {
 
     private var peers: PeerDirectory { PeerDirectory(state: records.state) }
 
-    /// What members are called.
+    /// The members' names, by id.
     func memberNames() throws -> [Identifier: String] {
         Dictionary(try peers.members().map { ($0.id, $0.name) }) { first, _ in first }
     }
@@ -95,7 +96,8 @@ package struct CareDirectory: Sendable {
                 "Organization", member.id, "urn:cairn:member",
                 [
                     "active": member.until == nil, "name": member.name,
-                    // mCSD asks for one. The ledger does not know hospitals from laboratories.
+                    // mCSD requires a type. The ledger does not distinguish hospitals from
+                    // laboratories.
                     "type": [JSONObject.concept("urn:cairn:organization", "member")],
                     "address": address.isEmptyJSON ? nil : [address],
                     "endpoint": endpoints.map { JSONObject.reference("Endpoint/\($0.id)") },
@@ -103,8 +105,9 @@ package struct CareDirectory: Sendable {
         }
     }
 
-    /// The ledger has no addresses: another member's node says its own. One that does not is named,
-    /// and reached by sharing with it. The one of this node is added for who asks.
+    /// One Endpoint per node. The ledger has no addresses, so another member's node publishes its
+    /// own. A node that publishes none gets a URN and is reached through sharing. This node's
+    /// address is added for each caller.
     private func endpoints() throws -> [Draft] {
         let names = try memberNames()
         let listed = try listings.others()
@@ -135,7 +138,7 @@ package struct CareDirectory: Sendable {
 }
 
 extension AccessControl {
-    /// Whom records can be given to.
+    /// The directory of possible recipients of records.
     package var careDirectory: CareDirectory {
         CareDirectory(records: records, listings: listings, node: identity.node)
     }

@@ -15,8 +15,8 @@ struct DirectorySearch {
         return loaded[type] ?? []
     }
 
-    /// The entries of a type that hold a clause. Each step of a chain is evaluated once, from its
-    /// far end.
+    /// The entries of a type that satisfy a clause. Each step of a chain is evaluated once, from
+    /// its far end.
     mutating func matches(_ type: String, _ clause: IndexClause) async throws -> [Indexed] {
         let candidates = try await entries(type)
         guard !candidates.isEmpty else { return [] }
@@ -42,7 +42,7 @@ struct DirectorySearch {
         }
     }
 
-    /// What comes with the matches of a page, each once and none of those.
+    /// The entries included with a page's matches. Each appears once, and none is itself a match.
     mutating func included(
         _ includes: [SearchInclude], with matches: [Indexed]
     ) async throws -> [Indexed] {

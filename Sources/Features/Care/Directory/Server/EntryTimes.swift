@@ -1,19 +1,19 @@
 import CairnKit
 
-/// Since when the directory's entries say what they say.
+/// Tracks when each directory entry last changed.
 ///
-/// Nobody is told when one changes. It is noticed when somebody asks next, and that is its time.
-/// Whoever keeps a copy misses nothing all the same:
-/// - A change has a later time than every answer before it, whatever the clock says, and an answer
-///   a later one than every change that is in it. So what came after an answer is what has its time
-///   or a later one. That takes one who asks after the other: `CareDirectory.indexed`.
-/// - An entry that is gone, and comes back as it was, is new: somebody may have made their copy in
-///   between.
-/// - A file keeps all that, so a restart makes nothing new. Without the file all is new, which is
-///   too much to read and never too little. A backup leaves it out: what was noticed since would be
-///   forgotten.
+/// Changes are not announced. A change is detected by the next query and gets that query's time. A
+/// client that keeps a copy still misses nothing:
+/// - Whatever the clock says, a change is timestamped after every earlier response, and a response
+///   after every change that it contains. So the changes since a response are those with its
+///   timestamp or a later one. This requires serial queries, which `CareDirectory.indexed` ensures.
+/// - An entry that disappears and returns unchanged counts as changed, because a client may have
+///   made its copy in between.
+/// - The timestamps are kept in a file, so a restart changes none. Without the file every entry
+///   counts as changed, so clients read too much but never too little. Backups omit the file,
+///   because restoring it would lose the changes detected since.
 final class EntryTimes: Sendable {
-    /// What an entry says, and since when.
+    /// The digest of an entry's content, and when that content last changed.
     private struct Noted: Equatable {
         let content: Digest
         let changedMs: UInt64
@@ -31,12 +31,12 @@ final class EntryTimes: Sendable {
     private let clock: @Sendable () -> UInt64
     private let known: Mutex<Known>
 
-    /// Some hundred thousand entries.
+    /// Enough for a few hundred thousand entries.
     private static let fileBytesMax = 64 << 20
-    /// What the file's seal is bound to: no number that a batch of receipts ever has.
+    /// The number that the file's encryption is bound to. No batch of audit events ever has it.
     private static let number = UInt64.max
 
-    /// Reads what there is. A file that does not open counts as none.
+    /// Loads the stored timestamps. An unreadable file is treated as missing.
     init(_ path: String, _ seal: AccessSeal, clock: @escaping @Sendable () -> UInt64) {
         self.path = path
         self.seal = seal
@@ -47,20 +47,20 @@ final class EntryTimes: Sendable {
         known = Mutex(stored ?? Known())
     }
 
-    /// Of an answer that is given now, in milliseconds since 1970.
+    /// The timestamp for a response given now, in milliseconds since 1970.
     var answerMs: UInt64 { known.withLock { $0.newestMs + 1 } }
 
-    /// Those of a type that there were in any answer.
+    /// The ids of all entries of a type that have appeared in any response.
     func ids(of type: String) -> Set<Identifier> {
         known.withLock { Set($0.entries[type, default: [:]].keys) }
     }
 
-    /// Takes note of what all entries of a type say now; gives since when each of them does, in
+    /// Records the current content of all entries of a type, and returns when each last changed, in
     /// milliseconds since 1970.
     func note(_ type: String, _ contents: [Identifier: Digest]) throws -> [Identifier: UInt64] {
         try known.withLock { known in
             let last = known.entries[type, default: [:]]
-            // Between the newest change and this one there is room for an answer's time.
+            // Leaves room for a response's timestamp between the newest change and this one.
             let nowMs = max(clock(), known.newestMs + 2)
             var next = known
             var noted: [Identifier: Noted] = [:]
@@ -72,14 +72,14 @@ final class EntryTimes: Sendable {
                     next.newestMs = nowMs
                 }
             }
-            // The node of its member may not be heard yet. Then it comes back, or turns out to be
-            // gone, and both are news.
+            // An entry may be missing only because its member's listing has not arrived yet. It
+            // will then either return or turn out to be gone, and both must count as a change.
             for (id, missing) in last where noted[id] == nil {
                 noted[id] = Noted(content: .zero, changedMs: missing.changedMs)
             }
             if noted != last {
                 next.entries[type] = noted
-                // First the file: after a restart nobody may be told less than before.
+                // Save first, so that no response after a restart is behind one given before it.
                 try save(next)
                 known = next
             }

@@ -1,63 +1,66 @@
 package import CairnKit
 
-/// What members call their people and care teams, and where their FHIR services are: of each what
-/// its node signed last (docs/design/access-control.md).
+/// The latest signed listing of each member: the names of its people and care teams, and the
+/// address of its FHIR service (docs/design/access-control.md).
 ///
 /// Contract:
-/// - It goes from node to node, by whichever reaches the other, and lies in memory alone: the
-///   ledger has no names, and a name that its member takes back is gone wherever nodes hear of it.
-/// - It gives no rights, and a member speaks of its own people alone.
+/// - Listings are gossiped between nodes, whichever side connects, and are kept only in memory. The
+///   ledger has no names, and a name that a member withdraws disappears from every node that
+///   receives the new listing.
+/// - A listing grants no rights, and a member lists only its own people.
 package final class Listings: Sendable {
-    /// What one member says.
+    /// The directory data that one member publishes.
     struct Listing: Sendable {
         let signed: WireSignedListing
-        /// Who signed it.
+        /// The node that signed the listing.
         let node: Identifier
-        /// Of the ledger when it was made.
+        /// The ledger height at which the listing was made.
         let height: UInt64
         let names: [Identifier: CareDirectory.Name]
         let teams: [CareDirectory.Team]
-        /// Of that node's FHIR service; `nil` where it does not say one.
+        /// The address of that node's FHIR service; `nil` if the listing has none.
         let address: String?
     }
 
-    /// This member's own.
+    /// This member's own listing, and the state for renewing it.
     private struct Own {
         var listing: Listing?
-        /// Of this node's FHIR service; empty where nobody said it.
+        /// The address of this node's FHIR service; empty if none was set.
         var address = ""
-        /// Up to where records were looked at.
+        /// The ledger height up to which records were checked for changes.
         var height: UInt64?
-        /// When they are looked at next, at the earliest.
+        /// The earliest time of the next check.
         var next = ContinuousClock.now
     }
 
     private let records: Records
     private let identity: NodeIdentity
-    /// Of the ledger when the node started.
+    /// The ledger height when the node started.
     private let startHeight: UInt64
     private let received = Mutex<[Identifier: Listing]>([:])
     private let own = Mutex(Own())
-    /// What the directory was made of last, with all that members say.
+    /// The directory as it was last built, including the data from all members' listings.
     let entries = Mutex<CareDirectory.Known?>(nil)
     let times: EntryTimes
-    /// Of those who ask the directory.
+    /// Serializes directory queries.
     let turns = KeyedMutex()
 
-    /// Largest message between nodes about it: one listing, and of which members there are some.
+    /// The size limit of a gossip message, which holds one listing and the list of members whose
+    /// listings the sender has.
     package static let messageBytesMax = 16 << 20
-    /// One listing: it goes on to others in such a message, beside what there is.
+    /// The size limit of one listing. It must fit into a gossip message beside the list of members.
     private static let listingBytesMax = 12 << 20
-    /// People of one listing, and care teams.
+    /// The limits on people and on care teams in one listing.
     private static let peopleMax = 10_000
     private static let teamsMax = 2_000
-    /// People of one team.
+    /// The limit on people in one team.
     private static let teamMax = 64
-    /// Of each name; the rest is left out.
+    /// Longer names are truncated to this size.
     private static let nameBytesMax = 128
     /// A host's name has 253 bytes at most.
     private static let addressBytesMax = 300
-    /// Messages in a row: one for each member that the other did not know, and some more.
+    /// The limit on round trips in one exchange: one for each listing that the peer lacks, plus a
+    /// margin.
     private static let roundsMax = 8_192
 
     init(_ records: Records, _ identity: NodeIdentity, _ times: EntryTimes) throws {
@@ -67,11 +70,11 @@ package final class Listings: Sendable {
         startHeight = try records.index.appliedHeight ?? 0
     }
 
-    /// Tells others from now on where this node's FHIR service is.
+    /// Sets the address of this node's FHIR service, which later listings publish.
     package func say(address: String) { own.withLock { $0.address = address } }
 
-    /// The address of a FHIR service, as it may be shown: https, a host with or without a port, and
-    /// nothing that leads elsewhere; `nil` for any other text.
+    /// Returns `text` if it is a FHIR base URL that is safe to show: lowercase, https, a host with
+    /// an optional port, the path `/fhir` and no query. Returns `nil` for any other text.
     package static func address(_ text: String) -> String? {
         guard text.utf8.count <= addressBytesMax, let url = HTTPURL(text), url.isSecure,
             url.path == "/fhir", url.query == nil, text == text.lowercased()
@@ -79,7 +82,7 @@ package final class Listings: Sendable {
         return text
     }
 
-    /// By member, without this one. What a node said that is out of service does not count.
+    /// The other members' listings, by member. Listings signed by a retired node are left out.
     func others() throws -> [Identifier: Listing] {
         try received.withLock { $0 }.filter { try isInService($0.value.node) }
     }
@@ -88,14 +91,14 @@ package final class Listings: Sendable {
         try records.state.node(node)?.retired == false
     }
 
-    /// What another member calls somebody who works there; `nil` where it does not say it.
+    /// The name that another member lists for one of its staff; `nil` if it lists none.
     package func name(of person: Identifier) throws -> String? {
         guard let member = try records.state.person(person).flatMap({ Identifier($0.member) })
         else { return nil }
         return try others()[member]?.names[person]?.text
     }
 
-    /// Tells another node what is known here, and takes what it knows besides.
+    /// Sends a peer the listings that it lacks, and stores the newer ones that it returns.
     package func exchange(with peer: SharingTransport) async throws {
         var given: Set<Identifier> = []
         var news = try await news(after: nil, &given)
@@ -107,7 +110,7 @@ package final class Listings: Sendable {
         }
     }
 
-    /// Answers a node that tells what it knows.
+    /// Answers one message of a peer's `exchange`.
     package func answer(_ message: [UInt8]) async throws -> [UInt8] {
         let theirs = try Listings.read(message)
         _ = try take(theirs)
@@ -120,9 +123,10 @@ package final class Listings: Sendable {
             WireDirectoryNews.self, from: message, what: "directory", limitBytes: messageBytesMax)
     }
 
-    /// What there is, and a listing that the other lacks.
+    /// A message with the height of each known listing, and one listing that the peer lacks.
     ///
-    /// - Parameter given: those that are not given again, whatever the other made of them.
+    /// - Parameter given: members whose listings were already sent. These are not sent again, even
+    ///   if the peer rejected them.
     private func news(
         after theirs: WireDirectoryNews?, _ given: inout Set<Identifier>
     ) async throws -> WireDirectoryNews {
@@ -139,7 +143,7 @@ package final class Listings: Sendable {
         }
         guard let theirs else { return news }
         let known = Dictionary(theirs.known.map { ($0.member, $0.height) }, uniquingKeysWith: max)
-        // Any of them: one that the other does not take keeps none back.
+        // Pick at random, so that a listing that the peer rejects does not block the others.
         let lacking = all.filter { member, listing in
             !given.contains(member)
                 && known[member.bytes.field].map { $0 < listing.height } ?? true
@@ -151,14 +155,15 @@ package final class Listings: Sendable {
         return news
     }
 
-    /// Keeps a listing that is newer than what is here; whether it was. One from later than this
-    /// node has the ledger comes again: no other could ever take the place of one from never.
+    /// Stores a listing if it is newer than the stored one, and returns whether it did. A listing
+    /// above this node's ledger height is ignored until it is sent again: one with an unreachable
+    /// height could never be replaced.
     private func take(_ news: WireDirectoryNews) throws -> Bool {
         guard news.hasListing, let (member, listing) = try check(news.listing),
             listing.height <= records.committer.engine.head.tip.height
         else { return false }
         let last = received.withLock { $0[member] }
-        // A node that is out of service keeps back nothing that its member's others say.
+        // A retired node's listing must not block listings from its member's other nodes.
         let isOut = try last.map { try !isInService($0.node) } ?? false
         return received.withLock { received in
             if let known = received[member], known.height >= listing.height {
@@ -169,7 +174,7 @@ package final class Listings: Sendable {
         }
     }
 
-    /// `nil` for what no node in service of another member signed.
+    /// Verifies and decodes a listing; `nil` unless an active node of another member signed it.
     private func check(
         _ signed: WireSignedListing
     ) throws -> (member: Identifier, listing: Listing)? {
@@ -192,8 +197,8 @@ package final class Listings: Sendable {
         return (member, Listing(signed, wire, node: node, member: member))
     }
 
-    /// The member whose node signed a listing; `nil` where none did that is in service, with a key
-    /// that it has now.
+    /// The member whose node signed a listing; `nil` unless that node is active and signed with one
+    /// of its current keys.
     private func signer(of signed: WireSignedListing) throws -> Identifier? {
         let message = Domain.memberListing.prefix + [UInt8](signed.listing)
         let signature = [UInt8](signed.signature)
@@ -206,12 +211,12 @@ package final class Listings: Sendable {
         return Identifier(known.description_p.member)
     }
 
-    /// This member's, made anew where records came that make it another one.
+    /// This member's listing, rebuilt if new records have changed its content.
     private func listing() async throws -> Listing? {
         let height = try records.index.appliedHeight ?? 0
         let (last, isDue) = own.withLock { own in
             let isDue = own.height != height && own.next <= .now
-            // Whoever else asks meanwhile takes the last one.
+            // Concurrent callers get the previous listing while this one rebuilds it.
             if isDue { own.next = .now + .seconds(60) }
             return (own.listing, isDue)
         }
@@ -221,7 +226,7 @@ package final class Listings: Sendable {
         defer {
             let now = ContinuousClock.now
             own.withLock { [made] own in
-                // It takes a hundredth of the time at most.
+                // Rebuilding takes at most 1% of the time.
                 own.next = now + (now - start) * 100
                 guard let made else { return }
                 own.listing = made
@@ -236,7 +241,7 @@ package final class Listings: Sendable {
         let directory = CareDirectory(records: records, listings: self, node: identity.node)
         var wire = WireMemberListing()
         wire.network = identity.genesis.digest.bytes.field
-        // A member that keeps names from patients keeps them from others, too.
+        // A member that hides staff names from patients hides them from other members, too.
         let readers = try records.state.accessPolicy(of: identity.member).readers
         if ["", "name"].contains(readers) {
             wire.people = try directory.colleagues().filter { $0.person.member == identity.member }
@@ -244,8 +249,9 @@ package final class Listings: Sendable {
         }
         wire.teams = try await directory.ownTeams().prefix(Listings.teamsMax).map(Listings.wire)
         if try records.state.takesNewFields() { wire.address = own.withLock { $0.address } }
-        // Under a new key the same is said again: others turn the old one away. So is what was said
-        // first after a start: with another address it may be as high as what others have.
+        // An unchanged listing is signed again after a key change, because peers reject the old
+        // key. So is the first listing after a start: it may have a new address but the same height
+        // as the listing that peers have.
         if let last, height <= last.height || last.height > startHeight && last.says(wire),
             try signer(of: last.signed) != nil
         {

@@ -6,7 +6,8 @@ struct MailStatusLogger {
     var logged = (attempts: 0, reason: "", dropped: 0)
     var repeatAt = ContinuousClock.now
 
-    /// Between two lines with the same reason: in an outage every queued mail is retried.
+    /// The pause between two log lines with the same reason: in an outage every queued mail is
+    /// retried.
     private static let pause = Duration.seconds(60)
 
     /// Logs what is new since the last call.

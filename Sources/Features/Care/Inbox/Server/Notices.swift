@@ -3,24 +3,25 @@ package import CairnKit
 import Consent
 
 extension AccessControl {
-    /// Of one answer, beside what awaits somebody, and of each patient's reads.
+    /// The limit on notices in one response, not counting those that await action. It also limits
+    /// the read notices for each patient.
     private static let noticesMax = 500
-    /// Of these, reads at one other member, or by its people.
+    /// The limit on read notices for reads at one other member or by its people.
     private static let othersMax = 100
-    /// Receipts of a patient that are looked through for these: more than another member leaves
-    /// in 30 days.
+    /// How many of a patient's audit events are scanned for read notices: more than another member
+    /// produces in 30 days.
     private static let lookedMax = 12_000
-    /// How far they go back by default.
+    /// How far back notices go by default.
     private static let noticesMs = Duration.days(30).ms
 
-    /// What concerns who asks, the newest first.
+    /// The notices for the caller, the newest first.
     ///
-    /// It is read from what the node keeps anyway. So there is no queue that could lose something,
-    /// or tell of what was never durable.
+    /// They are derived from data that the node stores anyway. So there is no queue that could lose
+    /// a notice or report something that was never durable.
     ///
     /// - Parameters:
-    ///   - request: with the patients whom the caller is or acts for.
-    ///   - sinceMs: what awaits the caller is told however old it is.
+    ///   - request: includes the patients whom the caller is or acts for.
+    ///   - sinceMs: older notices are left out unless they await the caller's action.
     ///   - sourced: the notices of each `RecordNoticeSource`.
     package func notices(
         for request: AccessRequest, sinceMs: UInt64?, with sourced: [Notice] = []
@@ -30,7 +31,7 @@ extension AccessControl {
         let person = request.caller.person
         var notices = try sourced + recoveryNotices(for: person)
         if let changedMs = try state.person(person)?.changedMs, changedMs > 0 {
-            // The ledger knows no more than when it was over.
+            // The ledger has only the latest time at which the change can have happened.
             notices.append(Notice(kind: .person, atMs: min(now, changedMs), about: "\(person)"))
         }
         notices += try proposalNotices(to: request.caller.person)
@@ -46,7 +47,7 @@ extension AccessControl {
             notices += try recordNotices(about: subject, to: request, sinceMs: since)
         }
         if !request.own.isEmpty {
-            // Receipts tell of emergencies.
+            // Break-glass shares are reported through their audit events instead.
             let recent = shares.given { $0.sinceMs >= since && !$0.isByEmergency }
             for (id, share) in recent {
                 guard let subject = try subject(of: share), request.own.contains(subject),
@@ -57,7 +58,7 @@ extension AccessControl {
         }
         notices.removeAll { $0.atMs < since && !$0.kind.isAwaited }
         notices.sort { ($0.atMs, $0.about) > ($1.atMs, $1.about) }
-        // What awaits somebody stays, however much came since.
+        // Notices that await action are kept, however many newer ones there are.
         var left = AccessControl.noticesMax
         return notices.filter { notice in
             if !notice.kind.isAwaited { left -= 1 }
@@ -65,14 +66,15 @@ extension AccessControl {
         }
     }
 
-    /// New keys that others propose for somebody, or gave them, until they are good.
+    /// Notices of recovery keys that others have proposed or issued for a person, until those keys
+    /// become valid.
     private func recoveryNotices(for person: Identifier) throws -> [Notice] {
         let now = clock()
         var notices = [Notice]()
         for (_, proposal) in try state.proposals()
         where proposal.standing == .pending && proposal.deadlineMs >= now {
             let intent = try Intent(bytes: [UInt8](proposal.intent))
-            // Anybody can propose anything, also a key that is none.
+            // Anyone can propose anything, including an invalid key.
             guard case .recovery(let key, person)? = try? LedgerEventCache.change(intent) else {
                 continue
             }
@@ -85,11 +87,12 @@ extension AccessControl {
         return notices
     }
 
-    /// A read; what patients read themselves is no news, and what they see later is none yet.
+    /// The notice for a read. There is none for the patient's own reads, and none yet for a read
+    /// that the patient may see only later.
     ///
     /// - Parameters:
-    ///   - person: who is told. What others read who act for the patient is news.
-    ///   - classes: as `withheld` has them.
+    ///   - person: the recipient. Reads by others who act for the patient do produce a notice.
+    ///   - classes: the hidden sensitivity classes, as `withheld` takes them.
     func notice(
         _ receipt: WireAccessReceipt, to person: Identifier, hiding classes: Choice<Sensitivity>
     ) throws -> Notice? {
@@ -98,12 +101,12 @@ extension AccessControl {
             return Notice(kind: .guardian(act), atMs: receipt.atMs, about: String(receipt.number))
         }
         if receipt.rule == AccessStep.own.rawValue {
-            // Of copies, another member knows who it was.
+            // For a read of a copy, only the other member knows who the reader was.
             guard !receipt.hasTold, let reader = Identifier(receipt.person), reader != person,
                 try !isPatient(reader, Identifier(receipt.subject))
             else { return nil }
         }
-        // Nor is what they read in their account at another member.
+        // The patient's own reads in their account at another member produce no notice either.
         if receipt.hasTold, receipt.purpose == PurposeOfUse.patrqt.rawValue,
             let basis = try Digest(receipt.basis).flatMap(state.basis),
             Identifier(basis.opener) == person,
@@ -111,9 +114,9 @@ extension AccessControl {
         {
             return nil
         }
-        // What a law has go to another member is told as a read.
+        // A disclosure to another member that the law requires is reported as a read.
         if receipt.rule != AccessStep.duty.rawValue, let share = try handedOver(receipt) {
-            // Any other is told as a share.
+            // A share that is not for break-glass access gets a `shared` notice instead.
             guard share.isByEmergency else { return nil }
             return Notice(
                 kind: .emergency, atMs: receipt.atMs, about: Hex.encode(receipt.basis))
@@ -144,7 +147,7 @@ extension AccessControl {
         }
     }
 
-    /// Who looked at a patient's records, and what was written.
+    /// Notices of who read a patient's records and of which records were written.
     private func recordNotices(
         about subject: Identifier, to request: AccessRequest, sinceMs: UInt64
     ) throws -> [Notice] {
@@ -153,7 +156,8 @@ extension AccessControl {
         var others = [Identifier: Int]()
         var looked = 0
         var before = UInt64?.none
-        // Between others' reads lie the patient's own, of which nobody is told.
+        // Page through the log: the patient's own reads, which produce no notice, lie between the
+        // others.
         repeat {
             let page = try log.receipts(
                 of: subject, newest: AccessControl.noticesMax, before: before)

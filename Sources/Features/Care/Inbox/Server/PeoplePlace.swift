@@ -1,11 +1,11 @@
 import CairnKit
 
-/// How far the node has looked for people to write to. Backups have it, or nobody would hear of a
-/// key that came between backup and restore.
+/// Stores how far the node has scanned for people to mail. Backups include it; otherwise nobody
+/// would be notified of a key that was added between backup and restore.
 struct PeoplePlace: Sendable {
     struct Place: Codable, Sendable {
         let height: UInt64
-        /// When the last emergency was escalated that somebody was written to about.
+        /// The escalation time of the last break-glass access about which a mail was sent.
         let escalatedMs: UInt64
     }
 
@@ -23,7 +23,7 @@ struct PeoplePlace: Sendable {
         formerPath = "\(context.configuration.directory.notices)/\(Self.formerFileName)"
     }
 
-    /// `nil` if the node has never looked.
+    /// `nil` if the node has never scanned.
     func read() throws -> Place? {
         if let place = try store.read(name) { return place }
         guard FileSystem.exists(formerPath) else { return nil }

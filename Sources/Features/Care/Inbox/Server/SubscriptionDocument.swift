@@ -1,12 +1,13 @@
 package import CairnKit
 
-/// A subscription as FHIR R4 has it, by HL7's backport of R5's topics, and what receivers get.
+/// Reads and writes FHIR R4 Subscriptions, following HL7's backport of R5 topics, and builds the
+/// notifications for receivers.
 package enum SubscriptionDocument {
-    /// What one is about.
+    /// The built-in subscription topics.
     package enum Topic: String, CaseIterable {
-        /// What concerns its person: what the inbox shows.
+        /// The notices that the subscriber's inbox shows.
         case inbox = "urn:cairn:topic:inbox"
-        /// What is written about one patient, as far as its person may read it.
+        /// Writes to one patient's records, as far as the subscriber may read them.
         case records = "urn:cairn:topic:records"
     }
 
@@ -18,11 +19,11 @@ package enum SubscriptionDocument {
         case query = "query-event"
     }
 
-    /// An event, and the record that it is about, where that is told.
+    /// An event, with the record that it is about if the notification names one.
     package struct Event {
         package let event: WireNoticeEvent
         let reference: String?
-        /// Of a search's match.
+        /// The matching version, for a search subscription.
         var version: VersionRow?
         var resource: [UInt8]?
     }
@@ -35,13 +36,13 @@ package enum SubscriptionDocument {
     private static let maxCount = structure + "max-count"
     private static let content = structure + "payload-content"
     private static let statusProfile = structure + "subscription-status-r4"
-    /// Of a channel that writes mail, and of its addresses.
+    /// The channel type for mail, and the prefix of its addresses.
     static let mail = "email"
     static let mailScheme = "mailto:"
     static let noticeSystem = "urn:cairn:notice:"
     /// Seconds between heartbeats.
     private static let heartbeats: ClosedRange<UInt32> = 10...UInt32(Duration.days(1).wholeSeconds)
-    /// Of an address, and of what is sent along as `Authorization`.
+    /// The size limit of an endpoint address and of the `Authorization` value.
     private static let textBytesMax = 2_048
     /// Headers that the node sets, or that would change how a request is framed.
     private static let reservedHeaders: Set = [
@@ -52,9 +53,9 @@ package enum SubscriptionDocument {
 
     // MARK: Reading
 
-    /// Reads one.
+    /// Parses a Subscription resource.
     ///
-    /// - Returns: what it asks for; its person and places are still to be filled in.
+    /// - Returns: the requested subscription. Its subscriber and cursors are not filled in yet.
     /// - Throws: `NodeError`: `unprocessable` with the element that is not understood.
     static func read(_ resource: JSONView) throws -> StoredSubscription {
         let issues = ResourceValidator().validate(resource, expectedType: "Subscription")
@@ -191,8 +192,8 @@ package enum SubscriptionDocument {
         }
     }
 
-    /// Takes a number that an extension of the channel has. Who would take more than there is gets
-    /// what there is, and reads so in the answer.
+    /// Applies the number in one of the channel's extensions. A timeout or an event count above the
+    /// maximum is lowered to the maximum, which the response shows.
     private static func read(
         _ number: UInt32, of url: String, into draft: inout WireSubscription
     ) throws {
@@ -290,15 +291,15 @@ package enum SubscriptionDocument {
 /// What receivers get, and what `$status` and `$events` answer: a Bundle with the subscription's
 /// status, in the form of the backport for R4.
 extension SubscriptionDocument {
-    /// A whole message.
+    /// A complete notification Bundle.
     ///
-    /// - Parameter isEmpty: whether nothing is said of what the events are about.
+    /// - Parameter isEmpty: whether to leave out what the events are about.
     package static func message(
         _ kind: Message, _ known: Subscriptions.Known, _ events: [Event] = [], isEmpty: Bool = false
     ) -> [UInt8] {
         let id = Hex.encode(known.kept.id)
         let status = parameters(kind, known, events, isEmpty: isEmpty)
-        // HL7 defines the answer of $status as a search's, and all others as a history.
+        // HL7 defines the response of $status as a searchset Bundle, and all others as history.
         var bundle = BundleWriter(
             kind == .status ? .searchset : .history, total: kind == .status ? 1 : nil)
         var entry = BundleWriter.Entry(resource: status)
@@ -349,7 +350,8 @@ extension SubscriptionDocument {
         ]).bytes
     }
 
-    /// A record by its name, anything else by its kind and what the inbox says that it is about.
+    /// An event's focus: a reference for a record, or else an identifier made of the notice's kind
+    /// and its `about` value.
     private static func focus(_ one: Event) -> JSONObject {
         if let reference = one.reference { return .reference(reference) }
         let identifier = JSONObject.identifier(noticeSystem + one.event.kind, one.event.about)

@@ -2,17 +2,17 @@ import BreakGlass
 package import CairnKit
 import Erasure
 
-/// What a subscription has to tell.
+/// Collects the events that each subscription has to deliver.
 extension Subscriptions {
-    /// Events that wait for a receiver, beyond which nothing more is looked for: what comes later
-    /// stays in ledger and receipts until then.
+    /// With this many undelivered events, scanning stops for a subscription. Later events stay in
+    /// the ledger and the access log until it resumes.
     private static let waitingMax: UInt64 = 1_000
-    /// Confirmed ones that can still be asked for.
+    /// How many confirmed events are kept, so that a client can still request them.
     private static let keptMax = 1_000
-    /// Between two looks at the copies of a patient's records.
+    /// The pause between two scans of the copies of a patient's records.
     private static let copiesMs: UInt64 = 1_000
 
-    /// Looks for what is new to everybody.
+    /// Scans for new events for all subscriptions.
     func look() async {
         await retries.attempt("look") {
             guard !ids.isEmpty else { return }
@@ -20,7 +20,7 @@ extension Subscriptions {
             let newest = try access.newestPlace()
             var failure: (any Error)?
             for id in ids where !Task.isCancelled {
-                // Where that fails the place stands where it was: the next look finds the same.
+                // After a failure the cursor is unchanged, so the next scan finds the same events.
                 do { try await look(id, upTo: newest, &writes) } catch { failure = error }
             }
             if let failure { throw failure }
@@ -34,11 +34,12 @@ extension Subscriptions {
         let kept = entry.kept
         let now = access.clock()
         guard !kept.isOver(atMs: now) else {
-            // Undelivered matches stay in sight until their subscriber deletes them.
+            // An expired subscription with undelivered matches stays until its subscriber deletes
+            // it.
             guard entry.options.search == nil || kept.newest == kept.confirmed else {
                 return retries.clear("\(id)")
             }
-            // By a clock that was ahead, nothing ends for good.
+            // A clock that runs ahead must not end a subscription permanently.
             let certainMs = access.records.committer.engine.certainMs(now)
             guard kept.isOver(atMs: certainMs) else { return }
             try end(id)
@@ -59,7 +60,7 @@ extension Subscriptions {
         try await lookForNotices(id, entry, upTo: newest)
     }
 
-    /// Of the built-in topics.
+    /// Scans for new events of a built-in topic.
     private func lookForNotices(_ id: Identifier, _ entry: Entry, upTo newest: NoticePlace)
         async throws
     {
@@ -119,7 +120,7 @@ extension Subscriptions {
         }
     }
 
-    /// A subscription's person as they are now; `nil` where they have left.
+    /// A reader with the subscriber's current rights; `nil` if the subscriber has left.
     func listener(for kept: WireSubscription) throws -> RecordReader? {
         guard let person = Identifier(kept.person),
             let purpose = PurposeOfUse(rawValue: kept.purpose)
@@ -127,7 +128,7 @@ extension Subscriptions {
         return try access.listener(person, purpose)
     }
 
-    /// Whether somebody may still hear of what was written down for them when it happened.
+    /// Whether the subscriber may still receive an event that was queued when it occurred.
     func mayHear(
         _ event: WireNoticeEvent, _ kept: WireSubscription, _ listener: RecordReader
     ) throws -> Bool {
@@ -161,9 +162,9 @@ extension Subscriptions {
         return try listener.judge(found, .read).decision.isPermitted
     }
 
-    /// Takes note of what a receiver confirmed, and forgets what is too old to be asked for.
+    /// Records the last event that a receiver confirmed, and drops events too old to be requested.
     ///
-    /// - Parameter withheld: numbers of what was not told after all.
+    /// - Parameter withheld: the numbers of the events that were not sent after all.
     func confirm(
         _ last: UInt64, without withheld: Set<UInt64>, in kept: inout WireSubscription
     ) {
@@ -173,8 +174,8 @@ extension Subscriptions {
         kept.events.removeFirst(max(0, old - Subscriptions.keptMax))
     }
 
-    /// Events of somebody's subscription with these numbers, and what each is about, as far as they
-    /// may hear of it now.
+    /// The events with these numbers in a person's subscription, and what each is about, as far as
+    /// the subscriber may see them now.
     package func events(
         of known: Known, _ numbers: ClosedRange<UInt64>, for reader: RecordReader
     ) throws -> [SubscriptionDocument.Event] {
@@ -201,7 +202,7 @@ extension WireSubscription {
     /// Whether its time has run out.
     func isOver(atMs ms: UInt64) -> Bool { untilMs != 0 && untilMs <= ms }
 
-    /// Everything up to there was looked at.
+    /// Advances the cursor: everything up to this position has been scanned.
     mutating func note(_ place: NoticePlace) {
         height = place.height
         receipts = place.receipts

@@ -1,7 +1,8 @@
 import CairnKit
 
-/// The subscriptions that this node delivers. The primary keeps the member's in a store that
-/// replicas copy. Each node has its own single mails, and what releases up to 0.6.0 stored.
+/// Stores the subscriptions that this node delivers. The primary keeps the member's subscriptions
+/// in a store that replicas copy. Each node keeps its own one-off mails, and the subscriptions that
+/// releases up to 0.6.0 stored.
 struct SubscriptionFiles: Sendable {
     static let own = StoreDeclaration("notices", .perNode)
     static let shared = StoreDeclaration("subscriptions")
@@ -34,14 +35,15 @@ struct SubscriptionFiles: Sendable {
         isPrimary ? [] : Array(try shared.all().values)
     }
 
-    /// Reads one, and takes it over from another node or an earlier release.
+    /// Reads a subscription, and takes it over from another node or an earlier release.
     func take(_ id: Identifier) throws -> StoredSubscription? {
         guard var stored = try (isPrimary ? shared.read(id) : nil) ?? own.read(id) else {
             return nil
         }
         guard isPrimary, !stored.kept.once else { return stored }
         if let node = stored.node, node != access.identity.node {
-            // The last numbers that it sent may not have got here, and audit logs are per node.
+            // The other node's last event numbers may not have been replicated, and audit logs are
+            // per node.
             stored.kept.beginAgain()
             stored.kept.receipts = try access.newestPlace().receipts
         }

@@ -1,38 +1,38 @@
 import CairnKit
 
-/// Mails to people who never asked for any, when their keys, roles or trustees change, or shall:
-/// who has lost all keys cannot ask, and whoever pretends to be them would not tell them. So it is
-/// with emergencies: who must hear of one may not look into an inbox for weeks.
+/// Mails people who have no subscription when their keys, roles or trustees change or are about to:
+/// someone who has lost all keys cannot subscribe, and an impersonator would not tell them.
+/// Break-glass access is mailed too, because those who must know may not check an inbox for weeks.
 extension Subscriptions {
-    /// Blocks that are looked through at once.
+    /// The limit on blocks in one scan.
     private static let blocksMax: UInt64 = 64
-    /// How long a mail server may be away.
+    /// How long a mail is retried while the mail server is unreachable.
     static let givenUpMs = Duration.days(7).ms
     /// Between two attempts to open somebody's record.
     private static let againMs = Duration.minutes(1).ms
     /// Logged instead of the error itself, which may name the record.
     private static let notQueued = "the recipient's record cannot be read, or the mail not stored"
 
-    /// How far the node has looked for people to write to.
+    /// How far the node has scanned for people to mail.
     struct PeopleProgress {
-        /// The height to which the ledger was looked through; `nil` after a start.
+        /// The height up to which the ledger was scanned; `nil` after a start.
         var height: UInt64?
-        /// When the last emergency was escalated that somebody was written to about.
+        /// The escalation time of the last break-glass access about which a mail was sent.
         var escalatedMs: UInt64 = 0
-        /// Whose record did not open yet, and when they are given up.
+        /// The people whose record could not be opened yet, and when to give up on each.
         var waiting: [Identifier: UInt64] = [:]
         /// When these are tried again.
         var nextMs: UInt64 = 0
     }
 
-    /// Looks through what is new on the ledger.
+    /// Scans the new blocks for changes that people must be mailed about.
     func writeAboutPeople(_ progress: inout PeopleProgress) async throws {
         let known = progress.height
         let now = access.clock()
         let newest = try access.newestPlace().height
         let kept = try known == nil ? peoplePlace.read() : nil
         if let kept { progress.escalatedMs = kept.escalatedMs }
-        // The ledger may have been put back to before that place.
+        // The ledger may have been restored to a height below the saved position.
         let first = min(known ?? kept?.height ?? newest, newest)
         let last = min(newest, first + Subscriptions.blocksMax)
         var people = Set<Identifier>()
@@ -68,7 +68,7 @@ extension Subscriptions {
                     }
                     progress.waiting[person] = nil
                 } catch {
-                    // Its bytes may be with a provider that is away.
+                    // The record's content may be on a storage backend that is offline.
                     countFailedMail(Subscriptions.notQueued)
                     guard now >= untilMs else { continue }
                     progress.waiting[person] = nil
@@ -78,17 +78,18 @@ extension Subscriptions {
             progress.nextMs = now + Subscriptions.againMs
         }
         let isDue = last / Subscriptions.savedBlocks != first / Subscriptions.savedBlocks
-        // Who waits is found again after a crash.
+        // Save the position only if nobody is waiting, so that a scan after a crash finds them
+        // again.
         if progress.waiting.isEmpty, known == nil || hadWaiting || isDue {
             try peoplePlace.write(.init(height: last, escalatedMs: progress.escalatedMs))
         }
     }
 
-    /// Writes to those whose own Patient record is about to be erased: afterwards nothing says who
-    /// they are.
+    /// Mails the people whose own Patient record is about to be erased. Afterwards, nothing
+    /// identifies them.
     func writeAboutErasure(_ erasure: WireErasureState) async {
         for record in erasure.records.compactMap({ Identifier($0) }) {
-            // No erasure waits for a record that does not open.
+            // An erasure does not wait for a record that cannot be opened.
             do { try await write(toPatient: record) } catch { countDroppedMail() }
         }
     }
@@ -103,7 +104,7 @@ extension Subscriptions {
         }
     }
 
-    /// Writes to those whose records were opened in an emergency.
+    /// Mails the people whose records were opened by break-glass access.
     func writeAboutEmergencies() async {
         let now = access.clock()
         for (record, item) in breakGlassMail.all where item.nextMs <= now {
@@ -153,8 +154,9 @@ extension Subscriptions {
         return mail?["value"]?.string
     }
 
-    /// Whose own Patient record it is, and their mail address, while its keys are still there: the
-    /// ledger may have erased it already, so that nobody else opens it.
+    /// The person whose own Patient record this is, and their mail address. It works while the
+    /// record's keys still exist, even if the ledger already marks it as erased and nobody else can
+    /// open it.
     private func person(
         ofPatient record: Identifier
     ) async throws -> (person: Identifier, address: String)? {

@@ -1,28 +1,30 @@
 import CairnKit
 
-/// Brings notices to those who asked for them, in order, until they are confirmed.
+/// Delivers notices to subscribers in order, and retries until they are confirmed.
 extension Subscriptions {
-    /// Between two looks at what is new.
+    /// The pause between two scans for new events.
     private static let pauseMs = 250
-    /// The same without a subscription or an event. Time alone brings escalations to mail.
+    /// The pause while there is no subscription or event. With mail it is shorter, because
+    /// escalations become due by time alone.
     private static let idleMs = 30_000
     private static let idleWithMailMs = 5_000
-    /// After a failure, and after many.
+    /// The pause before a retry: after the first failure, and the maximum after many.
     private static let retryMs: UInt64 = 100
     private static let retryMsMax = Duration.minutes(1).ms
-    /// Receivers that are waited for at once.
+    /// The limit on concurrent deliveries.
     private static let sendingMax = 64
-    /// Of these, one person's.
+    /// The limit on concurrent deliveries for one person.
     private static let onesSendingMax = 4
     /// Events of one message.
     static let togetherMax = 100
-    /// Between two mails: each says the same, and one suffices for all that came meanwhile.
+    /// The minimum time between two mails. All mails have the same text, so one covers every event
+    /// since the last.
     static let mailMs = Duration.minutes(10).ms
 
-    /// Works until it is cancelled. A receiver that is slow, or away, holds up nobody else.
+    /// Runs until it is cancelled. A slow or unreachable receiver does not delay the others.
     ///
-    /// - Parameter isCurrent: whether the node knows who may hear of something; after a restore it
-    ///   may have to ask others first.
+    /// - Parameter isCurrent: whether the node's access rules are up to date. After a restore it
+    ///   may have to ask other nodes first.
     func run(_ transport: NoticeTransport, isCurrent: @Sendable () -> Bool) async {
         await withDiscardingTaskGroup { group in
             group.addTask { [self] in
@@ -68,10 +70,11 @@ extension Subscriptions {
         }
     }
 
-    /// Those that have something to say now: each is taken once, until it was sent.
+    /// The subscriptions that have something to send now. Each is returned only once until its
+    /// delivery ends.
     func due() -> [Identifier] {
         let now = access.clock()
-        // Who waited longest comes first: receivers that hang would take all places again.
+        // The longest-waiting go first. Otherwise receivers that hang would take all slots again.
         let all = ids.compactMap { id in entry(id).map { (id, $0) } }
             .sorted { ($0.1.round, $0.0) < ($1.1.round, $1.0) }
         let round = (all.last?.1.round ?? 0) + 1
@@ -114,7 +117,7 @@ extension Subscriptions {
             let next = waiting.prefix(kept.isMail ? .max : kept.togetherMax)
             var told = [WireNoticeEvent]()
             if !next.isEmpty {
-                // Long after it happened, somebody may not hear of it any more.
+                // The subscriber may have lost the right to see an event since it occurred.
                 guard let listener = try listener(for: kept) else { return try end(id) }
                 told = try next.filter { try mayHear($0, kept, listener) }
             }
@@ -201,7 +204,7 @@ extension Subscriptions {
         } else if kind != .events {
             return
         } else if let resource = events.first?.resource, let name = events.first?.reference {
-            // R4 takes the endpoint for a FHIR base, and the notification for an update.
+            // R4 treats the endpoint as a FHIR base and the notification as an update.
             url = kept.url(of: name)
             body = resource
         }
@@ -238,7 +241,7 @@ extension Subscriptions {
 
 extension WireSubscription {
     fileprivate var isMail: Bool { channel == SubscriptionDocument.mail }
-    /// Of a resource, with the endpoint as its FHIR base.
+    /// The URL of a resource, with the endpoint as its FHIR base.
     func url(of reference: String) -> String {
         let base = endpoint.prefix { $0 != "?" }
         return
@@ -250,8 +253,8 @@ extension WireSubscription {
 }
 
 extension Subscriptions.Entry {
-    /// How long it needs no look, unless a block or a copy arrives or a request ends; `nil` for no
-    /// limit. The built-in topics also follow the access log and the clock.
+    /// How long this subscription needs no scan, unless a block or a copy arrives or a request
+    /// ends; `nil` for no limit. The built-in topics also follow the access log and the clock.
     fileprivate func restMs(atMs now: UInt64) -> Int? {
         guard options.search != nil else { return 0 }
         guard !isSending, !options.isPaused, !kept.isOver(atMs: now),
@@ -263,7 +266,7 @@ extension Subscriptions.Entry {
 
     /// Whether there is a reason to write to the receiver.
     fileprivate func isDue(atMs now: UInt64) -> Bool {
-        // No pause is longer: the clock was ahead, and is right again.
+        // No pause is this long, so the clock must have been ahead and has been corrected.
         let isWrong = nextMs > now + Subscriptions.mailMs
         guard !isSending, !options.isPaused, !kept.isOver(atMs: now), now >= nextMs || isWrong
         else { return false }

@@ -1,12 +1,12 @@
 package import CairnKit
 
-/// People who are told outside of this node that something concerns them.
+/// The subscriptions through which people are notified outside this node.
 ///
 /// Contract:
-/// - Each subscription goes on from places in ledger and receipts that stand in its file, together
-///   with what it found up to there. So a crash loses nothing, and repeats nothing confirmed.
-/// - Whether its person may hear of something is decided when it happens, and again when it goes
-///   out. The built-in topics say only that there is something; a search's matches are audited.
+/// - Each subscription resumes from cursors into the ledger and the access log. Its file holds them
+///   together with the events found so far. So a crash loses nothing and repeats nothing confirmed.
+/// - Whether the subscriber may see an event is decided when it occurs, and again when it is sent.
+///   The built-in topics say only that something happened; a search's matches are audited.
 package final class Subscriptions: Sendable {
     let access: AccessControl
     let store: SubscriptionFiles
@@ -22,10 +22,10 @@ package final class Subscriptions: Sendable {
         /// The ledger's height in the file.
         var savedHeight: UInt64
         var isSending = false
-        /// The round in which it was last taken.
+        /// The sending round in which this subscription was last picked.
         var round: UInt64 = 0
         var failures = 0
-        /// When it is tried again, and when it was reached last.
+        /// When delivery is next attempted, and when the receiver was last reached.
         var nextMs: UInt64 = 0
         var reachedMs: UInt64 = 0
         /// When copies of other members' records are looked through again.
@@ -37,35 +37,36 @@ package final class Subscriptions: Sendable {
         var searchProblem: String?
         /// The events of an unconfirmed request, which the access log has already.
         var audited: Set<UInt64> = []
-        /// `Records.revision` at the last complete look.
+        /// `Records.revision` at the last complete scan.
         var revision: UInt64?
         /// The pending transactions that its search has seen.
         var examined = Set<Digest>()
     }
     private let entries = Mutex<[Identifier: Entry]>([:])
-    /// Until when people who ended a mail get none by another subscription: they could have an
-    /// address of somebody else's flooded.
+    /// For each person who ended a mail subscription, the time before which a new one sends no
+    /// mail. Otherwise they could flood somebody else's address by subscribing again and again.
     private let rests = Mutex<[Identifier: UInt64]>([:])
 
-    /// The files that were not read yet: after the start, the damaged ones.
+    /// The subscription files that have not been read yet. After startup, these are the damaged
+    /// ones.
     private let unread: Mutex<Set<Identifier>>
     /// Whether all stored state is in memory.
     private let isLoaded = Mutex(false)
     /// Whether the primary's files were listed.
     private let leads: Mutex<Bool>
-    /// Moves when an idle sender has something to do.
+    /// Advances to wake an idle sender.
     let work = HeadSignal(height: 0)
     /// Whether every block must wake the sender.
     let followsBlocks = Atomic(false)
 
-    /// Of all people, at some kilobytes each.
+    /// The limit on all people's subscriptions together. Each takes a few kilobytes.
     private static let allMax = 4_096
-    /// Of one person.
+    /// The limit on one person's subscriptions.
     private static let onesMax = 16
-    /// Blocks without anything to tell after which a place is written down.
+    /// A cursor is saved after this many blocks without an event.
     static let savedBlocks: UInt64 = 1_000
 
-    /// Reads what there is. Damage does not stop the node: whatever needs `load` reports it.
+    /// Loads the stored subscriptions. Damage does not stop the node: callers of `load` report it.
     init(_ context: NodeContext) async throws {
         access = context.access
         store = try SubscriptionFiles(context)
@@ -131,10 +132,10 @@ package final class Subscriptions: Sendable {
         }
     }
 
-    /// With which messages are signed.
+    /// The public key with which notifications are signed.
     package var key: WalletPublicKey { WalletKey(access.identity.keys.stamp).publicKey }
 
-    /// One, and why its receiver is not reached; `nil` where it is.
+    /// A subscription, and why its receiver is unreachable; `nil` if it is reachable.
     package struct Known: Sendable {
         package let kept: WireSubscription
         package let problem: String?
@@ -157,10 +158,10 @@ package final class Subscriptions: Sendable {
         return Known(kept: entry.kept, problem: problem, options: options)
     }
 
-    /// Begins one for who asks.
+    /// Creates a subscription for the caller.
     ///
     /// - Parameters:
-    ///   - draft: what `SubscriptionDocument.read` gives.
+    ///   - draft: the result of `SubscriptionDocument.read`.
     ///   - subject: the patient whom the draft names.
     func add(
         _ draft: WireSubscription, _ options: SubscriptionOptions = SubscriptionOptions(),
@@ -208,7 +209,7 @@ package final class Subscriptions: Sendable {
         return Known(kept: kept, problem: entry(id).flatMap(refusal), options: options)
     }
 
-    /// Changes the channel, end and status of one, and keeps the events that wait.
+    /// Changes a subscription's channel, end and status, and keeps its undelivered events.
     func update(_ old: Known, to draft: StoredSubscription) throws {
         guard let id = Identifier(old.kept.id) else { return }
         var new = draft.kept
@@ -228,7 +229,7 @@ package final class Subscriptions: Sendable {
         if new.authorization.isEmpty, options.headers.isEmpty {
             new.authorization = old.kept.authorization
             options.headers = old.options.headers
-            // Or anybody with the subscriber's session could have the secrets sent to them.
+            // Otherwise anyone with the subscriber's session could redirect the secret headers.
             guard isSameEndpoint || new.authorization.isEmpty && options.headers.isEmpty else {
                 throw SubscriptionDocument.problem(
                     "channel.header", "send the headers again with a new endpoint")
@@ -255,10 +256,10 @@ package final class Subscriptions: Sendable {
         work.step()
     }
 
-    /// Has one mail written to somebody who never asked for any, as soon as their last one is old
-    /// enough.
+    /// Queues a single mail to a person who has no subscription. It is sent as soon as their
+    /// previous mail is old enough.
     ///
-    /// - Parameter untilMs: when it is given up.
+    /// - Parameter untilMs: when to give up on the mail.
     func writeOnce(to person: Identifier, at address: String, untilMs: UInt64) throws {
         var random = SystemRandomNumberGenerator()
         let fresh = Identifier(using: &random)
@@ -281,16 +282,16 @@ package final class Subscriptions: Sendable {
         work.step()
     }
 
-    /// Those of one person, by id. They are complete once `load` has succeeded.
+    /// One person's subscriptions, by id. The list is complete once `load` has succeeded.
     package func all(of person: Identifier) -> [Known] {
         entries.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value)
             .filter { Identifier($0.kept.person) == person && !$0.kept.once }
             .map(known)
     }
 
-    /// One of a person's.
+    /// One of a person's subscriptions.
     ///
-    /// - Throws: `NodeError.notFound`, also for another person's.
+    /// - Throws: `NodeError.notFound`, also for another person's subscription.
     package func one(_ id: String, of person: Identifier) throws -> Known {
         if !leads.withLock({ $0 }) { try load() }
         if let id = Identifier(hex: id) { try load(id) }
@@ -300,7 +301,7 @@ package final class Subscriptions: Sendable {
         return known(entry)
     }
 
-    /// Ends one of a person's.
+    /// Ends one of a person's subscriptions.
     package func end(_ id: String, of person: Identifier) throws {
         guard let id = Identifier(try one(id, of: person).kept.id) else { return }
         try end(id)
@@ -327,21 +328,21 @@ package final class Subscriptions: Sendable {
 
     func entry(_ id: Identifier) -> Entry? { entries.withLock { $0[id] } }
 
-    /// Changes one that was not ended meanwhile.
+    /// Changes a subscription, unless it has ended meanwhile.
     ///
-    /// - Parameter saves: whether that must outlast a crash.
+    /// - Parameter saves: whether the change must survive a crash.
     func change(_ id: Identifier, saves: Bool, _ body: (inout Entry) -> Void) throws {
         try entries.withLock { entries in
             guard var entry = entries[id] else { return }
             body(&entry)
             if saves { entry.savedHeight = entry.kept.height }
-            // Where it cannot be written down it still counts for as long as the node runs.
+            // If saving fails, the change still applies for as long as the node runs.
             entries[id] = entry
             if saves { try save(entry) }
         }
     }
 
-    /// The same for what need not outlast a crash.
+    /// Like `change`, for a change that need not survive a crash.
     func changeInMemory(_ id: Identifier, _ body: (inout Entry) -> Void) {
         entries.withLock { entries in
             guard var entry = entries[id] else { return }

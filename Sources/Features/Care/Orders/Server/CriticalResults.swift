@@ -19,10 +19,11 @@ struct ResultAcknowledgement: PatientRecordValue {
 
 /// Finds critical results, with or without an order, that nobody has acknowledged.
 ///
-/// Like `ResultTracker`, it sifts as the node. What it finds is read through the caller's reader.
+/// Like `ResultTracker`, it searches with the node's own rights. What it finds is then read through
+/// the caller's reader.
 final class CriticalResults: ResultSource {
     struct Facts: Sendable {
-        /// Of the Patient whose age and sex were used.
+        /// The id of the Patient whose age and sex were used.
         let patientID: String?
         let patientVersion: UInt32?
         let isCritical: Bool
@@ -36,13 +37,13 @@ final class CriticalResults: ResultSource {
         results: [(found: FoundRecord, path: String)], isComplete: Bool, isCut: Bool
     )
 
-    /// The newest results of one kind that are sifted.
+    /// How many of the newest results of one kind are checked.
     static let siftedMax = 2_000
-    /// So long a result without a requester is on every doctor's home page.
+    /// How long a result without a requester stays on every doctor's home page.
     static let recentDays = 7
-    /// A result that was this old when it arrived is history, once the test has been repeated.
+    /// A result that was this old on arrival counts as history once the test has been repeated.
     private static let historyMs = Duration.days(30).signedMs
-    /// Some tens of megabytes.
+    /// This many cached facts take a few tens of megabytes.
     private static let factsMax = 200_000
     static let vitalSigns = IndexClause.codes("category", ["vital-signs"])
 
@@ -62,7 +63,8 @@ final class CriticalResults: ResultSource {
         async throws -> Unacknowledged
     {
         let about = IndexClause.subject(anyOf: try reader.combined(patient).subjects)
-        // Apart, so that a monitor's readings do not displace the laboratory's or a nurse's.
+        // Searched separately, so that a monitor's readings do not displace those of the laboratory
+        // or a nurse.
         let found =
             try [true, false].flatMap { isManual in
                 try [Self.vitalSigns, .not(Self.vitalSigns)].map {
@@ -81,11 +83,12 @@ final class CriticalResults: ResultSource {
         return (all, sifted.isComplete, sifted.isCut)
     }
 
-    /// This member's recent ones that are on no doctor's or nurse's own list, also those
-    /// that a correction has made harmless: somebody may have acted on the first value.
+    /// This member's recent critical results that are on no doctor's or nurse's own list. It
+    /// includes those that a correction has made harmless, because somebody may have acted on the
+    /// first value.
     ///
     /// - Parameters:
-    ///   - reader: `nil` to search as the node.
+    ///   - reader: `nil` to search with the node's own rights.
     ///   - known: records to check even if they are no longer among the newest.
     func withoutRequester(_ reader: RecordReader?, including known: [Identifier] = []) async throws
         -> Sifted
@@ -152,7 +155,7 @@ final class CriticalResults: ResultSource {
         where try acknowledgements.rows(withKey: ResultPart.key(one.row)).isEmpty {
             guard let stored = try await open(one.row) else { continue }
             let part = try await parser.part(stored)
-            // A report is critical through these values, which are listed themselves.
+            // Skip a report that is critical because of values that are listed separately.
             guard valueIDs.isDisjoint(with: part.valueIDs) else { continue }
             let order = try await order(of: part, reader)
             if let order {

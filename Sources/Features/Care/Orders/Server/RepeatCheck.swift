@@ -65,7 +65,8 @@ struct RequestedTest {
     }
 }
 
-/// What makes an order a repeat, as far as one reader may see it, from any member.
+/// The earlier results and orders, from any member, that an order would repeat, as far as one
+/// reader may see them.
 struct RepeatCheck {
     /// A report with its values, or a single value.
     struct Earlier {
@@ -79,7 +80,7 @@ struct RepeatCheck {
     /// Open orders, and completed ones whose result is not among `results`.
     private(set) var orders: [Order] = []
 
-    /// Of results and of orders: the newest few make the point.
+    /// The limit on results, and on orders, that are shown. The newest few are enough.
     private static let shownMax = 3
 
     var isEmpty: Bool { results.isEmpty && orders.isEmpty }

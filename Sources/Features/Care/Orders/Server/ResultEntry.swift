@@ -4,7 +4,7 @@ import CairnKit
 struct ResultEntry {
     let result: OrderResult
     let department: Department
-    /// Ranges depend on their age and sex.
+    /// The Patient, whose age and sex determine the ranges.
     let patient: JSONView?
     let catalogue: Catalogue
     /// The day for which the form's hints hold.
@@ -12,7 +12,7 @@ struct ResultEntry {
 
     /// The narrative findings of a radiology study, in LOINC.
     static let findingsCode = "18782-3"
-    /// By so much a workstation's clock may be ahead.
+    /// How far a workstation's clock may be ahead.
     private static let clockSkewMs = Duration.minutes(10).signedMs
 
     private var plausibility: Plausibility { Plausibility(catalogue, patient: patient) }
@@ -67,7 +67,7 @@ struct ResultEntry {
         ]
     }
 
-    /// What the form kit cannot know to be wrong.
+    /// The errors that the generic form validation cannot detect.
     func errors(in values: FormValues, nowMs: Int64) -> [FormError] {
         var errors = [FormError]()
         for analyte in analytes {

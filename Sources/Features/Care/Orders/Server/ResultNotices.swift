@@ -11,28 +11,31 @@ extension Notice.Kind {
         headline: "A critical result awaits your acknowledgement", urgency: .criticalResult,
         aboutType: "ServiceRequest"
     ) { "a critical result awaits your acknowledgement in the console: /orders/\($0)" }
-    /// For every doctor who may read it: the result's `Type/id`.
+    /// A critical result has no requester. It goes to every doctor who may read it; `about` is the
+    /// result's `Type/id`.
     static let unrequestedResult = Notice.Kind(
         "unrequested-critical-result", isAwaited: true,
         headline: "A critical result without a requester, or its correction, awaits a doctor",
         urgency: .unrequestedResult
     ) { "a critical result without a requester awaits a doctor in the console: /results/\($0)" }
-    /// For the responsible doctors: the `Type/id` of a set's gravest Observation.
+    /// A set of vital signs is critical. It goes to the responsible doctors; `about` is the
+    /// `Type/id` of the set's most severe Observation.
     static let criticalVitals = Notice.Kind(
         "critical-vital-signs", isAwaited: true, headline: "Critical vital signs await a doctor",
         urgency: .vitalSigns
     ) { "critical vital signs await a doctor in the console: /results/\($0)" }
-    /// Somebody for whom one is responsible has left a critical result: the record id of its
-    /// order or, without one, its own.
+    /// Someone whom the recipient supervises has not acknowledged a critical result. `about` is the
+    /// record id of the order or, without an order, of the result.
     static let resultEscalated = Notice.Kind(
         "result-escalated", isAwaited: true,
         headline: "A colleague has not acknowledged a critical result", urgency: .escalation
     ) { _ in "a colleague has not acknowledged a critical result; see /escalations in the console" }
 }
 
-/// Tells requesters of their results, and their superiors of critical ones that they leave.
+/// Notifies requesters of their results, and their superiors of critical results that stay
+/// unacknowledged.
 final class ResultNotices: RecordNoticeSource {
-    /// A critical result that has reached somebody above its requester.
+    /// A critical result that has been escalated to one of its requester's superiors.
     struct Escalation: Sendable {
         let result: PendingResult
         let person: Identifier
@@ -45,11 +48,13 @@ final class ResultNotices: RecordNoticeSource {
         let criticalMs: UInt64?
     }
 
-    /// Until a critical result goes to the supervisors, and again until it goes to the heads.
+    /// The time until a critical result escalates to the supervisors, and from then until it
+    /// escalates to the heads.
     static let escalationMs = Duration.minutes(30).ms
-    /// Between two looks for people to mail.
+    /// The pause between two searches for people to mail.
     static let mailPauseMs: UInt64 = 10_000
-    /// In one inbox: an import may name one requester thousands of times.
+    /// The limit on these notices in one inbox: an import may name one requester thousands of
+    /// times.
     static let noticesMax = 200
 
     let tracker: ResultTracker

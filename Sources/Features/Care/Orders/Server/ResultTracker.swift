@@ -35,7 +35,8 @@ final class ResultTracker: Sendable {
         let isPlaceholder: Bool
     }
 
-    /// What the last look found. Facts are kept by `ResultPart.key`, so a version is opened once.
+    /// The result of the last search. Facts are cached by `ResultPart.key`, so a version is opened
+    /// once.
     private struct Snapshot: Sendable {
         var orders: [String: OrderFacts] = [:]
         var results: [String: ResultFacts] = [:]
@@ -47,15 +48,17 @@ final class ResultTracker: Sendable {
         var failure: (any Error)?
     }
 
-    /// Of each kind of candidate, the newest: more than a large hospital has waiting.
+    /// The limit on the newest candidate orders of each kind: more than a large hospital has
+    /// pending.
     private static let ordersMax = 5_000
     /// Orders whose results one query finds.
     private static let batchOrders = 500
-    /// So long after it was closed, any further result of an order is noticed.
+    /// For this long after an order was closed, any further result for it is detected.
     private static let closedDays = 3
-    /// So long a revised result is noticed. Closed orders that are older are imported history.
+    /// For this long, a revised result is detected. Older closed orders count as imported history.
     private static let recentDays = 30
-    /// A look is reused for so many times its duration, which bounds its share of a core.
+    /// A search result is cached for this multiple of the search's duration, to bound its CPU
+    /// share.
     private static let reuseFactor = 10
 
     let access: AccessControl
@@ -70,8 +73,8 @@ final class ResultTracker: Sendable {
 
     private var records: Records { access.records }
 
-    /// Runs the console's changes to one order in turn, so that each sees the one before, and has
-    /// the next question look again: who has just written something expects to see it.
+    /// Serializes the console's changes to one order, so that each sees the one before. It also
+    /// invalidates the cached search, because a user expects to see what they have just written.
     func changing<Result>(order id: String, _ change: () async throws -> Result) async rethrows
         -> Result
     {
@@ -189,7 +192,8 @@ final class ResultTracker: Sendable {
         }
     }
 
-    /// `nil` for a version that does not open now: it hides no other, is reported, and tried again.
+    /// `nil` for a version that cannot be opened now. The failure hides no other version, and is
+    /// reported and retried.
     private func reading<Facts>(_ next: inout Snapshot, _ read: () async throws -> Facts) async
         -> Facts?
     {

@@ -7,7 +7,7 @@ struct Conversation: PatientRecordValue {
         /// Empty for a refill request without a remark.
         let text: String
         let atMs: Int64
-        /// Of the form that sent it, so that a repeated submission adds nothing.
+        /// The key of the form that sent the message, so that a repeated submission adds nothing.
         let key: String?
     }
 
@@ -24,7 +24,8 @@ struct Conversation: PatientRecordValue {
     let isByGuardian: Bool
     /// For a refill, the ledger id of the MedicationRequest.
     var prescription: Identifier?
-    /// From the prescription, the words of its messages, and their authors' labels.
+    /// The sensitivity classes, taken from the prescription, the messages' text and their authors'
+    /// labels.
     var sensitivity: [String] = []
     var messages: [Message] = []
 
@@ -43,7 +44,8 @@ struct Conversation: PatientRecordValue {
     var isWaiting: Bool { messages.last?.person == author }
     var isUnprompted: Bool { !messages.contains { $0.person == author } }
     var lastMs: Int64 { messages.last?.atMs ?? 0 }
-    /// Of the first unanswered message: a reminder does not send it to the end of the queue.
+    /// The time of the first unanswered message, so that a reminder does not move the conversation
+    /// to the end of the queue.
     var waitingSinceMs: Int64 {
         messages.reversed().prefix { $0.person == author }.last?.atMs ?? lastMs
     }
@@ -60,7 +62,7 @@ struct Conversation: PatientRecordValue {
     }
 }
 
-/// All are about a conversation's id.
+/// The `about` of each of these notices is a conversation's id.
 extension Notice.Kind {
     static let patientMessage = Notice.Kind(
         "patient-message", isAwaited: true,

@@ -11,12 +11,13 @@ final class Conversations: Sendable {
     private static let charactersMax = 2_000
     /// Each version of a conversation's record holds all its messages.
     private static let messagesMax = 100
-    /// Of one person: a refill for each of many medicines, but no flood.
+    /// The limit on one person's waiting conversations: enough for a refill of each of many
+    /// medicines, but not for a flood.
     private static let waitingMax = 20
 
     let store: PatientRecordStore<Conversation>
     private let access: AccessControl
-    /// By author, while their conversations are counted.
+    /// A lock per author, held while that author's conversations are counted.
     private let authorLocks = KeyedMutex()
 
     init(_ context: NodeContext) {
@@ -58,7 +59,7 @@ final class Conversations: Sendable {
         let unlabelled = try judge()
         if !isFamily { data.sensitivity = conversation.filing.sensitivity }
         var decision = try judge()
-        // A site's restriction must not keep a call for help from the doctors.
+        // A site's restriction must not hide a patient's request for help from the doctors.
         if decision.step == .restriction,
             conversation.isWaiting && caller.holds(.practitioner)
                 || conversation.messages.contains(where: { $0.person == caller.person })
@@ -145,7 +146,7 @@ final class Conversations: Sendable {
         }
     }
 
-    /// By its words, and by the member's policy for free text.
+    /// The sensitivity classes of a text, by its words and by the member's policy for free text.
     private func classes(of text: String) throws -> [String] {
         let label = SensitivityLabel(
             of: try JSONObject(["text": text]).parsed(), by: access.records.sensitivity)
@@ -190,7 +191,7 @@ extension Conversations: RecordNoticeSource {
     }
 }
 
-/// Officers and downloads know a conversation as `Communication/ID`.
+/// Officers and downloads refer to a conversation as `Communication/ID`.
 extension Conversations: LabelledValueSource, DownloadSource {
     func relabel(_ reference: String, as classes: Choice<Sensitivity>) async throws -> Relabelled? {
         guard let entry = try await store.get(String(reference.trimmingPrefix("Communication/")))

@@ -20,7 +20,7 @@ struct TestResult {
     var gravity: Int { level == .critical ? 3 : isChanged ? 2 : level == .abnormal ? 1 : 0 }
     var value: String? { isWithdrawn ? nil : measurement?.valueWithUnit }
 
-    /// Such as "High". A value that nothing was compared with says so.
+    /// Such as "High". A value that had no range to be compared with is described as such.
     var flag: String {
         guard !isWithdrawn else { return localized("Withdrawn", context: "result") }
         return measurement.map { translated($0.interpretation.word) }

@@ -35,7 +35,7 @@ struct Comparison: Sendable {
     private(set) var weight = 0.0
     private var isOtherBirth = false
 
-    /// A full name alone reaches it.
+    /// A matching full name alone reaches this weight.
     private static let possibleWeight = 14.0
     /// A full name and the birth date reach it, even with a typing error and another address.
     private static let probableWeight = 24.0
@@ -126,7 +126,7 @@ struct Comparison: Sendable {
                     Self.family(one.family, other.given), Self.family(one.given, other.family),
                 ]
                 guard !crossed.contains(.different), !crossed.contains(.missing) else { continue }
-                // Nobody knows which is the given name, so the weaker agreement counts as its.
+                // It is unknown which is the given name, so the weaker agreement is counted for it.
                 let weaker = [Agreement.partial, .close].first(where: crossed.contains) ?? .same
                 take(crossed.contains(.same) ? .same : .close, weaker, isSwapped: true)
             }
@@ -149,7 +149,7 @@ struct Comparison: Sendable {
                 }
             }
         }
-        // One register that tells them apart outweighs another that does not.
+        // A mismatch in one identifier system outweighs a match in another.
         national = [.different, .close, .same].first(where: found.values.contains) ?? .missing
         weight += national.weight(20, close: 4, different: -8)
         if sharesNumber, national != .same { weight += 16 }

@@ -34,7 +34,7 @@ enum LinkBasis: String, CaseIterable, Sendable {
 /// The result depends on no order of arrival, so every Patient of a person gives the same one.
 struct LinkGraph: Sendable {
     private(set) var links: [PatientPair: LinkBasis] = [:]
-    /// Pairs that staff have declared two people. No chain of links joins them.
+    /// Pairs that staff have declared to be different people. No chain of links joins them.
     var apart: Set<PatientPair> = []
     /// Pairs that no automatic link may join, even through others.
     var doubtful: Set<PatientPair> = []
@@ -50,7 +50,8 @@ struct LinkGraph: Sendable {
 
     mutating func removeLink(_ pair: PatientPair) { links[pair] = nil }
 
-    /// Whether staff have declared any of some Patients to be another person than any of others.
+    /// Whether staff have declared any Patient in `some` to be a different person from any in
+    /// `others`.
     func separates(_ some: Set<Identifier>, from others: Set<Identifier>) -> Bool {
         some.contains { one in others.contains { apart.contains(PatientPair(one, $0)) } }
     }
@@ -76,7 +77,8 @@ struct LinkGraph: Sendable {
         return people[record]
     }
 
-    /// Without the links of a Patient that matches two who are kept apart: staff must say which.
+    /// The pairs without the links of any Patient that matches two Patients who are kept apart.
+    /// Staff must decide which of the two it is.
     private func unambiguous(
         _ pairs: [PatientPair], _ people: People, _ barred: Set<PatientPair>
     ) -> [PatientPair] {

@@ -70,7 +70,7 @@ package struct PatientResolver: Sendable {
             .compactMap(links.index.patient)
     }
 
-    /// The one Patient that goes on for all of these.
+    /// The one surviving Patient that all of these resolve to after merges, if there is one.
     private func only(_ patients: [IndexedPatient]) throws -> Identification? {
         let inUse = try patients.map { patient in
             guard patient.isReplaced else { return patient }
@@ -100,7 +100,8 @@ package struct PatientResolver: Sendable {
                 reason: "A patient has this identifier in another identifier system, and there is "
                     + "no name or birth date to confirm the match.")
         }
-        // The sender tells them apart by its own numbers. The review queue shows such pairs.
+        // A candidate with a different number in one of the sender's systems counts as another
+        // person. The review queue shows such pairs.
         let systems = Set(described.numbers.map(\.system))
         let isLikely = candidates.contains { candidate in
             candidate.grade == .probable

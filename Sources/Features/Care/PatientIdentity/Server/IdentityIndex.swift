@@ -175,7 +175,7 @@ struct IdentityIndex: Sendable {
 
     /// All records that have a key.
     func holders(of key: String, type: String = "Patient") throws -> [Identifier] {
-        // No key has a space, and every character in one sorts behind it.
+        // No key contains a space, and every character of a key sorts after the space.
         try records.index.ask {
             try $0.codes(from: key, below: key + " ", of: Self.parameter, types: [type])
         }.map(\.record)

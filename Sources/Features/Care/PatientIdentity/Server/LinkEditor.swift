@@ -33,7 +33,7 @@ package struct LinkEditor {
 
     /// - Throws: `NodeError.conflict` where another decision says the opposite.
     func perform(_ action: LinkAction, _ id: String, _ otherID: String) async throws {
-        // Each decision is checked against all before it.
+        // Decisions are serialized, so that each is checked against all earlier ones.
         let turn = await records.turns.take(["patient links"])
         defer {
             reader.access.links.filter.forget()
@@ -84,7 +84,8 @@ package struct LinkEditor {
         return LinkDecision(isSame: true, records: [pair.first, pair.second])
     }
 
-    /// Takes a Patient out of a person, with all that staff have linked to it.
+    /// The decision that unlinks a Patient from a person, together with all Patients that staff
+    /// have linked to it.
     private func separation(
         of leaving: Identifier, from staying: Identifier, _ around: Neighbourhood
     ) throws -> LinkDecision {
@@ -123,7 +124,8 @@ package struct LinkEditor {
     }
 
     private func merge(_ duplicate: ShownPatient, into survivor: ShownPatient) async throws {
-        // It tells a member with a copy of the survivor alone that there are more records.
+        // This link tells a member that has a copy of only the survivor that there are more
+        // records.
         try await add(
             .replaces, duplicate, to: survivor, active: survivor.resource["active"]?.bool)
         try await add(.replacedBy, survivor, to: duplicate, active: false)

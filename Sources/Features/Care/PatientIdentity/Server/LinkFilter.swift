@@ -1,9 +1,9 @@
 import CairnKit
 
-/// Spares a search that counts every Patient the look-ups for those that have no link.
+/// Lets a search that counts every Patient skip the link look-ups for Patients without a link.
 ///
-/// It applies only while links are asked for at a high rate. A new link may then count a little
-/// late; an unlink never does.
+/// It applies only while links are looked up at a high rate. A new link may then take effect a
+/// little late; an unlink never does.
 final class LinkFilter: Sendable {
     private struct State {
         var windowEnd = ContinuousClock.now
@@ -14,7 +14,7 @@ final class LinkFilter: Sendable {
 
     private let state = Mutex(State())
 
-    /// Answered from the index in each second, which takes a tenth of it.
+    /// How many look-ups per second are answered from the index. They take a tenth of that second.
     private static let questionsMax = 1_000
     /// Finding the linkable Patients takes a tenth of the time at most.
     private static let lifetimeFactor = 10

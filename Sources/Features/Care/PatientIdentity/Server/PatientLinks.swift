@@ -1,10 +1,10 @@
 import CairnKit
 import Consent
 
-/// The Patients around one, as far as links of any kind reach.
+/// All Patients that can be reached from one Patient through links of any kind.
 struct Neighbourhood: Sendable {
     var graph = LinkGraph()
-    /// Those that are here. A decision may also name one whose share has ended.
+    /// The Patients that are on this node. A decision may also name one whose share has ended.
     var patients: [Identifier: IndexedPatient] = [:]
     var decisions: [PatientPair: LinkDecision] = [:]
 }
@@ -18,7 +18,7 @@ final class PatientLinks: Sendable {
     let index: IdentityIndex
     let filter = LinkFilter()
     let locator: PatientLocator
-    /// Once set it stays so, which only costs look-ups.
+    /// Once set, this flag is never cleared, which only costs extra look-ups.
     private let hasManualLinks = Atomic(false)
 
     init(_ access: AccessControl, _ locator: PatientLocator) {
@@ -100,7 +100,7 @@ final class PatientLinks: Sendable {
         // The other side may be the one that marks the identifier as national.
         return try patient.registration.demographics.numbers.flatMap { number in
             let holders = try index.patients(with: number)
-            // A number that so many have is a placeholder.
+            // An identifier that this many Patients have is a placeholder.
             return holders.count > LinkGraph.patientsMax ? [] : holders
         }.filter { record in
             guard let other = try load(record), other.member != patient.member else { return false }
@@ -143,7 +143,8 @@ final class PatientLinks: Sendable {
         else { return [] }
         return try Set(index.patients(ofPerson: person) + index.wards(of: person))
             .compactMap(load).filter {
-                // A person id can stand on the wrong Patient, such as a mother's on her child's.
+                // A person id can be on the wrong Patient, such as a mother's id on her child's
+                // record.
                 $0.found.data.subject.map(terms.connects) == true
                     && $0.compared(with: copy).isPlausible
             }.map { PatientPair(copy.record, $0.record) }

@@ -42,14 +42,14 @@ final class PatientLocator: Sendable {
 
     private let access: AccessControl
     private let calls: MemberCalls
-    /// No answer stands for a member that was not reached.
+    /// Cached answers. A `nil` answer means that the member could not be reached.
     private let answers = Mutex<[Key: (answer: MatchAnswer?, until: ContinuousClock.Instant)]>([:])
 
     /// How long a new objection can go unnoticed. Each question is audited.
     private static let answerLifetime = Duration.seconds(60)
-    /// Spares the next pages the wait for a member that is away.
+    /// How long a failure is cached, so that the next pages do not wait for an unreachable member.
     private static let silenceLifetime = Duration.seconds(5)
-    /// A page must not wait long for a member that hangs. Somebody who asks explicitly will.
+    /// A page must not wait long for a member that hangs. An explicit request waits longer.
     private static let pageWait = Duration.milliseconds(500)
     private static let explicitWait = Duration.seconds(5)
     /// Some 2 MB.
@@ -82,10 +82,11 @@ final class PatientLocator: Sendable {
             hint: "record the visit, appointment or order first")
     }
 
-    /// Asks the members of whom the reader can read no Patient of this person. Without a basis it
-    /// asks nobody.
+    /// Asks the members at which the reader can read no Patient of this person. Without a basis for
+    /// access it asks nobody.
     ///
-    /// - Parameter isExplicit: whether the reader asked for this. Otherwise recent answers will do.
+    /// - Parameter isExplicit: whether the reader requested the look-up. Otherwise cached answers
+    ///   suffice.
     func locate(
         _ record: Identifier, for reader: RecordReader, isExplicit: Bool
     ) async throws -> Whereabouts {
@@ -131,7 +132,8 @@ final class PatientLocator: Sendable {
         return found
     }
 
-    /// Manufacturers, insurers and institutes that no vote and no staff show to give care.
+    /// Members such as manufacturers, insurers and research institutes that neither were voted in
+    /// as care providers nor have clinical staff.
     private func membersWithoutCare() throws -> Set<Identifier> {
         let providers = try CareProviders.all(access.state.overlay)
         let trades: [Role] =
@@ -148,7 +150,8 @@ final class PatientLocator: Sendable {
         return offices.subtracting(caring)
     }
 
-    /// Those that should answer. Two followers of an ordering node have no connection by default.
+    /// The members that are expected to answer. By default, two followers of an ordering node have
+    /// no connection to each other.
     private func otherMembers() throws -> [Identifier] {
         let directory = PeerDirectory(state: access.state)
         let reachesAll =
@@ -188,7 +191,7 @@ final class PatientLocator: Sendable {
         }
     }
 
-    /// The question leaves only once its audit event is durable. `nil` without an answer.
+    /// Sends the request only after its audit event is durable. Returns `nil` if no answer comes.
     private func send(
         _ question: MatchQuestion, to member: Identifier, _ note: AccessNote,
         _ request: AccessRequest, within limit: Duration

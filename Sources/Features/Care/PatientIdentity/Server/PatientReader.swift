@@ -39,7 +39,8 @@ package struct PatientReader: Sendable {
         try await open(try people(matching: Demographics(patient), atMost: 10))
     }
 
-    /// One candidate for each person: the best grade of their Patients, under the one in use here.
+    /// One candidate for each person: the Patient in use at this member, with the best grade among
+    /// that person's Patients.
     func people(matching demographics: Demographics, atMost count: Int) throws -> [Candidate] {
         let links = links
         var people = [Candidate]()

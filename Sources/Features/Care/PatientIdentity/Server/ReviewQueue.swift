@@ -22,7 +22,7 @@ final class ReviewQueue: Sendable {
         var asked = 0
         var finished = 0
         var hasFailed = false
-        /// Until then, the last pass will do for those who only glance at the queue.
+        /// Until this time, the last pass is recent enough for a brief view of the queue.
         var recentUntil = ContinuousClock.now
     }
 
@@ -35,7 +35,7 @@ final class ReviewQueue: Sendable {
 
     /// Keeps a thousand copies of one test patient from making a million pairs.
     private static let pairsPerPatient = 5
-    /// Glances start passes for a twentieth of the time at most.
+    /// Passes that brief views of the queue start take at most a twentieth of the time.
     private static let pauseFactor = 20
 
     init(_ links: PatientLinks, _ services: FeatureServices) {
@@ -109,7 +109,7 @@ final class ReviewQueue: Sendable {
         let comparison = one.compared(with: other)
         let person = graph.person(of: one.record)
         let others = graph.person(of: other.record)
-        // Local duplicates that meet in a copy are still to be merged.
+        // Local duplicates that are linked only through a copy still need to be merged.
         let linked = other.isCopy ? person : graph.person(of: one.record, by: LinkBasis.manual)
         guard let grade = comparison.grade, !linked.contains(other.record),
             !graph.separates(person, from: others), !one.isCopy || one.member != other.member

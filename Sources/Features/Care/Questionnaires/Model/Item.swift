@@ -11,7 +11,7 @@ struct Item {
 
     let json: JSONView
     let linkID: String
-    /// Of its field.
+    /// The name of the item's form field.
     let name: String
     let type: Kind
     /// Each `answerOption`, by the value that the form sends for it.
@@ -19,14 +19,14 @@ struct Item {
     let conditions: [Condition]
     let formula: Formula?
     var children: [Item] = []
-    /// When it appears, if questions are asked one at a time.
+    /// The step in which the item appears, if questions are asked one at a time.
     var step = 0
 
     /// FHIR's integers have 32 bits.
     private static let numberMax = 999_999_999.0
     /// More options go into a drop-down list.
     private static let radioMax = 7
-    /// Of a repeating item without `maxOccurs`.
+    /// The limit on repetitions of a repeating item without `maxOccurs`.
     private static let occursMax = 20
 
     init(_ json: JSONView, options: [JSONView], earlier: [String: Item]) throws {
@@ -97,15 +97,15 @@ struct Item {
         return repeats ? max(1, stated ?? max(Self.occursMax, options.count + 1)) : 1
     }
 
-    /// How often it may stand in the form. Repeating options are checkboxes.
+    /// How many times the item may appear in the form. Repeating options are checkboxes.
     var instancesMax: Int { options.isEmpty ? min(answersMax, Sheet.fieldsMax) : 1 }
 
-    /// As answers.
+    /// The item's initial values, as answers.
     var initial: [JSONView] {
         json.items("initial") + options.map(\.json).filter { $0["initialSelected"]?.bool == true }
     }
 
-    /// Codings.
+    /// The units that are offered, as Codings.
     var units: [JSONView] {
         ["unit", "unitOption"].flatMap { json.extensions(JSONView.core + "questionnaire-\($0)") }
             .compactMap { $0["valueCoding"] }

@@ -85,7 +85,7 @@ struct Questionnaire {
     }
 }
 
-/// Of a Questionnaire, or one of its parts.
+/// Accessors for a Questionnaire or one of its parts.
 extension JSONView {
     static let core = "http://hl7.org/fhir/StructureDefinition/"
     static let sdc = "http://hl7.org/fhir/uv/sdc/StructureDefinition/sdc-questionnaire-"

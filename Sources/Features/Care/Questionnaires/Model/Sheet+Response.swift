@@ -54,7 +54,8 @@ extension Sheet {
         }
     }
 
-    /// What the fields hold for the answers below a response or its item; without one, at first.
+    /// The field values for the answers in a response or one of its items. Without a response,
+    /// these are the initial values.
     static func values(_ items: [Item], from parent: JSONView?, suffix: String = "")
         -> [String: [String]]
     {

@@ -13,7 +13,7 @@ struct Sheet {
         let isEnabled: Bool
         var instances: [Instance] = []
 
-        /// It and all below it.
+        /// This part and all its descendants.
         var flattened: [Part] { [self] + instances.flatMap(\.parts).flatMap(\.flattened) }
     }
 
@@ -68,7 +68,7 @@ struct Sheet {
                 try self.part(
                     $0, suffix: suffix, isEnabled: $0.type == .display ? part.isEnabled : isOpen)
             }
-            // A row that was left empty asks for nothing.
+            // A row that was left empty has no required fields.
             if item.type == .group, item.repeats, !instance.isAnswered,
                 number > 1 || !item.isRequired
             {

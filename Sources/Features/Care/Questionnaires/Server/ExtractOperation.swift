@@ -104,7 +104,8 @@ struct ExtractOperation: RouteHandler {
         }
     }
 
-    /// Entries that retract what earlier versions gave: removed answers, or another patient's.
+    /// Entries that retract Observations extracted from earlier versions, if their answers were
+    /// removed or they are another patient's.
     private func retractions(of row: VersionRow?, beside entries: [JSONObject]) async throws
         -> [JSONObject]
     {
@@ -132,7 +133,7 @@ struct ExtractOperation: RouteHandler {
 }
 
 extension Extraction {
-    /// Of the identifier of a response that was saved from a form.
+    /// The identifier system of a response that was saved from a form.
     static let formSystem = "urn:cairn:form"
     fileprivate static let answerSystem = "urn:cairn:answer"
 

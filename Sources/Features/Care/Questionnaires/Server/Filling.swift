@@ -50,7 +50,7 @@ struct Filling {
             return try await page(FormValues(first))
         }
         let values = try await FormValues(handler.call)
-        // Options are sent by their number, which an edit may have given to another.
+        // Options are sent by index, and an edit of the Questionnaire may have changed the indexes.
         guard values["version"] == version else {
             throw NodeError(
                 .conflict,

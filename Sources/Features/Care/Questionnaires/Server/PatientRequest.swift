@@ -178,7 +178,7 @@ extension QuestionnaireHandler {
         let named = try await DefinitionResolver(clinician).definition(
             "Questionnaire", request.form, in: request.json)
         if let named, let id = named["id"]?.string {
-            // That of a package may have the id of another that is stored.
+            // A Questionnaire from a package may have the same id as a different stored one.
             let form = try await questionnaire(id, clinician)
             if Canonical(of: form.json) == Canonical(of: named) { return form }
         }
@@ -220,7 +220,7 @@ extension QuestionnaireHandler {
             hint: translatable("reload the page to see what was saved"))
     }
 
-    /// Who asked, if they would still see the answers.
+    /// A reader for the clinician who made the request, if they could still see the answers.
     private func clinician(of request: PatientRequest) throws -> RecordReader {
         guard let clinician = try reader.access.listener(request.stored.sidecar.author, .treat),
             !QuestionnairesFeature.clinicians.isDisjoint(with: clinician.request.caller.roles),

@@ -6,7 +6,7 @@ import Terminology
 struct QuestionnaireHandler: RouteHandler {
     let context: RouteContext
 
-    /// Of one list.
+    /// The limit on records in one list.
     static let listMax = 200
 
     var now: String { Instant.format(Int64(clamping: clock())) }

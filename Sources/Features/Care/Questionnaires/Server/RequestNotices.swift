@@ -1,6 +1,7 @@
 import CairnKit
 
-/// Tells patients that they were asked, and clinicians what came of it. `about` is `Task/id`.
+/// Notifies patients of questionnaire requests, and clinicians of the outcome. `about` is
+/// `Task/id`.
 struct RequestNotices: UrgentNoticeSource {
     private static let asked = kind(
         "asked", "You are asked to fill in a questionnaire", isAwaited: true)
@@ -10,7 +11,7 @@ struct RequestNotices: UrgentNoticeSource {
     private static let declined = kind("declined", "A patient declined your questionnaire")
     static let kinds = [asked, answered, critical, declined]
 
-    /// So long a critical answer stays on top of the inbox, like a result on the home page.
+    /// How long a critical answer stays at the top of the inbox, like a result on the home page.
     private static let criticalMs = Duration.days(7).ms
 
     private static func kind(_ name: String, _ headline: String, isAwaited: Bool = false)

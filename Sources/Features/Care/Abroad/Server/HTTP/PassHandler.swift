@@ -2,7 +2,7 @@ import CairnKit
 import FoundationEssentials
 import Portal
 
-/// Requests at a patient's home.
+/// Handles travel pass requests at the patient's home member.
 struct PassHandler: RouteHandler {
     let context: RouteContext
 
@@ -89,7 +89,8 @@ struct PassHandler: RouteHandler {
         var report =
             try report(ofCopies: pass.id)
             ?? PassReport(id: pass.id, provider: pass.scope.provider.name, copy: "none")
-        // A pass that an objection blocks would work again, so it can still be withdrawn.
+        // A pass that an objection blocks works again once the objection ends, so it can still be
+        // withdrawn.
         if pass.isInForce(atMs: clock()), try !service.hasRevokedKey(pass) {
             report.code = pass.code
             report.untilMs = pass.scope.untilMs
@@ -124,7 +125,7 @@ struct PassHandler: RouteHandler {
         return try report(pass)
     }
 
-    /// An officer can do it for a patient who has lost their wallet.
+    /// Withdraws a pass. A privacy officer can do this for a patient who has lost their wallet.
     func withdraw(_ id: String) async throws -> PassReport {
         let found =
             try caller.holds(.privacyOfficer)

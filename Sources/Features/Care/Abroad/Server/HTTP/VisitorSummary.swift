@@ -10,7 +10,7 @@ struct VisitorSummary: Codable, Sendable {
 
     struct SummaryItem: Codable, Sendable {
         let name, detail: String
-        /// The member that keeps it.
+        /// The member that holds this record.
         let source: String
         let record: Identifier?
         /// Absent for a Patient, for which its member vouches.
@@ -22,7 +22,7 @@ struct VisitorSummary: Codable, Sendable {
     let home: String
     /// When the patient or a guardian confirmed with their key that they are here, if just now.
     let identified: Identification?
-    /// The last one is in every summary.
+    /// The last warning is the general caveat that every summary has.
     let warnings: [String]
     /// The first is the patient, as each member has them.
     let sections: [SummaryPart]
@@ -30,7 +30,7 @@ struct VisitorSummary: Codable, Sendable {
     /// The International Patient Summary, as FHIR JSON.
     let document: String
 
-    /// What is known of who showed the code.
+    /// States how the identity of the person who showed the code was confirmed, if at all.
     var identity: String {
         guard let identified else {
             return "Identity not confirmed. Ask the patient to choose “Confirm my identity” under "

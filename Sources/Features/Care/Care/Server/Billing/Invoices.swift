@@ -63,7 +63,7 @@ extension Chart {
     }
 }
 
-/// The cash desk.
+/// Serves the cash desk's pages, on which staff list, show and settle invoices.
 struct CashDesk: CareHandler {
     let care: CareReader
 

@@ -24,7 +24,7 @@ extension Money {
     }
 }
 
-/// The clinic's price list and its page.
+/// Reads the clinic's price list and serves the page on which it is edited.
 struct PriceList: CareHandler {
     let care: CareReader
 

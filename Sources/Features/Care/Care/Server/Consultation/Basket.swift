@@ -51,7 +51,7 @@ struct Basket {
         }
     }
 
-    /// The note tells of the other entries, so it takes their labels.
+    /// The note describes the other entries, so it gets their sensitivity labels.
     private mutating func addNote() throws {
         classes.formUnion(
             typed.list("sensitivity").map { $0.lowercased() }
@@ -156,7 +156,7 @@ struct Basket {
         return true
     }
 
-    /// Stands for all that was typed.
+    /// A digest of everything that was typed.
     var digest: String { key("") }
     var isSignable: Bool { prescriptions.allSatisfy(\.item.isSignable) }
     var errors: [FormError] {

@@ -1,12 +1,12 @@
 import CairnKit
 
-/// What a doctor has typed and not signed. Only they read it.
+/// A consultation that a doctor has typed but not signed. Only that doctor can read it.
 struct ConsultationDraft: PatientRecordValue {
     static let kind = "consultation-draft"
 
     let author, patient, visit: Identifier
     let values: [String: [String]]
-    /// Names the page that saved it.
+    /// Identifies the browser page that saved the draft.
     let writer: String?
 
     var version: String {
@@ -31,7 +31,7 @@ struct ConsultationDraft: PatientRecordValue {
     }
 }
 
-/// The drafts that a doctor has yet to sign.
+/// Lists the consultation drafts that a doctor has yet to sign.
 struct UnsignedConsultations: CareHandler {
     let care: CareReader
 

@@ -5,7 +5,7 @@ import Terminology
 
 /// The note, diagnoses, prescriptions and orders of a visit, as one form beside the chart.
 struct ConsultationPanel {
-    /// Of the form's rows, whose fields have names such as `medicine0.dosage`.
+    /// The kinds of rows in the form, whose fields have names such as `medicine0.dosage`.
     enum Kind: String, CaseIterable {
         case diagnosis, medicine, test
 
@@ -190,7 +190,7 @@ struct ConsultationPanel {
     }
 }
 
-/// Shows the consultation panel, and saves its draft or its signed records.
+/// Shows the consultation panel and saves what it submits, as a draft or as signed records.
 struct ConsultationHandler: CareHandler {
     let care: CareReader
 
@@ -211,7 +211,7 @@ struct ConsultationHandler: CareHandler {
         return try await isDraft ? panel.saveDraft(values) : panel.submit(values)
     }
 
-    /// For the visit of a doctor's unsigned draft, or else for the open visit.
+    /// The panel for the visit of the doctor's unsigned draft, or else for the open visit.
     func consultationPanel(for patient: CareRecord) async throws -> PageSection? {
         guard care.may(CareRoles.doctors), !patient.isCopy, !patient.isReplaced else { return nil }
         let linked = try reader.combined(patient.stored.row.record)

@@ -1,6 +1,6 @@
 import CairnKit
 
-/// Past and open visits, each with its work.
+/// Presents a patient's visits, past or open, each with the records that were written during it.
 struct VisitPage: CareHandler {
     let care: CareReader
 

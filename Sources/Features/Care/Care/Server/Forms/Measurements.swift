@@ -34,10 +34,11 @@ private struct VitalSign {
     ]
 
     static let all = pressure + single
-    /// What a field takes at all. The test catalogue has each sign's limits.
+    /// The range that any field accepts. The test catalogue has the limits for each vital sign.
     static let numbers = 0.0...9_999
 
-    /// Not stored: it shows that a weight and a height do not belong together.
+    /// The BMI is not stored. It only serves to detect a weight and a height that do not fit
+    /// together.
     static func bodyMassIndex(_ values: FormValues) -> JSONObject? {
         guard let kg = values.number("weight")?.value, let cm = values.number("height")?.value,
             cm >= 1

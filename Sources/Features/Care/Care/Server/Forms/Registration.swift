@@ -1,7 +1,7 @@
 import CairnKit
 import PatientIdentity
 
-/// /care/register
+/// Registers a new patient at /care/register, after warning of likely duplicates.
 struct RegistrationPage: CareHandler {
     let care: CareReader
 
@@ -98,7 +98,8 @@ struct RegistrationPage: CareHandler {
         ]
     }
 
-    /// Where staff see only whom they treat, a patient without a visit would be invisible.
+    /// The field that opens a visit. Where staff see only the patients they treat, it is required,
+    /// because a patient without a visit would be invisible.
     private func visitField() async throws -> Field {
         var field = try await care.staff.clinicianField(localized("Open a visit now with"))
         field.isRequired = try records.state.accessPolicy(of: caller.member)
@@ -174,7 +175,7 @@ struct RegistrationPage: CareHandler {
         ])
     }
 
-    /// The form again, below the patients whom it resembles.
+    /// Shows the form again, below the existing patients who resemble the new one.
     private func warning(_ form: Form, _ values: FormValues, _ matches: [PatientMatch])
         async throws -> Response
     {

@@ -129,7 +129,8 @@ extension Chart {
         }
     }
 
-    /// An order carries neither copies nor other orders, such as prescriptions.
+    /// The records that can be attached. An order cannot carry copies or other orders, such as
+    /// prescriptions.
     fileprivate func attachable() async throws -> [Field.Option] {
         var options: [Field.Option] = []
         for (type, limit) in Self.attachableTypes {

@@ -7,12 +7,12 @@ struct StatusChange: Sendable {
     let type: String
     let label: String
     let roles: Set<Role>
-    /// The states that it ends.
+    /// The statuses from which this change can be made.
     let states: [String]
     /// Its route's name, if the type has several changes.
     var operation: String?
     var fields: @Sendable () -> [Field] = { [] }
-    /// The members that change.
+    /// The JSON members of the resource that change.
     let members: @Sendable (CareReader, CareRecord, FormValues) throws -> JSONObject
 
     static let visit = StatusChange(
@@ -109,7 +109,8 @@ struct StatusChange: Sendable {
         }
         let patient = try await handler.patient(of: record)
         let back = patient.map { "/patients/\($0.id)" } ?? "/home"
-        // Worklists lead here for an appointment, so its page also offers to keep it.
+        // Worklists link here for an appointment, so this page also has the buttons for attending
+        // it.
         let isAppointment = name == Self.appointment.name
         let label = localized(key: label)
         let form = Form(

@@ -68,7 +68,7 @@ extension EntryForm {
 }
 
 enum Visit {
-    /// Of HL7's ActCode.
+    /// Encounter classes from HL7's ActCode.
     static let classes: [Field.Option] = [
         ("AMB", "Outpatient visit"), ("VR", "Remote visit"), ("EMER", "Emergency visit"),
         ("IMP", "Inpatient stay"), ("HH", "Home visit"),
@@ -78,7 +78,7 @@ enum Visit {
     static let virtualService =
         "http://hl7.org/fhir/5.0/StructureDefinition/extension-Appointment.virtualService"
 
-    /// Of an Appointment.
+    /// A participant of an Appointment.
     static func participant(_ actor: JSONObject?, _ role: String?) -> JSONObject {
         JSONObject([
             "type": role.map { [JSONObject.hl7("v3-ParticipationType", $0)] }, "actor": actor,
@@ -86,7 +86,8 @@ enum Visit {
         ])
     }
 
-    /// The members of an open Encounter. An outpatient waits for any clinician but the caller.
+    /// The JSON members of an open Encounter. An outpatient or emergency patient is marked
+    /// `arrived`, and so waits, unless the clinician is the caller.
     static func members(
         _ handler: CareReader, _ values: FormValues, subject: JSONObject, start: String?
     ) async throws -> JSONObject {
@@ -235,14 +236,15 @@ extension Chart {
 }
 
 extension CareRecord {
-    /// Of an Appointment. Any FHIR client can write one, so only https is passed on.
+    /// An Appointment's meeting link. Any FHIR client can write one, so only https links are
+    /// returned.
     var meetingLink: String? {
         json.extensions(Visit.virtualService)
             .flatMap { $0.items("extension") }.compactMap { $0["valueUrl"]?.string }
             .first { $0.hasPrefix("https://") }
     }
 
-    /// The Reference to who attends an Appointment or Encounter.
+    /// The Reference to the clinician who attends an Appointment or Encounter.
     var clinician: ReferenceView? {
         json.items("participant").filter { $0["type"]?.hasCode(["ENT", "ADM"]) != true }
             .compactMap { $0.reference("actor") ?? $0.reference("individual") }

@@ -1,7 +1,7 @@
 import CairnKit
 
-/// When this member's clinicians hold sessions and are booked. It is read as the node, since an
-/// appointment that is hidden from the caller still takes up time.
+/// The sessions and bookings of this member's clinicians. They are read with the node's own rights,
+/// because an appointment that is hidden from the caller still takes up time.
 struct Agenda {
     /// A part of a clinician's time.
     struct Slot {
@@ -22,7 +22,7 @@ struct Agenda {
     /// The statuses of an Appointment that takes up time.
     private static let kept = StatusChange.appointment.states + ["fulfilled", "pending"]
 
-    /// With those that the patient missed.
+    /// The booked slots, including appointments that the patient missed.
     private(set) var booked: [Slot] = []
     private(set) var sessions: [Slot] = []
 

@@ -1,6 +1,6 @@
 import CairnKit
 
-/// The calendar: a day of all clinicians, or a week of one.
+/// Serves the appointment calendar, which shows a day for all clinicians or a week for one.
 struct CalendarPage: CareHandler {
     let care: CareReader
 

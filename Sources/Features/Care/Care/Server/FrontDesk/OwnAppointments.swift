@@ -1,8 +1,8 @@
 import CairnKit
 import Portal
 
-/// A patient's own bookings. The ledger takes FHIR resources only from staff, so the node writes
-/// for the clinician, and an extension names who acted.
+/// Lets patients list, book and cancel their own appointments. The ledger accepts FHIR resources
+/// only from staff, so the node writes on the clinician's behalf, and an extension names who acted.
 struct OwnAppointments: CareHandler {
     let care: CareReader
 

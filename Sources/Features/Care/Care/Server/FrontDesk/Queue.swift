@@ -1,7 +1,7 @@
 import CairnKit
 import Orders
 
-/// Outpatients between check-in and the end of their visit.
+/// Manages the queue of outpatients from check-in to the end of their visit.
 struct PatientQueue: CareHandler {
     let care: CareReader
 
@@ -70,8 +70,8 @@ struct PatientQueue: CareHandler {
         return .saved(next: visit.chartPath ?? "/home")
     }
 
-    /// The open visits, unopened, and a text that changes with them and their patients'
-    /// measurements.
+    /// The open visits, without reading their content, and a state token that changes whenever the
+    /// visits or their patients' measurements change.
     private func queued() throws -> (visits: [FoundRecord], state: String) {
         let clauses: [IndexClause] = [
             .status(StatusChange.visit.states), CopyMark.absent,
@@ -92,7 +92,8 @@ struct PatientQueue: CareHandler {
         )
     }
 
-    /// GET /care/queue: 204 while it is as `known`, so that watching it fills nobody's access log.
+    /// GET /care/queue. Answers 204 while the queue's state equals `known`, so that polling adds
+    /// nothing to any patient's access log.
     func queuePage() async throws -> Response {
         try parameters.requireOnly(["known"])
         guard try parameters.value("known") != queued().state else {
@@ -154,7 +155,8 @@ struct PatientQueue: CareHandler {
             context)
     }
 
-    /// A clerk checks in without seeing the appointment's reason, which then stays there.
+    /// The visit's reason, or else its appointment's. A clerk who checks a patient in cannot see
+    /// the appointment's reason, so it is not copied to the visit.
     func reason(for visit: CareRecord) async throws -> String? {
         if let own = visit.reading.finding { return own }
         return try await care.resolve(visit.json.references("appointment").first?.literal)?.json[

@@ -1,6 +1,7 @@
 import CairnKit
 
-/// The times at which clinicians can be booked. Each session is a Schedule.
+/// Lets staff open and close sessions, the periods in which a clinician can be booked. Each session
+/// is stored as a Schedule.
 struct SessionsPage: CareHandler {
     let care: CareReader
 

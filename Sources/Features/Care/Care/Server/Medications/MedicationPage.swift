@@ -1,7 +1,7 @@
 import CairnKit
 import Formulary
 
-/// /care/patients/{id}/medicines
+/// Shows a patient's medication list at /care/patients/{id}/medicines.
 struct MedicationPage: CareHandler {
     let care: CareReader
 
@@ -154,7 +154,7 @@ struct MedicationPage: CareHandler {
             row.notes.append(localized("The directions were written for the prescribed medicine."))
         }
         guard let local else { return row }
-        // What somebody stopped on purpose is prescribed anew, not renewed.
+        // A medicine that was stopped on purpose needs a new prescription, not a renewal.
         if entry.isPrescription, !entry.isCopy, care.may(CareRoles.doctors),
             entry.reportedStop == nil,
             entry.json["doNotPerform"]?.bool != true, entry.json["statusReason"] == nil,

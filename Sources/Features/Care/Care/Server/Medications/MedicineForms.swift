@@ -108,7 +108,8 @@ extension Chart {
             + stopping([old].compactMap(\.self), reason) + overrides(report, values, old)
     }
 
-    /// A DetectedIssue for each severe alert, as sensitive as the records that it tells of.
+    /// A DetectedIssue for each severe alert, labelled as sensitive as the records that it
+    /// mentions.
     private func overrides(_ report: SafetyReport, _ values: FormValues, _ old: MedicationEntry?)
         throws -> [JSONObject]
     {

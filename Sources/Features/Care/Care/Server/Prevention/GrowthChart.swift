@@ -11,7 +11,7 @@ struct GrowthChart {
         let words = line.split(separator: " ")
         tables["\(words[0]) \(words[1])", default: []].append(words.compactMap { Double($0) })
     }
-    /// As WHO counts them.
+    /// The length of a month as WHO defines it.
     static let monthMs = 30.4375 * Double(Duration.days(1).signedMs)
 
     private let rows: [[Double]]
@@ -49,7 +49,7 @@ struct GrowthChart {
         _ title: String, _ measured: [(atMs: Int64, value: Double)], bornMs: Int64,
         _ html: inout HTML
     ) {
-        // The day of birth begins before it does in UTC.
+        // The local day of birth may begin before the same day in UTC.
         let points = measured.filter { $0.atMs > bornMs - Duration.days(1).signedMs }.sorted {
             $0.atMs < $1.atMs
         }.compactMap { atMs, value in
@@ -105,7 +105,7 @@ struct GrowthChart {
     }
 }
 
-/// A child's growth charts and due vaccines.
+/// Shows a child's growth charts and due vaccines.
 struct PreventionPage: CareHandler {
     let care: CareReader
 

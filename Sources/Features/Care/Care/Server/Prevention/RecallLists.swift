@@ -1,7 +1,8 @@
 import CairnKit
 import Terminology
 
-/// Patients whom one search finds and another does not. Each list is a descriptive Group.
+/// Defines and evaluates recall lists: the patients whom one search finds and another does not.
+/// Each list is stored as a descriptive Group.
 struct RecallLists: CareHandler {
     let care: CareReader
 

@@ -55,7 +55,8 @@ struct VaccineCourse {
     }
 }
 
-/// The site's schedule is one PlanDefinition, with an action for each vaccine.
+/// Maintains the site's vaccine schedule and works out which doses a patient is due. The schedule
+/// is one PlanDefinition with an action for each vaccine.
 struct VaccineSchedule: CareHandler {
     let care: CareReader
 

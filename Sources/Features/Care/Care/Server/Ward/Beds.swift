@@ -1,7 +1,7 @@
 import CairnKit
 import Orders
 
-/// A Location, with the stay that occupies it. The caller may not be allowed to read that.
+/// A Location, with the stay that occupies it. The caller may not be allowed to read the stay.
 private typealias Bed = (location: CareRecord, name: String, stay: CareRecord?)
 
 extension CareRecord {
@@ -28,11 +28,11 @@ extension CareRecord {
     }
 }
 
-/// The ward's board, and the page on which its beds are set up.
+/// Serves the ward's bed board and the page on which its beds are set up.
 struct WardPages: CareHandler {
     let care: CareReader
 
-    /// Also the stays that have no bed.
+    /// The ward's beds, and the stays that have no bed.
     fileprivate func ward() async throws -> (beds: [Bed], others: [CareRecord]) {
         let open = try await care.unaudited("Encounter", [.status(StatusChange.visit.states)])
         let beds: [Bed] = try await care.unaudited("Location", [.status(["active"])]).filter {
@@ -62,7 +62,7 @@ struct WardPages: CareHandler {
             rows.append([.text(bed.name)] + row)
         }
         for stay in others {
-            // Other systems report where a patient lies, and are not refused.
+            // A bed can be occupied twice: locations that other systems report are never refused.
             let shared = beds.first { stay.places.contains($0.location.reference) }
             let place: Cell =
                 shared.map { bed in .content { $0.status("Also in \(bed.name)", isUrgent: true) } }

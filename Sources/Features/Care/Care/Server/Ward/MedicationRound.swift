@@ -6,10 +6,11 @@ private struct RoundLine {
     let order: MedicationEntry
     /// MedicationAdministrations of this medicine, the newest first.
     let doses: [CareRecord]
-    /// The severe ones.
+    /// The severe alerts for this prescription.
     var alerts: [String] = []
 
-    /// Of its fields. It names the version, so that no dose is recorded against a changed order.
+    /// The prefix of this line's field names. It includes the order's version, so that no dose is
+    /// recorded against a changed order.
     var prefix: String { "order-\(order.stored.row.fhirID)-\(order.stored.row.version)." }
     private var given: [CareRecord] { doses.filter { $0.reading.state == "completed" } }
 
@@ -21,7 +22,7 @@ private struct RoundLine {
     var dose: JSONView? { step?["doseAndRate"]?.first?["doseQuantity"] }
     var doseText: String? { QuantityView(dose)?.displayText }
 
-    /// So many doses in so much time; `nil` unless the directions are coded.
+    /// The prescribed number of doses per period; `nil` unless the directions are coded.
     private var rate: (count: Int, ms: Int64)? {
         let rule = step?["timing"]?["repeat"]
         let hours = ["h": 1.0, "d": 24, "wk": 168, "mo": 720]
@@ -58,11 +59,12 @@ private struct RoundLine {
         ].map { $0.prefixed(prefix) }
     }
 
-    /// `nil` unless the directions are coded.
+    /// Whether a dose at this time is too close to those given; `nil` unless the directions are
+    /// coded.
     private func isSoon(atMs ms: Int64, after given: [CareRecord]) -> Bool? {
         let eighths: Int64 = step?.choice("asNeeded").map { $0.value.bool != false } == true ? 8 : 7
         let gaps = given.map { abs(ms - $0.startMs) }
-        // Rounds run early or late, but an interval for need is a limit.
+        // Scheduled rounds may run early or late, but an as-needed interval is a strict limit.
         return rate.map { rate in
             gaps.contains { $0 < rate.ms / Int64(rate.count) * 2 / 3 }
                 || gaps.count { $0 < rate.ms / 8 * eighths } >= rate.count
@@ -78,7 +80,7 @@ private struct RoundLine {
         if ms < (order.startMs ?? ms) - LocalTime.toleranceMs {
             warnings.append("it was not prescribed yet at that time")
         }
-        // Directions in words always ask.
+        // With free-text directions, any earlier dose causes a warning.
         if isSoon(atMs: ms, after: given) ?? true,
             let last = given.min(by: { abs(ms - $0.startMs) < abs(ms - $1.startMs) })
         {

@@ -21,7 +21,7 @@ extension CorrectionsFeature: PageContributor {
 
 /// What the console's own pages show of corrections.
 extension CorrectionHandler {
-    /// Requests on a home page; the rest is one click away.
+    /// How many requests a home page lists. A link leads to the rest.
     private static let requestsAtHome = 5
     /// How long a home page mentions a correction.
     private static let newsMs = Duration.days(7).ms

@@ -2,7 +2,7 @@ import CairnKit
 
 /// GET /corrections: open requests, one's own requests, and corrections of what one has read.
 extension CorrectionHandler {
-    /// Lines of one list. Each opens a record.
+    /// The limit on lines in one list. Each line reads a record.
     private static let correctionsShown = 100
 
     func correctionsPage() async throws -> Response {
@@ -105,7 +105,7 @@ extension CorrectionHandler {
         return items
     }
 
-    /// Says of a corrected record only what the reader may see now.
+    /// Describes a corrected record using only what the reader may see now.
     private func item(_ event: CorrectionLog.Event, _ reader: RecordReader) async throws -> WorkItem
     {
         let heading = try await RecordHeading(record: event.record, reader)

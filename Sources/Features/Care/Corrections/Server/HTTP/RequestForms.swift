@@ -2,8 +2,8 @@ import CairnKit
 
 /// A patient's request for a correction, and its answer.
 extension CorrectionHandler {
-    /// Whether the caller may dispute a record that they have read. For a copy, its custodian has
-    /// the last word.
+    /// Whether the caller may dispute a record that they have read. For a copy, its custodian makes
+    /// the final decision.
     func mayRequestCorrection(of stored: StoredVersion, _ caller: Caller) async throws -> Bool {
         guard caller.speaksForPatients, !Correction.all(for: stored.row.type).isEmpty,
             let subject = stored.sidecar.patient

@@ -1,10 +1,10 @@
 import CairnKit
 import NIOCore
 
-/// GET /api/v1/inbox/events: what concerns the caller as it happens, as server-sent events.
+/// GET /api/v1/inbox/events: the caller's notices as they occur, as server-sent events.
 ///
-/// An id is a place in the ledger and the access log, followed by the pending transactions that
-/// were announced. A client that sends it as `Last-Event-ID` gets what came since, nothing twice.
+/// An event id is a position in the ledger and the access log, followed by the pending transactions
+/// that were announced. A client that sends it as `Last-Event-ID` gets all later events, each once.
 extension InboxHandler {
     func inboxEvents() throws -> Response {
         try call.body.requireNone()
@@ -40,7 +40,7 @@ extension InboxHandler {
     }
 }
 
-/// One stream.
+/// Writes one client's event stream.
 private struct InboxFollower: Sendable {
     let node: CairnNode
     let lifecycle: GatewayLifecycle
@@ -48,22 +48,24 @@ private struct InboxFollower: Sendable {
     let place: NoticePlace
     let ahead: Set<String>
     let request: AccessRequest
-    /// When the client wants it to end, once all is told that there was at the beginning: one look
-    /// takes in some blocks alone, and who comes seldom would fall ever further behind.
+    /// When the client wants the stream to end. The stream first catches up with the ledger height
+    /// at its start: one poll covers only some blocks, so a client that connects rarely would
+    /// otherwise fall ever further behind.
     let wantedMs: UInt64
     let endMs: UInt64
     let clock: @Sendable () -> UInt64
 
-    /// After this long a stream ends and the client comes back, with a credential that still holds.
+    /// A stream ends after this long, and the client must reconnect with a valid credential.
     static let secondsMax: UInt64 = 900
-    /// Between two looks.
+    /// The pause between two polls.
     private static let pauseMs = 250
-    /// Looks between two signs of life, so that proxies keep the stream open.
+    /// The number of polls between two keep-alive messages, so that proxies keep the stream open.
     private static let quietLooksMax = 60
-    /// Pending transactions in an id, which must fit a header. Further open alerts may repeat.
+    /// The limit on pending transactions in an event id, which must fit in a header. Open alerts
+    /// beyond it may be repeated.
     private static let aheadMax = 200
 
-    /// Tells until the client is gone, the time is over or the node stops.
+    /// Sends events until the client disconnects, the time limit is reached or the node stops.
     func run(_ writer: inout any ResponseBodyWriter) async throws {
         var place = place
         var ahead = ahead
@@ -74,7 +76,7 @@ private struct InboxFollower: Sendable {
         var quiet = 0
         let newest = try node.access.newestPlace().height
         try await write("retry: 1000\nid: \(id())\n\n", to: &writer)
-        // Who they are is looked up anew each time: roles and relationships end.
+        // The caller is looked up again on each poll, because roles and relationships can end.
         let caller = request.caller
         while try node.people.canAct(caller.person, by: caller.key),
             let listener = try node.access.listener(caller.person, request.purpose)
@@ -99,7 +101,7 @@ private struct InboxFollower: Sendable {
                 lifecycle.phase == .stopping || now >= endMs
                 || now >= wantedMs && place.height >= newest
             if isOver || !found.news.isEmpty || quiet >= InboxFollower.quietLooksMax {
-                // An id alone is remembered, and shows nothing.
+                // The client remembers an id without data, but shows no event for it.
                 try await write("id: \(id())\n\n", to: &writer)
                 quiet = 0
             }

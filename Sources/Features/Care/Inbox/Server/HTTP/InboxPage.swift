@@ -1,8 +1,8 @@
 import BreakGlass
 import CairnKit
 
-/// GET /inbox: what awaits somebody, and what happened lately that concerns them. Mails send people
-/// here who have no `cairn`.
+/// GET /inbox: the items that await the caller's action, and recent events that concern the caller.
+/// Mails link here for people who do not have the `cairn` command.
 extension InboxHandler {
     func ownInbox() async throws -> Response {
         try requireNoQuery()
@@ -58,8 +58,9 @@ extension InboxHandler {
         }
     }
 
-    /// Named to the clinician, the patient and those who trace accesses. As on the review's page,
-    /// administrators and supervisors do not learn who it was.
+    /// The patient of a break-glass access is named only to the clinician, the patient and those
+    /// who trace accesses. As on the review page, administrators and supervisors do not learn the
+    /// name.
     private func patients(ofBreakGlass line: InboxLine, _ reader: RecordReader) async throws
         -> String?
     {
@@ -104,7 +105,7 @@ extension InboxHandler {
         return try Identifier(hex: line.about).flatMap { try records.index.found(record: $0) }
     }
 
-    /// Where the console shows a record; `nil` where its patient is not here.
+    /// The console path of a record; `nil` if its patient is not on this node.
     private func address(ofRecord reference: String) throws -> String? {
         guard let patient = try node.patient(ofRecord: reference) else { return nil }
         let page = "/patients/\(patient.dropFirst("Patient/".count))"
@@ -112,29 +113,30 @@ extension InboxHandler {
     }
 }
 
-/// Something that happened, once or several times.
+/// One line of the inbox: an event that occurred once or several times.
 struct InboxLine {
     let kind: Notice.Kind
-    /// When it was last, in ms since 1970.
+    /// When the event last occurred, in ms since 1970.
     let lastMs: UInt64
     /// `Notice.about`.
     let about: String
     var patient: String?
     var count = 1
-    /// Where it is to be seen.
+    /// The path of the page that shows the event.
     var address: String?
-    /// What shows or answers it where no page does.
+    /// The command that shows or answers the event, if no page does.
     var command: String?
 
     private var rank: Int { kind.urgency?.rawValue ?? .max }
     var isBreakGlass: Bool { BreakGlassFeature.noticeKinds.contains(kind) }
 
-    /// What takes an answer comes first, each by itself. Of the rest there may be hundreds.
+    /// The lines of an inbox. Notices that need an answer come first, one line each. There may be
+    /// hundreds of others, so those without a page are grouped by kind.
     ///
     /// - Parameters:
     ///   - notices: the newest first.
-    ///   - sources: have pages for their own notices.
-    ///   - address: where the console shows a record, `Type/id`.
+    ///   - sources: provide the pages for their own notices.
+    ///   - address: returns the console path of a record, given as `Type/id`.
     static func all(
         _ notices: [Notice], _ sources: [any RecordNoticeSource],
         address: (String) throws -> String?
@@ -184,7 +186,7 @@ struct InboxLine {
                         ? localized("On", context: "before a date")
                         : localized("\(count) times, last on"))
                 html.text(" ")
-                // The page's script says it in the time of whoever looks.
+                // The page's script shows the time in the viewer's time zone.
                 html.element("time", [("data-ms", "\(lastMs)")], "")
             }
         }

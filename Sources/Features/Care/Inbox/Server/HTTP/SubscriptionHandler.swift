@@ -1,6 +1,6 @@
 import CairnKit
 
-/// Whom this node tells that something concerns them, as FHIR Subscriptions
+/// Serves the FHIR Subscriptions through which this node notifies people
 /// (docs/guides/notifications.md).
 struct SubscriptionHandler: RouteHandler {
     let context: RouteContext
@@ -15,7 +15,7 @@ struct SubscriptionHandler: RouteHandler {
         try parameters.requireOnly([
             "_count", "_id", "criteria", "payload", "status", "topic", "type", "url",
         ])
-        // A person has too few for pages.
+        // One person has too few subscriptions to need paging.
         let all = try matching(parameters.rest.filter { $0.name != "_count" })
         var bundle = BundleWriter(
             .searchset, total: all.count,
@@ -80,7 +80,8 @@ struct SubscriptionHandler: RouteHandler {
     }
 
     func status() async throws -> Response {
-        // They choose among several: the backport has them ignored where one is named.
+        // These parameters filter a list. The backport says to ignore them for a single
+        // subscription.
         try await input().requireOnly(["id", "status"])
         return Response.json(SubscriptionDocument.message(.status, try named), isFHIR: true)
     }
@@ -134,7 +135,7 @@ struct SubscriptionHandler: RouteHandler {
         return Response.json(SubscriptionDocument.json(try named), isFHIR: true)
     }
 
-    /// POST /fhir/Subscription: who asks is told, and nobody else.
+    /// POST /fhir/Subscription. A subscription notifies only the caller who created it.
     func subscribe() async throws -> Response {
         let asked = try await posted()
         let reader = try reader
@@ -164,7 +165,8 @@ struct SubscriptionHandler: RouteHandler {
         "\(call.fhirBase)/Subscription/\(Hex.encode(known.kept.id))"
     }
 
-    /// What an operation is asked with by POST: a Parameters resource, or nothing.
+    /// The parameters of an operation invoked by POST, whose body is a Parameters resource or
+    /// empty.
     private func postedParameters() async throws -> [(name: String, value: String)] {
         try await call.body.collect(
             limitBytes: GatewayLimits.subscriptionBodyBytesMax
@@ -190,7 +192,7 @@ struct SubscriptionHandler: RouteHandler {
 
     private func eventNumbers(_ parameters: FHIRParameters) throws -> ClosedRange<UInt64> {
         let names = ["eventsSinceNumber", "eventsUntilNumber"]
-        // How much of them a client would like is a hint in the backport, and may be ignored.
+        // The backport defines `content` as a hint, which a server may ignore.
         try parameters.requireOnly(Set(names + ["content"]))
         let numbers = try names.map { name in
             try parameters.value(name).map { text in

@@ -1,6 +1,6 @@
 import CairnKit
 
-/// Takes erased patients out of criteria.
+/// Removes erased patients from a subscription's search criteria.
 extension SubscriptionSearch {
     /// A parameter of a search for Patients.
     typealias Term = (name: String, value: String)
@@ -64,7 +64,7 @@ extension SubscriptionSearch {
         if patients.contains(last) { return value.contains("/") ? nil : ("_id", value) }
         guard path.dropLast().last.map(patients.contains) == true,
             Self.demographics.contains(last) || last == "_id" || last == "identifier",
-            // A range of birth dates is an age group.
+            // A range of birth dates selects an age group, not one patient.
             last != "birthdate" || value.wholeMatch(of: /(eq)?\d{4}-\d\d-\d\d/) != nil
         else { return nil }
         return (name.hasSuffix(":contains") ? "\(last):contains" : "\(last)", value)

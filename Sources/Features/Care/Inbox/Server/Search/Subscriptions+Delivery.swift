@@ -1,7 +1,7 @@
 import CairnKit
 import FoundationEssentials
 
-/// Sends the matches of a search. Each request is decided and audited just before it leaves.
+/// Sends the matches of a search. Access is checked and audited just before each request is sent.
 extension Subscriptions {
     /// A Bundle of this size takes no further resource; many servers refuse bodies over 1 MiB.
     private static let bundleBytes = 512 << 10
@@ -35,7 +35,7 @@ extension Subscriptions {
             throw NodeError(
                 .forbidden, "a key of the subscriber was revoked; PUT the Subscription to resume")
         }
-        // A retry repeats the request that was audited, without what has come since.
+        // A retry repeats the request that was audited, without the events that arrived since.
         let limit = entry.audited.max() ?? .max
         let waiting = kept.events.filter { $0.number > kept.confirmed && $0.number <= limit }
         var told = [SubscriptionDocument.Event]()
@@ -60,7 +60,8 @@ extension Subscriptions {
             changeInMemory(id) { $0.options.omissions.insert(.unexportable) }
         }
         if !told.isEmpty {
-            // An outage must not fill the patient's log: it has the first attempt and the last.
+            // An outage must not fill the patient's log, so only the first and the last attempt are
+            // audited.
             let numbers = Set(told.map(\.event.number))
             if !numbers.isSubset(of: entry.audited) {
                 try await reader.trail.settle(reader.request)
@@ -77,15 +78,16 @@ extension Subscriptions {
         }
     }
 
-    /// What a reader may be told of a match now, noted in their audit trail. `nil` if the record is
-    /// hidden, deleted or erased, or the version was filed under the wrong patient. Sending the
-    /// resource is an export: without that permission, they get its reference alone.
+    /// What a reader may see of a match now; the read is added to their audit trail. `nil` if the
+    /// record is hidden, deleted or erased, or the version was filed under the wrong patient.
+    /// Sending the resource is an export: without that permission, the reader gets only its
+    /// reference.
     func reveal(
         _ event: WireNoticeEvent, _ content: SubscriptionOptions.Content, to reader: RecordReader
     ) async throws -> SubscriptionDocument.Event? {
         let parts = event.about.split(separator: "/").map(String.init)
         var reader = reader.unattended
-        // `$events` keeps none of what it opens.
+        // No memory budget is needed, because `$events` keeps nothing that it opens.
         reader.room = nil
         guard parts.count == 2, let record = Identifier(hex: parts[0]),
             let found = try access.records.index.found(record: record), !found.row.deleted,

@@ -2,7 +2,7 @@ import CairnKit
 
 /// Finds the versions that match a subscription's search.
 extension Subscriptions {
-    /// What was written up to the start of a look.
+    /// The writes up to the start of one scan for matches.
     struct Writes {
         let revision: UInt64
         let outbox: OutboxSnapshot
@@ -19,14 +19,14 @@ extension Subscriptions {
 
     private typealias Match = (row: VersionRow, subject: Identifier?)
 
-    /// Blocks, or records, after which one look ends.
+    /// One scan ends after this many blocks or records.
     private static let lookMax = 4_000
     /// Records in one query of the index.
     private static let candidatesMax = 500
     /// Copies arrive in any order, so at least this many of those already reported are remembered.
     static let copiesMax = 10_000
 
-    /// - Parameter writes: shared by the subscriptions of one look.
+    /// - Parameter writes: shared by all subscriptions in one scan.
     func match(
         _ id: Identifier, _ entry: Entry, _ search: SubscriptionSearch,
         _ writes: inout Writes
@@ -34,7 +34,7 @@ extension Subscriptions {
         let arrivals = access.shares.arrivals.height
         let newest = writes.outbox.height
         guard entry.revision != writes.revision || entry.arrivals != arrivals else { return }
-        // During an outage copies are matched all the same, and wait at delivery.
+        // Copies are still matched during an outage. Only their delivery waits.
         guard let reader = try listener(for: entry.kept)?.unattended.heard else {
             return try end(id)
         }
@@ -168,7 +168,7 @@ extension Subscriptions {
         if kept.copies.count > 2 * Self.copiesMax {
             let told = Set(kept.copies)
             let rows = all.map(\.row).filter { told.contains(WireToldCopy($0)) }
-            // Those that wait for the next look must stay in reach.
+            // Copies that wait for the next scan must stay within the searched time range.
             let waiting = all.first { !told.contains(WireToldCopy($0.row)) }?.row.lastUpdatedMs
             let oldest = min(
                 rows.dropLast(Self.copiesMax).last?.lastUpdatedMs ?? since, waiting ?? .max)

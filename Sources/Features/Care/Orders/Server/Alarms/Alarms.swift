@@ -2,13 +2,13 @@ import CairnKit
 
 /// A critical set of vital signs, or a critical result without an order, that awaits a doctor.
 struct Alarm: Sendable {
-    /// The result, or the gravest of the set.
+    /// The critical result, or the most severe vital sign of the set.
     let found: FoundRecord
     let set: VitalSet?
     let sinceMs: UInt64
     /// The responsible doctors who may read it.
     let doctors: Set<Identifier>
-    /// To whom it escalates, and when.
+    /// The people to whom the alarm escalates, and when it reaches each.
     let superiors: [Identifier: UInt64]
 
     /// When it reaches a doctor who may read it.
@@ -20,7 +20,8 @@ struct Alarm: Sendable {
 /// Routes and escalates alarms. They follow from the records, so no way of writing bypasses them,
 /// and no write waits for them.
 final class Alarms: RecordNoticeSource {
-    /// A slower search is reused for a multiple of the excess, to bound its share of a core.
+    /// The result of a search that takes longer than this is cached for a multiple of the excess
+    /// time, which bounds the search's CPU share.
     private static let quickSearch = Duration.milliseconds(50)
     private static let reuseFactor = 20
     private static let openVisit = ["arrived", "triaged", "in-progress", "onleave"]
@@ -99,7 +100,7 @@ final class Alarms: RecordNoticeSource {
         }
     }
 
-    /// - Parameter known: are checked again, however many records were written since.
+    /// - Parameter known: alarms to check again, however many records were written since.
     private func search(beside known: [Alarm]) async throws -> [Alarm] {
         var all = [Alarm?]()
         let suspected = try await results.vitalSets(where: []).filter {
@@ -127,7 +128,8 @@ final class Alarms: RecordNoticeSource {
         let sinceMs = UInt64(
             clamping: (set?.pending ?? [found]).map(\.row.lastUpdatedMs).max() ?? 0)
         let doctors = try await responsibleDoctors(found)
-        // A path leaves out its own person, who may be the only head. The member's has all.
+        // An escalation path omits its own person, who may be the only head. The member's path
+        // includes all heads.
         let paths = try access.escalationPaths(
             of: doctors.union([stored.sidecar.author, access.member])
         ).values

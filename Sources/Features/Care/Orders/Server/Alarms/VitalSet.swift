@@ -24,12 +24,12 @@ struct VitalSet: Sendable {
 
     typealias Member = (found: FoundRecord, signs: Signs)
 
-    /// A round of measurements takes no longer.
+    /// The longest time that one round of measurements takes.
     private static let spanMs = Duration.minutes(15).signedMs
 
     /// Never empty, the earliest first.
     private(set) var members: [Member]
-    /// If the set is critical, what no doctor has acknowledged, the gravest first.
+    /// If the set is critical, the values that no doctor has acknowledged, the most severe first.
     var pending: [FoundRecord] = []
 
     /// Groups one patient's measurements. A repeated parameter starts the next set.
@@ -111,7 +111,7 @@ extension CriticalResults {
             }
             if !set.isUrgent, !open.isEmpty {
                 if history == nil { history = try await pregnancyRecords(of: subject) }
-                // She may be recorded as pregnant only after the measurement.
+                // A pregnancy may be recorded only after the measurement was taken.
                 let isPregnant = [set.takenMs, Int64(clamping: access.clock())].contains {
                     Pregnancy.isCurrent(in: history ?? [], nowMs: $0)
                 }

@@ -36,7 +36,7 @@ struct Analyte: Sendable {
     /// By folded unit: what a value is multiplied by to be in `unit`. UCUM's own conversions would
     /// turn an HbA1c of 48 mmol/mol into a normal 4.8 %.
     var factors: [String: Double] = [:]
-    /// The first that applies counts.
+    /// The range rules for each kind of limit. The first rule that applies is used.
     var rules: [Limit: [RangeRule]] = [:]
 
     /// A unit without the differences between senders' spellings.
@@ -85,7 +85,8 @@ struct Analyte: Sendable {
         }
     }
 
-    /// Two ranges of which the first should lie within the second, and for somebody does not.
+    /// Two kinds of range of which the first should lie within the second, but does not for some
+    /// patient.
     var contradiction: (Limit, Limit)? {
         let nested: [(Limit, Limit)] = [
             (.reference, .critical), (.reference, .plausible), (.reference, .possible),
@@ -103,7 +104,7 @@ struct Analyte: Sendable {
     }
 }
 
-/// Limits that belong to the range themselves.
+/// A range whose limits are inclusive.
 struct ValueRange: Sendable {
     let low: Double?
     let high: Double?
@@ -115,7 +116,8 @@ struct ValueRange: Sendable {
 
     func contains(_ number: Double) -> Bool { number >= low ?? number && number <= high ?? number }
 
-    /// `nil` where a bound leaves it open: "<4" may lie on either side of a lower limit of 3.5.
+    /// `nil` if the value's comparator leaves the flag undecided: "<4" may lie on either side of a
+    /// lower limit of 3.5.
     func flag(_ value: MeasuredValue) -> Flag? {
         let side = value.comparator?.first
         if let low, side != ">", value.bound < low { return .low }
@@ -156,7 +158,7 @@ struct MeasuredValue: Sendable {
 }
 
 extension MeasuredValue {
-    /// On each side of the point: more than any assay of the catalogue gives.
+    /// The limit on digits on each side of the point: more than any assay in the catalogue gives.
     static let digitsMax = 6
 
     /// `nil` for anything but digits with an optional point. A comma could mean thousands.

@@ -99,7 +99,8 @@ extension Catalogue: ObservationInterpreter {
 
     static let pressureCodes = ["85354-9", "55284-4", "35094-2"]
 
-    /// Of a blood pressure in one value, as HL7 v2 often has it: the text or the ratio "120/80".
+    /// The two values of a blood pressure that came as one, as is common in HL7 v2: the text or the
+    /// ratio "120/80".
     static func pressureHalves(of element: JSONView) -> [(value: MeasuredValue, rest: String)]? {
         guard element["code"]?.hasCode(Set(pressureCodes)) == true else {
             return nil
@@ -147,7 +148,7 @@ extension Catalogue: ObservationInterpreter {
                 result.range = range.text
                 result.isFromCatalogue = true
             }
-            // A guessed test or unit may raise an alarm, but never reassure.
+            // A guessed test or unit may flag a value as critical, but never as normal.
             let isRemark =
                 element["valueString"] != nil
                 && !observed.units.joined().contains(where: "/%".contains)

@@ -14,9 +14,9 @@ struct CatalogueFile {
 
     /// Room for some ten thousand tests.
     static let bytesMax = 4 << 20
-    /// As long as a line of a form.
+    /// The same length limit as for a line in a form.
     private static let lineBytesMax = 500
-    /// Of one kind, for one test: enough for monthly growth limits of both sexes.
+    /// The limit on rules of one kind for one test: enough for monthly growth limits of both sexes.
     private static let rulesMax = 500
     private static let repeatDaysMax = 36_500
 

@@ -17,7 +17,8 @@ final class CatalogueStore: HealthSource, TermSource {
         state = Mutex((Self.version(path), try Self.read(path), false))
     }
 
-    /// After an invalid edit, the last valid one: results must go on being flagged.
+    /// After an invalid edit this stays the last valid catalogue, so that results are still
+    /// flagged.
     var current: Catalogue {
         state.withLock { state in
             let version = Self.version(path)

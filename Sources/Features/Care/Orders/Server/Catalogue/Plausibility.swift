@@ -155,7 +155,7 @@ package struct Plausibility {
         lackedFlag(observation)?.display
     }
 
-    /// The same as a CodeableConcept.
+    /// The missing critical interpretation as a CodeableConcept.
     package func criticalInterpretation(_ observation: JSONView) -> JSONObject? {
         lackedFlag(observation).map { .concept(Flag.system, $0.rawValue, $0.display) }
     }

@@ -56,13 +56,13 @@ package struct TriageScore {
     package let isUrgent: Bool
     package let takenMs: Int64
 
-    /// `nil` without a set since that time which the caller may read whole. The read is audited.
+    /// `nil` unless the caller may read all of a set taken since `sinceMs`. The read is audited.
     package init?(of subject: Identifier?, sinceMs: Int64, _ context: RouteContext) async throws {
         let reader = try context.reader
         let sets = try await context.node.criticalResults.vitalSets(of: subject).filter {
             try $0.takenMs >= sinceMs && $0.records.allSatisfy(reader.mayRead)
         }
-        // A later temperature alone says nothing about an earlier pressure.
+        // A later set with only a temperature does not supersede an earlier urgent blood pressure.
         let urgent = sets.last { set in
             (set.isUrgent || !set.pending.isEmpty)
                 && !sets.contains {

@@ -49,7 +49,7 @@ package struct BasketOrder {
             ? [] : [Field("reason", localized("Reason for the repeat"), isRequired: true)]
     }
 
-    /// How it was read, and what it would repeat.
+    /// Writes how the order was interpreted, and which earlier tests it would repeat.
     package func write(_ html: inout HTML) {
         html.element("h3", name)
         html.facts([

@@ -31,7 +31,8 @@ extension HomeHandler {
         var alerts = [String]()
         var items = [WorkItem]()
         var menus = [PageSection]()
-        // A part that fails must neither hide the others nor pass for nothing to do.
+        // A part that fails must neither hide the other parts nor look as if there is nothing to
+        // do.
         func attempt(_ part: () async throws -> Void) async throws {
             do {
                 try await part()

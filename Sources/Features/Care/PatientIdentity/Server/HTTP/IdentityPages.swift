@@ -28,7 +28,7 @@ extension PatientIdentityFeature: PageContributor {
 }
 
 extension IdentityHandler {
-    /// A home page shows what is known by then, and the queue's own page waits longer.
+    /// The home page waits only this long for comparisons. The queue's own page waits longer.
     private static let homeWait = Duration.milliseconds(200)
     private static let pageWait = Duration.seconds(3)
     private static let homePairs = 8

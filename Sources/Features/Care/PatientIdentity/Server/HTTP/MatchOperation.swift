@@ -64,7 +64,8 @@ extension IdentityHandler {
         return demographics
     }
 
-    /// Other members are asked about the stored Patient, so each question is audited under one.
+    /// Other members are asked only about a stored Patient, so that each request is audited under
+    /// it.
     private func whereabouts(of best: Candidate?, _ reader: RecordReader) async throws
         -> Whereabouts
     {
