@@ -8,7 +8,7 @@ package struct SignedPack: Sendable {
     let issuedMs: Int64?
     /// Whether the header tells this pack from a later one with the same content.
     let isUnique: Bool
-    /// Of header and payload, so that a pack that is signed anew is still the same.
+    /// The digest of header and payload, so that a pack that is signed again keeps its identity.
     let digest: Digest
     private let parts: [String]
 
@@ -71,7 +71,7 @@ extension KeyScheme {
 }
 
 extension NodeError {
-    /// Tells what the parser refuses as an error of the API.
+    /// Runs a parser and converts its errors to API errors.
     static func reading<Value>(_ parse: () throws -> Value) throws -> Value {
         do { return try parse() } catch let error as DeviceInputError {
             throw NodeError(.unprocessable, error.message, hint: "see docs/guides/devices.md")

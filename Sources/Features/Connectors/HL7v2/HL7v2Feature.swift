@@ -1,7 +1,7 @@
 package import CairnKit
 import HL7v2Parser
 
-/// HL7 version 2 messages: from files and over MLLP into the records, and their changes out.
+/// Imports HL7 version 2 messages from files and over MLLP, and sends record changes as messages.
 package enum HL7v2Feature: NodeFeature, SiteFileOwner, StoreOwner {
     package static let extensionPoints: [Any.Type] = [
         (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
@@ -9,8 +9,8 @@ package enum HL7v2Feature: NodeFeature, SiteFileOwner, StoreOwner {
     ]
 
     package static let requiredServices: [any Sendable.Type] = [IntakeService.self]
-    /// From an older copy of `hl7v2-results`, results are sent again. Without one, those that were
-    /// still to be sent would be skipped.
+    /// If an older copy of `hl7v2-results` is restored, results are sent again. Without any copy,
+    /// the results that were still to be sent would be skipped.
     package static let siteFiles = [SiteFile("hl7v2-mapping.txt"), SiteFile("hl7v2-results")]
     package static let stores = InterfaceStores.declarations + [MessageLog.declaration]
 

@@ -4,12 +4,13 @@ import SpreadsheetsParser
 
 /// The character set of a text file, which only Unicode files show by themselves.
 enum Charset {
-    /// Those in which spreadsheet programs save CSV.
+    /// The character sets in which spreadsheet programs save CSV.
     private static let usual =
         [1252, 1250, 1251, 1253, 1254, 1255, 1256, 1257].map { "windows-\($0)" } + [
             "iso-8859-2", "macintosh", "cp850", "cp874", "cp932", "cp949", "gb18030", "big5",
         ]
-    /// The same in Western and Central European sets, and unlikely to stand alone in others.
+    /// Bytes that mean the same in the Western and Central European sets, and are unlikely to stand
+    /// alone in others.
     private static let shared = Set(
         "äöüÄÖÜßéÉáÁíÍóÓúÚµ°²±\u{a0}".unicodeScalars.map { UInt8($0.value) })
     private static let apostrophe: UInt8 = 0x92

@@ -1,7 +1,7 @@
 import CairnKit
 import SpreadsheetsParser
 
-/// A workbook or a text file, read as far as its first open question.
+/// A workbook or a text file, read up to the first ambiguity that the user must resolve.
 struct RegisterFile {
     /// Corrected fields by column, under a hash of the header. It holds no text of any file.
     typealias Layouts = FeatureStore<[Int: String]>
@@ -15,7 +15,7 @@ struct RegisterFile {
     private(set) var sheets: [String] = []
     private(set) var register: Register?
     private(set) var question: RegisterError?
-    /// They may name other patients' sheets, and MUST NOT be stored with a row.
+    /// These notes may name other patients' sheets, and MUST NOT be stored with a row.
     private(set) var notes: [String] = []
 
     init(_ file: ImportInput, _ layouts: Layouts) async throws {

@@ -11,7 +11,7 @@ struct RegisterImporter: PreparingImporter {
         name: "csv", title: "Spreadsheet row", mediaType: "text/csv; charset=utf-8", isText: true,
         isOrdered: false, hasOnePatient: true)
 
-    /// Where the day begins first, it is this much later than in UTC.
+    /// How far the earliest time zone is ahead of UTC.
     private static let earliestZoneMs = Duration.hours(14).ms
 
     var today: String {
@@ -102,7 +102,7 @@ struct RegisterImporter: PreparingImporter {
         } catch {
             let text = [error.message, error.hint].compactMap { $0 }.joined(separator: "; ")
             let problem = Unmappable("R\(text.dropFirst()).")
-            // As an item it has a patient while it waits.
+            // Return an item instead of throwing, so that the queued row has a patient.
             guard let about = register.patient(of: register.rows[0], today: today) else {
                 throw problem
             }

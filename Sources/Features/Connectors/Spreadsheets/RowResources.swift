@@ -13,7 +13,7 @@ struct RowResources: Sendable {
         "bpm": "/min", "lb": "[lb_av]", "lbs": "[lb_av]", "in": "[in_i]", "ft": "[ft_i]",
         "kg": "kg", "cm": "cm", "kg/m²": "kg/m2", "iu/l": "[IU]/L",
     ]
-    /// Cell counts. To UCUM they are gauss and tesla.
+    /// Units of cell counts, which UCUM would read as gauss and tesla.
     private static let counts = ["G/l": "10*9/L", "T/l": "10*12/L", "T/L": "10*12/L"]
     /// Units in capitals that mean the same in UCUM. To it MG is a megagauss, and G/L may be a
     /// count or grams.

@@ -21,13 +21,14 @@ enum DocumentLimits {
     static let resourcesMax = 4_000
     /// Characters that an entry takes from the narrative, such as a radiology report.
     static let textMax = 50_000
-    /// Many entries may point to one text. After this many bytes, each takes `shortTextMax`.
+    /// Many entries may point to one text. Once this many bytes have been copied, each further
+    /// entry gets at most `shortTextMax` characters.
     static let copiedBytesMax = 2 << 20
     static let shortTextMax = 500
     /// As many entries can be listed as could be stored.
     static let omissionsMax = resourcesMax
     /// Characters of the name of an entry or a section in that list.
     static let nameMax = 200
-    /// More than anybody reads.
+    /// The limit on notes. Nobody reads more than this many.
     static let notesMax = 200
 }

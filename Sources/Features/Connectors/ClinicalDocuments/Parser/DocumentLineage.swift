@@ -6,7 +6,7 @@ import LedgerCore
 package struct DocumentLineage: Sendable {
     /// A FHIR dateTime.
     package internal(set) var date: String?
-    /// The resource types of which it has its sender's whole list.
+    /// The resource types for which the document has its sender's complete list.
     package internal(set) var lists: [String] = []
     /// `Type/id` of the entries of its problem section.
     package internal(set) var problems: [String] = []
@@ -24,7 +24,7 @@ package struct DocumentLineage: Sendable {
     ]
     private static let url = "urn:cairn:extension:document-lineage"
 
-    /// Of a document that is related to no other.
+    /// The lineage of a document that is related to no other.
     package init() {}
 
     /// From a resource that has `asExtension`.
@@ -45,8 +45,8 @@ package struct DocumentLineage: Sendable {
         version = json["version"]?.integer
     }
 
-    /// The same for an addendum, which only adds to its parent: none of its lists is whole, and it
-    /// replaces nothing even if it is numbered as the next version.
+    /// This lineage as that of an addendum, which only adds to its parent: none of its lists is
+    /// complete, and it replaces nothing even if it is numbered as the next version.
     package var asAddendum: DocumentLineage {
         var lineage = self
         lineage.lists = []
@@ -101,7 +101,7 @@ package struct DocumentLineage: Sendable {
         }
     }
 
-    /// Of an Identifier.
+    /// The digest that stands for an Identifier in a lineage.
     static func name(_ identifier: JSONValue?) -> String? {
         identifier?["value"]?.string.map { value in
             digest(

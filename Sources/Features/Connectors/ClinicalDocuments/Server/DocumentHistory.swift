@@ -3,9 +3,9 @@ package import ClinicalDocumentsParser
 
 /// Decides which entries a patient's documents still state, and has `Reconciliation` end the rest.
 ///
-/// Documents share entries, so the decision is made anew from all of them. It does not depend on
-/// the order of arrival, and a resend completes it after an interruption. It is the node's own, and
-/// includes documents that are hidden from the sender.
+/// Documents share entries, so the decision is recomputed from all of them. It does not depend on
+/// the order of arrival, and a resend completes it after an interruption. It is made with the
+/// node's own rights, and includes documents that are hidden from the sender.
 package struct DocumentHistory {
     private typealias Ending = (reason: Withdrawal, by: StoredDocument)
 
@@ -16,12 +16,12 @@ package struct DocumentHistory {
     private var identities: [[String: [EntryIdentity]]] = []
     private var successors: [[Int]] = []
     private var replaced: [Int: Ending] = [:]
-    /// Those whose replacement was moved or retracted.
+    /// The documents whose replacement was moved or retracted.
     private var restored: [String] = []
 
     /// Well within the limit of a transaction.
     private static let writesMax = 1_000
-    /// Each round writes, or meets another writer.
+    /// The limit on rounds. Each round either writes or conflicts with another writer.
     private static let roundsMax = 32
     /// CDA allows one replaced document, and FHIR sets no limit.
     private static let parentsMax = 16
@@ -136,7 +136,8 @@ package struct DocumentHistory {
             if lineage.lists.contains(entry.type), documents[place].lists(entry),
                 !documents[next].wasMoved
             {
-                // As an ended one, it would contradict the list's entry for the same thing.
+                // An entry with a similar one in the newer list counts as replaced: marked as
+                // ended, it would contradict that entry.
                 return (similar.isEmpty || entry.isOver ? .unlisted : .replaced, documents[next])
             }
         }
@@ -158,7 +159,7 @@ package struct DocumentHistory {
                     == true
             } == true
         }
-        // One reading does not stand for two equal ones.
+        // One reading in the newer document does not repeat two equal readings in the older one.
         let identity = EntryIdentity(entry)
         let counts = [place, next].map {
             identities[$0][identity.subject]?.count { $0.repeats(identity) } ?? 0
@@ -194,7 +195,7 @@ package struct DocumentHistory {
     /// - Returns: whether the caller may change all that must change.
     private func apply(in step: Reconciliation, isAfterMove: Bool) async throws -> Bool {
         var changes: [(reference: String, ending: Ending?)] = replaced.compactMap { place, ending in
-            // The registry keeps the status of a submitted one.
+            // The registry manages the status of a document that was submitted to it.
             let document = documents[place]
             return document.status == "current"
                 && document.row.fhirID.hasPrefix(Records.entryPrefix)
@@ -202,7 +203,8 @@ package struct DocumentHistory {
         }
         changes += restored.map { ($0, nil) }
         for (reference, entry) in entries {
-            // A feed has taken it over, or staff have changed its status since it was ended.
+            // Skip an entry that a feed has taken over, or whose status staff changed after it
+            // ended.
             guard entry.statedAt == nil,
                 entry.withdrawal != nil || entry[latest: "withdrawn"] == nil
             else { continue }

@@ -50,7 +50,8 @@ struct DocumentImporter: Importer {
             do { try await DocumentHistory.reconcile(patient, after: document, reader) } catch let
                 doubt as Unmappable
             {
-                // In the queue, the file would be without its labels.
+                // A labelled document is queued by reference, because the queued file would lack
+                // its labels.
                 let resources = document.resources(
                     patient: "Patient/\(patient)", attachment: ("", "", 0),
                     digest: ClinicalDocument.id)
@@ -86,7 +87,8 @@ struct DocumentImporter: Importer {
         return try document.ownReferences.filter { try stored($0) != nil }
     }
 
-    /// What an earlier document brought is not written: staff may have corrected or deleted it.
+    /// An entry that an earlier document created is not written again: staff may have corrected or
+    /// deleted it.
     private static func entry(
         _ resource: ClinicalDocument.Resource, _ labels: [JSONObject], _ body: JSONObject?,
         _ records: Records

@@ -38,7 +38,7 @@ struct ReplacementChain {
                 all.append(row)
             }
         }
-        // Each start completes all moves again, and must not undo what was decided since.
+        // Every node start completes all moves again, which must not undo later decisions.
         return all.filter { $0.lastUpdatedMs <= leftMs }.map(\.reference)
     }
 

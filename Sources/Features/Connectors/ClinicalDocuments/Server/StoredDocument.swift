@@ -6,7 +6,8 @@ struct StoredDocument {
     let row: VersionRow
     let status: String?
     let isRestricted: Bool
-    /// If so, its lists lack the entries that its former patient's other documents state too.
+    /// Whether the document was moved from another patient. If so, its lists lack the entries that
+    /// the former patient's other documents also state.
     let wasMoved: Bool
     let lineage: DocumentLineage
     /// Whether the lineage was read from the original, so that its entries may have other ids.

@@ -6,7 +6,7 @@ import NIOCore
 extension WrappedFile {
     /// Twice the largest document.
     private static let unpackedBytesMax = 64 << 20
-    /// In base64 it leaves room for the rest of its transaction.
+    /// An attachment of this size, in base64, leaves room for the rest of its transaction.
     private static let attachedBytesMax = 8 << 20
     /// Rare algorithms, whose archives the reader unpacks.
     private static let archives = [

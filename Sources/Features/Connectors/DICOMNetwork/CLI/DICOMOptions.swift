@@ -55,7 +55,7 @@ package struct DICOMOptions: ParsableArguments, Sendable {
         return (address, settings)
     }
 
-    /// The listener, which listens from now on.
+    /// Creates the listener, which starts listening at once.
     package func services(_ plan: Plan?, _ node: CairnNode, _ logger: Logger) throws
         -> [any Service]
     {

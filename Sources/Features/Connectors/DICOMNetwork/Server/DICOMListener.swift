@@ -15,7 +15,7 @@ package final class DICOMListener: Service {
     /// The address of each open connection.
     private let open = Mutex<[String]>([])
 
-    /// Each has a thread.
+    /// Each connection has its own thread.
     private static let connectionsMax = 128
     /// So that one faulty device does not lock out the others.
     static let connectionsPerAddressMax = 32

@@ -16,22 +16,22 @@ package struct DICOMSettings: Sendable {
 
     /// An enrolled application entity.
     package struct Peer: Sendable {
-        /// As whom it reads and writes; `nil` if it only receives.
+        /// The person in whose name the peer reads and writes; `nil` if the peer only receives.
         package var user: Identifier?
-        /// Where it may call from without TLS.
+        /// The addresses from which the peer may connect without TLS.
         package var plainFrom: AddressList?
         /// All, unless the operator names some.
         package var services = Set(Service.allCases)
-        /// Where the node calls it.
+        /// The address at which the node connects to the peer.
         package var sendTo: Address?
-        /// `nil` if it gets none unasked.
+        /// `nil` if no instances are forwarded to the peer automatically.
         package var forwarding: Forwarding?
         /// How many of a patient's studies are fetched from it for an imaging order.
         package var priorsMax: Int?
         fileprivate var certificate: NIOSSLCertificate?
         fileprivate var authorities: [NIOSSLCertificate] = []
 
-        /// One that can neither call nor receive.
+        /// A peer that can neither connect nor receive.
         package init() {}
 
         /// Lets whoever holds the key of the first certificate call with TLS.
@@ -51,7 +51,8 @@ package struct DICOMSettings: Sendable {
     package var title = "CAIRN"
     /// By AE title.
     package var peers: [String: Peer] = [:]
-    /// As whom callers store that are not enrolled. Set it only for a listener on loopback.
+    /// The person in whose name callers that are not enrolled store instances. Set it only for a
+    /// listener on loopback.
     package var guest: Identifier?
     /// Gives the same settings with the newest content of their files.
     package var reloaded: @Sendable () -> DICOMSettings? = { nil }

@@ -1,9 +1,9 @@
 import CivilTime
 import FHIR
 
-/// What becomes of a device's readings, and when they raise an alert.
+/// Decides how a device's readings are stored, and when they raise an alert.
 package struct FilterPolicy: Sendable {
-    /// What becomes of a reading that is no alarm.
+    /// What is done with a reading that is not an alarm.
     package enum Action: String, Sendable {
         case store, summarise, drop
     }

@@ -9,7 +9,7 @@ package struct ReadingSummary: Sendable, Equatable {
     /// One without readings.
     package init() {}
 
-    /// A stored one; `nil` unless `times` is what `timesText` gives.
+    /// Restores a stored summary; `nil` unless `times` has the format of `timesText`.
     package init?(minimum: Double, maximum: Double, sum: Double, times text: String) {
         guard [minimum, maximum, sum].allSatisfy(\.isFinite) else { return nil }
         self.minimum = minimum

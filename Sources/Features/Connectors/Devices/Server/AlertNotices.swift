@@ -12,14 +12,14 @@ extension DevicesFeature: NoticeKindProvider {
     package static let noticeKinds: [Notice.Kind] = [.deviceAlert]
 }
 
-/// Tells the patient and the care team of open alerts. All of it follows from the records.
+/// Notifies the patient and the care team of open alerts. All notices are derived from the records.
 final class AlertNotices: UrgentNoticeSource {
     private let access: AccessControl
     /// The open alerts at a revision of the index, and the authors of those that were opened.
     private let known = Mutex((revision: UInt64?.none, open: [FoundRecord]()))
     private let authors = Mutex([Identifier: Identifier]())
 
-    /// The newest ones are told.
+    /// Only this many of the newest open alerts produce notices.
     private static let openMax = 1_000
     /// While an alert is this young and open, the same cause raises no other.
     private static let repeatMs = Duration.minutes(15).signedMs

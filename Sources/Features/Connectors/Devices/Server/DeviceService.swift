@@ -1,13 +1,13 @@
 import CairnKit
 
-/// Takes what devices send. A device is no caller: it reaches nothing but `take`.
+/// Accepts what devices send. A device is not a `Caller`: it can reach nothing but `take`.
 final class DeviceService: Sendable {
     let access: AccessControl
     let alerts: AlertNotices
     let revocations: Revocations
-    /// Counts enrolments and changes of devices, for the watch on silence.
+    /// Counts enrolments and changes of devices, for `SilenceWatch`.
     let changes = HeadSignal(height: 0)
-    /// A device's packs, its changes and its alerts go one after the other.
+    /// Serializes each device's packs, changes and alerts.
     let turns = KeyedMutex()
 
     /// Who may stand in for the responsible clinician.
@@ -25,7 +25,7 @@ final class DeviceService: Sendable {
     var records: Records { access.records }
     var nowMs: Int64 { Int64(clamping: access.clock()) }
 
-    /// For the node's own use: nothing of it is shown.
+    /// Reads a device for the node's own use. Nothing from it is shown to a user.
     func enrolled(_ id: String) async throws -> EnrolledDevice? {
         guard let row = try records.index.current(type: "Device", fhirID: id), !row.deleted,
             let device = try EnrolledDevice(try await records.open(row))

@@ -20,7 +20,7 @@ struct PackTransaction {
     let device: EnrolledDevice
     let records: Records
     private(set) var outcome = PackOutcome()
-    /// The first of each cause.
+    /// The first alarm for each cause.
     private(set) var alarms: [AlertCause] = []
     private var observations: [String: JSONObject] = [:]
 

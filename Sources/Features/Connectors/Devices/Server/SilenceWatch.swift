@@ -3,7 +3,7 @@ import DevicesParser
 
 /// Raises an alert, once, for each device that has sent nothing for as long as its policy allows.
 struct SilenceWatch: PrimaryWorker {
-    /// When each version of a device is next looked at. Between looks nothing is read.
+    /// When each version of a device is next checked. Nothing is read between checks.
     private typealias Schedule = [String: (version: UInt32, dueMs: Int64)]
 
     private let service: DeviceService
@@ -11,7 +11,7 @@ struct SilenceWatch: PrimaryWorker {
     private let retries: RetryQueue<String?>
 
     private static let pause = Duration.milliseconds(500)
-    /// Between looks for devices that were changed through FHIR, and attempts after a failure.
+    /// The pause between searches for devices that were changed through FHIR, and between retries.
     private static let refreshMs: Int64 = 30_000
     /// After a start, devices and the broker get this long to send what they held back.
     private static let graceMs = Duration.minutes(1).signedMs
@@ -46,7 +46,7 @@ struct SilenceWatch: PrimaryWorker {
         }
     }
 
-    /// When to look at each again; `nil` after a failure.
+    /// When to check each device again; `nil` after a failure.
     private func check(_ ids: [String], startMs: Int64) async -> [(id: String, dueMs: Int64?)] {
         await withTaskGroup(of: (id: String, dueMs: Int64?).self) { group in
             var results: [(id: String, dueMs: Int64?)] = []
@@ -74,7 +74,7 @@ struct SilenceWatch: PrimaryWorker {
         return schedule
     }
 
-    /// Returns when to look again.
+    /// Returns when to check the device again.
     private func check(_ id: String, startMs: Int64) async throws -> Int64 {
         let turn = await service.turns.take([id])
         defer { turn.end() }

@@ -6,7 +6,7 @@ import DocumentExchangeParser
 struct MHDSearch {
     let indexed: SearchQuery
     private let added: SearchQuery
-    /// Of a Practitioner.
+    /// The criteria on author names, as a search for a Practitioner.
     private let names: SearchQuery
     private let author: String
 

@@ -65,7 +65,7 @@ package struct QueryParameters {
         return self[name][0]
     }
 
-    /// Whether an object passes the parameters for its kind. ITI-18 has others ignored.
+    /// Whether an object satisfies the parameters for its kind. ITI-18 says to ignore the others.
     package func admit(_ object: RegistryObject) -> Bool {
         let kind = object.isDocument ? "$XDSDocumentEntry" : "$XDSSubmissionSet"
         return slots.filter { $0.name.hasPrefix(kind) }.allSatisfy { slot in

@@ -32,7 +32,8 @@ struct ExchangeHandler: RouteHandler {
         do {
             outcomes = try await store(&submission)
         } catch let error as RegistryError where submission.isUnmatched && mayQueue {
-            // IHE has the sender's patient id decide, so the intake must not match by itself.
+            // In IHE the sender's patient id decides, so the intake must not match a patient
+            // itself.
             item.entries = { _ in throw Unmappable(error.context) }
             let taken = try await intake.take(input, importer, item: item, as: reader)
             if let id = taken.queued?.id {
@@ -41,7 +42,7 @@ struct ExchangeHandler: RouteHandler {
                     "\(error.context) The submission waits in the intake queue as \(id), where "
                         + "staff can choose its patient.")
             }
-            // Staff have replayed it since it was first sent.
+            // Staff have replayed the submission from the intake queue since it was first sent.
             guard let patient = taken.patient else { throw error }
             submission = Submission(sent, reader, assigned: "Patient/\(patient)")
             let stored = try await store(&submission)

@@ -36,7 +36,8 @@ extension Submission {
                     document = try format.map { try ClinicalDocument(bytes, format: $0) }
                     if let document { try await importEntries(of: document, stored) }
                 } catch {
-                    // It has superseded another document all the same.
+                    // Even if its entries cannot be imported, the document has superseded another
+                    // one.
                     if replaces { try await DocumentHistory.reconcile(patient, after: nil, reader) }
                     throw error
                 }

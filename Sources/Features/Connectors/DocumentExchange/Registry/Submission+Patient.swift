@@ -50,7 +50,8 @@ extension Submission {
             if subject["reference"] != nil, let identifier = subject["identifier"] {
                 try requirePatient(try identify(identifier), "subject.identifier", at: place)
             }
-            // What named nobody must not stay beside the patient whom staff chose.
+            // An identifier that matched no patient must not stay beside the patient whom staff
+            // chose.
             let literal =
                 isAssigned ? .reference(reference) : subject.setting(["reference": reference])
             try set(["subject": literal], at: place)

@@ -72,7 +72,7 @@ struct SubmissionImporter: Importer {
         return item
     }
 
-    /// What a resend repeats of an entry. Its URNs and times may be new.
+    /// The parts of an entry that a resend repeats. Its URNs and times may be new.
     private static func identity(of entry: JSONView) -> [UInt8] {
         guard let resource = entry["resource"] else { return [] }
         guard resource["resourceType"]?.string != "Bundle" else { return Array(resource.rawBytes) }

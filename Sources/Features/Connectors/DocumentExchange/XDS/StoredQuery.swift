@@ -62,7 +62,7 @@ struct StoredQuery {
         } else if isLeafClass {
             try requireOnePatient(of: found)
         }
-        // An association is left out with an end that the parameters have filtered out.
+        // Leave out an association if the parameters filtered out the object at either end.
         let dropped = seen.subtracting(objects.map(\.id))
         let associations = links.map(\.association).filter {
             !dropped.contains($0.source) && !dropped.contains($0.target)

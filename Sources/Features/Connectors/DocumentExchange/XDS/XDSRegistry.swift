@@ -119,7 +119,7 @@ struct XDSRegistry {
         return slots.isEmpty ? [] : [Classification(scheme: scheme, slots: slots)]
     }
 
-    /// Of CodeableConcepts or Codings.
+    /// The classifications for some CodeableConcepts or Codings.
     private static func codes(_ scheme: Scheme, _ values: [JSONView]) -> [Classification] {
         values.compactMap { value in
             let coding = value.items("coding").first ?? value

@@ -15,7 +15,8 @@ package struct Acknowledgement: Sendable {
     private let outcome: Outcome
     private let notes: [String]
 
-    /// More would not fit the one read with which simple clients take an acknowledgement.
+    /// More notes would not fit into the single read with which simple clients take an
+    /// acknowledgement.
     private static let notesMax = 8
 
     /// - Parameter notes: why it was not accepted, or else warnings.

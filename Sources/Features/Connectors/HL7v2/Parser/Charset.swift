@@ -52,8 +52,9 @@ enum Charset: Sendable, Equatable {
         }
     }
 
-    /// Whether valid UTF-8 is meant as that. Latin-1 words practically never are valid by chance,
-    /// but Latin-2's ÓŁ is a Cyrillic letter: it takes a character that this sender would write.
+    /// Whether bytes that are valid UTF-8 should be read as UTF-8 instead of this character set.
+    /// Latin-1 text is almost never valid UTF-8 by chance, but Latin-2's ÓŁ is a Cyrillic letter in
+    /// UTF-8. So the text must contain a character that this sender would plausibly write.
     private func yields(to text: String) -> Bool {
         guard case .numbered = self else { return true }
         let own = Set(upperHalf)

@@ -5,7 +5,7 @@ package struct HL7Batch: Sendable {
     private struct Level {
         let trailer: String
         let separator: UInt8
-        /// Of batches for a file, and of messages for a batch.
+        /// The number of batches received in a file, or of messages in a batch.
         var received = 0
         var answered = 0
     }
@@ -86,7 +86,7 @@ package struct HL7Batch: Sendable {
         return fields.joined(separator: [separator]) + [0x0D]
     }
 
-    /// Its comment tells the sender if their own count was another.
+    /// A trailer, whose comment tells the sender if their own count was different.
     private static func trailer(_ level: Level, sent: ArraySlice<UInt8>) -> [UInt8] {
         let stated = sent.dropFirst(4).prefix { $0 != level.separator }
         var fields = [level.trailer, "\(level.answered)"]

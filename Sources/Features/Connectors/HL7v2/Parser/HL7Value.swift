@@ -3,7 +3,8 @@ struct Encoding: Sendable {
     var field = UInt8(ascii: "|")
     var component = UInt8(ascii: "^")
     var repetition = UInt8(ascii: "~")
-    /// 0xFF, which UTF-8 never has, where MSH-2 is too short to declare it.
+    /// The escape character. If MSH-2 is too short to declare one, it is 0xFF, which never occurs
+    /// in UTF-8.
     var escape = UInt8(ascii: "\\")
     var subcomponent = UInt8(ascii: "&")
     var charset = Charset.utf8
@@ -115,7 +116,8 @@ package struct HL7Value: Sendable {
         return String(decoding: rest, as: UTF8.self)
     }
 
-    /// The text of its first subcomponent: what a receiver takes that expects no parts.
+    /// The text of its first subcomponent, which is what a receiver reads if it expects a plain
+    /// value.
     package var first: String { self[1][1].text }
 }
 

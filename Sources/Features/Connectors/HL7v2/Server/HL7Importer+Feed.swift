@@ -12,7 +12,8 @@ extension HL7Importer: FeedImporter {
         ofRepeat input: ImportInput, first: VersionRow, _ patient: VersionRow,
         _ reader: RecordReader
     ) async throws -> String? {
-        // Without the interface's charset, as the stored ones are read.
+        // Parse without the interface's charset, because the stored messages are parsed that way
+        // too.
         guard let message = try? HL7Message(parsing: input.bytes),
             let first = try await MessageArchive(reader).message(of: first)
         else { return nil }

@@ -80,7 +80,8 @@ struct HL7Importer: Importer {
             let isMove = ["A43", "A44", "A45"].contains(message.event)
             let doubt = isMove ? " MRG-1 \(Unmappable.contested)." : ""
             let problem = Unmappable("The message cannot be mapped: \(error).\(doubt)")
-            // As an item it has a patient and a key while it waits.
+            // Return an item instead of throwing, so that the queued message has a patient and a
+            // key.
             guard let patient = MappedMessage.patient(of: message, tables: tables) else {
                 throw problem
             }

@@ -36,7 +36,7 @@ package struct ImageArchive: Sendable {
     /// An instance that the caller may read.
     package struct Instance: Sendable {
         package let sopClass, uid: String
-        /// In which it needs no conversion.
+        /// The transfer syntax in which the instance needs no conversion.
         package let syntax: TransferSyntax
         let file: LargeFile
         var survivor: [DICOMTag: String]?
@@ -104,8 +104,8 @@ package struct ImageArchive: Sendable {
         var used = all.filter { !Self.unmatched.contains($0.tag) && !$0.tag.isPrivate }
         var matches = Matches()
         matches.ignoresKeys = used.count < all.count
-        // An unknown value matches (PS3.4 section C.2.2.1.2). For a name or a number that would
-        // offer other patients' studies.
+        // An unknown value matches (PS3.4 section C.2.2.1.2), but only for dates and times here.
+        // For a name or a number, that rule would return other patients' studies.
         for place in used.indices where [.studyDate, .studyTime].contains(used[place].tag) {
             used[place].matchesEmpty = true
         }

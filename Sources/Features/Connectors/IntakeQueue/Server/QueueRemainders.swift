@@ -31,7 +31,8 @@ struct QueueRemainders: ErasureParticipant, RemainderSource {
         var items: Set<VersionRow> = []
         for subject in erased.subjects {
             let saved = try candidates.read(subject)
-            // This member's queue is no business of another's, whose patient was a copy here.
+            // Another member, whose patient was only a copy here, must learn nothing of this
+            // member's queue.
             guard saved != nil || isOwn(erased) else { continue }
             for found in try await worker.unfiled()
             where saved?.contains("\(found.row.record)") ?? true {

@@ -17,7 +17,8 @@ struct EDFImporter: Importer {
         try await Recording.refusingMalformed { try await item(input) }
     }
 
-    /// The patient field becomes EDF+'s "unknown". The record says whose the recording is.
+    /// Replaces the patient field with EDF+'s "unknown". The FHIR record says whose recording it
+    /// is.
     func rewriting(_ input: ImportInput, for patient: JSONView) -> ImportInput? {
         let field = Array("X X X X".utf8)
         return input.overwriting(at: 8, with: field + repeatElement(0x20, count: 80 - field.count))

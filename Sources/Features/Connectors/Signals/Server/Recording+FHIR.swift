@@ -89,7 +89,7 @@ extension Recording {
         let from = rate.span.lowerBound.toMicrosecond.text
         let to = rate.span.upperBound.toMicrosecond.text
         let value = Int(perMinute.rounded())
-        // With the result, because anonymised recordings all start at the same time.
+        // The key includes the result, because anonymised recordings all start at the same time.
         let key = Digest.sha256(
             period(rate.span).bytes
                 + "\(patient) \(rate.channel.number) \(from) \(to) \(rate.beatCount) \(perMinute)"

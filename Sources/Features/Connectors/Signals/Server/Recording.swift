@@ -13,7 +13,7 @@ struct Recording: Sendable {
     static let readBytesMax = 2 << 30
     /// What it holds in memory at once, unless one data record is larger.
     private static let pieceBytes = 1 << 20
-    /// Of annotations and of gaps in one response.
+    /// The limit on annotations, and on gaps, in one response.
     static let listedMax = 10_000
     /// An annotation is a few words.
     private static let annotationBytesMax = 4 << 20

@@ -10,8 +10,8 @@ struct ImportForm {
     private var asked: String?
     private let previewed: String?
 
-    /// Hashes of what the page showed. Answers hold for one file, columns for one header, and
-    /// "Import" for one preview.
+    /// The keys for hashes of what the page showed. The user's answers apply to one file, the
+    /// column choices to one header, and "Import" to one preview.
     private static let fileKey = "for-file"
     private static let headerKey = "for-header"
     private static let previewKey = "previewed"

@@ -15,7 +15,7 @@ package struct RegisterError: Error, Sendable, Equatable {
     package let message: String
     /// What to do about it.
     package let hint: String?
-    /// The option of the import that answers it.
+    /// The import option that resolves the error.
     package let option: String?
 
     package init(_ message: String, hint: String? = nil, option: String? = nil) {

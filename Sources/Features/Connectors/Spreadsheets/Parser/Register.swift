@@ -20,7 +20,8 @@ package struct RegisterOptions: Sendable {
 package struct Register: Sendable {
     package let header: Row
     package let rows: [Row]
-    /// With what the file shows, so that each row reads the same by itself.
+    /// The options, completed with what was inferred from the file, so that each row reads the same
+    /// on its own.
     package private(set) var options: RegisterOptions
     private(set) var columns: Columns
 
@@ -67,7 +68,8 @@ package struct Register: Sendable {
         self.rows = rows
     }
 
-    /// Throws the first open question, or settles the order of dates and the decimal mark.
+    /// Throws for the first ambiguity that the user must resolve, or else determines the order of
+    /// dates and the decimal mark.
     ///
     /// - Parameter asFile: `false` for a row that was cut from a file which passed.
     package mutating func check(asFile: Bool) throws(RegisterError) {

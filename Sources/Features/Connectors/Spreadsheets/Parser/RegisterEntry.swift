@@ -105,7 +105,8 @@ private struct RowReader {
         }
     }
 
-    /// Undoes what happens to it in a column of floating-point numbers, where that is possible.
+    /// The patient number, repaired where possible if a spreadsheet treated it as a floating-point
+    /// number.
     private func patientNumber() throws(RegisterError) -> String? {
         guard let number = cell(.identifier), number.lowercased() != "nan" else { return nil }
         let withPoint = number.replacing(",", with: ".")

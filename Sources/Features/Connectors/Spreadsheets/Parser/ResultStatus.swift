@@ -22,7 +22,8 @@ package enum ResultStatus: String, CaseIterable, Comparable, Sendable {
         }
     }
 
-    /// Whether a result may have it several times, so that only the time of issue tells the order.
+    /// Whether a result may have this status several times, so that only the time of issue gives
+    /// the order.
     package var recurs: Bool { self == .preliminary || self == .corrected }
 
     init?(cell: String) {

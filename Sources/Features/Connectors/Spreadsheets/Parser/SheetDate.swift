@@ -126,7 +126,7 @@ struct SheetDate {
 
     /// Whether it means several days.
     var isAmbiguous: Bool { readings.contains { $0.day != readings[0].day } }
-    /// The order that it shows to be in use.
+    /// The order of day, month and year that this date proves, if it has only one reading.
     var order: DateOrder? { readings.count == 1 ? readings[0].order : nil }
 
     func day(in order: DateOrder?) -> Day? {

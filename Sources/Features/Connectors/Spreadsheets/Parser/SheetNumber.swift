@@ -53,7 +53,7 @@ struct SheetNumber {
             && body[0] != UInt8(ascii: "0") && exponent == 0
     }
 
-    /// The decimal mark that it shows to be in use.
+    /// The decimal mark that this number proves to be in use.
     var decimalMark: UInt8? {
         guard let last = marks.last, !isAmbiguous else { return nil }
         let groupsOnly = marks.count > 1 && marks.allSatisfy { $0 == last }

@@ -14,7 +14,7 @@ extension CDAReader {
     ]) { first, _ in first }
     private static let suspected = "415684004"
     private static let ruledOut = "410516002"
-    /// Problem, disease and clinical finding: negated, they say that none is known.
+    /// The codes for problem, disease and clinical finding. Negated, they mean "no known problems".
     private static let anyProblem: Set<String> = ["55607006", "64572001", "404684003"]
     private static let problemList = "11450-4"
     /// The problem types for a family member, and SNOMED CT's family history.
@@ -90,7 +90,7 @@ extension CDAReader {
         node["value"]?.nullFlavor == "OTH" ? concept(nil, text: text(node["text"])) : nil
     }
 
-    /// Senders also end an allergy when a reaction ends, so an active concern decides.
+    /// Some senders end an allergy when a reaction ends, so an active concern takes precedence.
     private func allergyStatus(_ node: XMLTree, _ context: Context) -> String? {
         let end = node.at("effectiveTime/high")
         let concern = concernStatus(node, context)
@@ -218,7 +218,7 @@ extension CDAReader {
             substance == nil || [Self.anySubstance, Self.anyDrug].contains(code?.code)
         guard node.isNegated, isGeneral else { return nil }
         guard let kind = node["value"]?.code.flatMap({ Self.allergyKinds[$0] }) else {
-            // "No allergy to eggs" is refuted by the caller.
+            // The caller maps a statement such as "no allergy to eggs" to a refuted allergy.
             if substance == nil { return nil }
             throw DocumentError("it does not say what kind of allergy it denies")
         }
@@ -228,7 +228,8 @@ extension CDAReader {
         return denying(code?.code == Self.anyDrug ? "medication" : kind.category)
     }
 
-    /// FHIR keeps a severity only in a reaction, so one without a manifestation is kept for it.
+    /// FHIR stores a severity only in a reaction, so a reaction without a manifestation is kept to
+    /// hold the severity.
     private func reaction(_ node: XMLTree?, severity overall: XMLTree?) -> JSONValue? {
         let severity = node?.related(.severity).first?["value"] ?? overall
         let unnamed = severity?.code == nil ? nil : "Reaction not stated"

@@ -5,7 +5,7 @@ import FHIRXML
 extension CDAReader {
     private static let equipmentSection = "46264-8"
     private static let udiRoot = "2.16.840.1.113883.3.3719"
-    /// Starts of words in the name of a procedure.
+    /// Word prefixes in a procedure's name that indicate an insertion.
     private static let insertions = [
         "implant", "insert", "placement", "replacement", "arthroplast",
     ]
@@ -39,7 +39,8 @@ extension CDAReader {
                 let device = try device(role, details, status: status)
                 var reference = try add(device, role, context)
                 reference.set("display", device["type"]?.label ?? Self.udi(role) ?? "Device")
-                // It has the date and the site. Its status cannot be unknown.
+                // The DeviceUseStatement holds the date and the body site. It is written only for
+                // an active device, because its status cannot be unknown.
                 guard device["status"]?.string == "active" else { return }
                 let use = JSONValue.element([
                     "resourceType": "DeviceUseStatement", "status": "active", "device": reference,
@@ -63,7 +64,7 @@ extension CDAReader {
         }
         guard context.sectionCode == Self.equipmentSection || node.name == "supply" || isInserted
         else { return nil }
-        // An end on a later day may be that of the device's use.
+        // An end on a later day may be the end of the device's use.
         let days = ["low", "high"].map {
             node["effectiveTime"]?[$0]?.attribute("value")?.prefix(8)
         }

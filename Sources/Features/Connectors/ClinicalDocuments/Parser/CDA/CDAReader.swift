@@ -11,7 +11,7 @@ final class CDAReader {
         /// Whether it is about somebody else, such as a relative.
         var isAboutOther: Bool
         var concern: XMLTree?
-        /// Those of a concern with one statement, which they are about.
+        /// The comments of a concern that has a single statement. They are about that statement.
         var comments: [XMLTree] = []
     }
 
@@ -40,7 +40,7 @@ final class CDAReader {
         .admissionMedication, .intervention, .coverage, .equipmentOrganizer, .functionalOrganizer,
         .mentalOrganizer,
     ]
-    /// Facts of their own, wherever they are nested.
+    /// Statements that count as facts in their own right, wherever they are nested.
     static let independent: [Template] = [.assessment, .deliveryDate]
     private static let actStatuses: Set<String?> = [
         nil, "normal", "new", "active", "completed", "held", "suspended", "aborted", "cancelled",
@@ -256,7 +256,8 @@ final class CDAReader {
         }
     }
 
-    /// A detail whose fault must not cost the entry, such as the onset of an allergy.
+    /// Reads an optional detail, such as an allergy's onset. An error in it must not drop the
+    /// entry.
     func detail<Value>(_ name: String, of node: XMLTree, _ read: () throws -> Value?) -> Value? {
         do { return try read() } catch {
             document.note("The \(node.place) is mapped without its \(name): \(error).")

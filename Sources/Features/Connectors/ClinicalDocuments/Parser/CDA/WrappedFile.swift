@@ -50,7 +50,7 @@ package struct WrappedFile: Sendable {
         return String(validating: bytes, as: UTF8.self)
     }
 
-    /// Senders pad once, never, or after each piece.
+    /// Decodes base64, which senders may pad once, not at all, or after each piece.
     private static func decoded(_ text: [UInt8]) -> [UInt8]? {
         var bytes: [UInt8] = []
         for piece in text.filter({ $0 > 0x20 }).split(separator: UInt8(ascii: "=")) {

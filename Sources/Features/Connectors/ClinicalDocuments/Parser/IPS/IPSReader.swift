@@ -165,7 +165,7 @@ struct IPSReader {
             if isCut { document.note("\(title(place)) refers to something outside the document.") }
         }
         readLists(positions)
-        // Whether it is merged or active here is not the sender's to say.
+        // The sender does not decide whether the Patient is merged or active at this member.
         document.patient = rewritten(usable[patient] ?? JSONValue.element([:]), from: patient) {
             _ in nil
         }

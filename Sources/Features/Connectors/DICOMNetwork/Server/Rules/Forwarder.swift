@@ -8,7 +8,7 @@ final class Forwarder: PeerRule {
     let link: PeerLink
     private let rule: DICOMSettings.Forwarding
     private let memory: InstanceMemory
-    /// The files that got through of each study whose last attempt failed.
+    /// For each study whose last attempt failed, the files that were delivered.
     private let delivered = Mutex<[Identifier: Set<String>]>([:])
 
     init(_ link: PeerLink, _ rule: DICOMSettings.Forwarding, _ memory: InstanceMemory) {
@@ -44,7 +44,7 @@ final class Forwarder: PeerRule {
         return true
     }
 
-    /// Nothing returns to its sender, and priors are not new.
+    /// An instance is never forwarded back to its sender, and fetched priors do not count as new.
     private func chooses(_ modality: String, _ source: String) -> Bool {
         let sender = source.wholeMatch(of: /DICOM (.+) \S+/).map { String($0.1) } ?? ""
         return sender != link.title && rule.modalities?.contains(modality.uppercased()) ?? true

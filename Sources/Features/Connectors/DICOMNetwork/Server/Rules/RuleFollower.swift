@@ -1,11 +1,11 @@
 import CairnKit
 
 /// Applies a `PeerRule` to each change at least once. Its queue is the ledger and the outbox: it
-/// stores a height, and the ids of the records that are owed.
+/// stores only a height and the ids of the records still to be handled.
 final class RuleFollower: HealthSource, ReceiverSource {
     private struct Cursor: Codable, Equatable {
         var height: UInt64
-        /// With the last version that was handled.
+        /// The records still to be handled, each with the last version that was handled.
         var owed: [Identifier: UInt32] = [:]
         /// The version that was handled of each record whose newest block may be still to come.
         var handled: [Identifier: UInt32] = [:]
@@ -16,16 +16,16 @@ final class RuleFollower: HealthSource, ReceiverSource {
     private let rule: any PeerRule
     private let key: Identifier
     private let store: FeatureStore<Cursor>
-    /// `nil` looks for changes.
+    /// A job is a record's id, or `nil` to scan for changes.
     private let jobs: RetryQueue<Identifier?>
     private let withheld = Mutex(Set<Identifier>())
 
     private static let pause = Duration.seconds(1)
-    /// They fit into one stored value. Further ones wait in the ledger.
+    /// This many ids fit into one stored value. Further records wait in the ledger.
     private static let owedMax = 20_000
     /// Blocks without a change that a restart may have to read again.
     private static let unsavedBlocksMax: UInt64 = 1_000
-    /// How often a withheld record is decided again, and for how long.
+    /// How often access to a withheld record is checked again, and for how long.
     private static let withholding = (pause: Duration.seconds(300), time: Duration.days(7))
 
     private var node: CairnNode { rule.link.node }
@@ -37,7 +37,8 @@ final class RuleFollower: HealthSource, ReceiverSource {
         self.rule = rule
         key = try Identifier(field: digest.bytes.prefix(Identifier.size), of: "digest")
         store = try FeatureStore(Self.declaration, in: services[FeatureStores.self])
-        // Anybody can read the name, and callers are admitted by their AE titles.
+        // The name omits the AE title: anybody can read it, and callers are admitted by their AE
+        // titles.
         jobs = RetryQueue(
             "dicom-\(rule.name)-\("\(key)".prefix(4))", services,
             pauses: Self.pause...(.seconds(60)))
@@ -84,7 +85,7 @@ final class RuleFollower: HealthSource, ReceiverSource {
         return cursor
     }
 
-    /// - Parameter examined: the pending transactions that need no further look.
+    /// - Parameter examined: the pending transactions that need not be examined again.
     private func findChanges(_ cursor: inout Cursor, _ examined: inout Set<Digest>) async throws {
         let outbox = try await node.records.outboxSnapshot()
         while cursor.height < outbox.height {

@@ -12,7 +12,7 @@ struct Exchange: Sendable {
     /// References to some 35,000 instances, which is more than a study holds.
     private static let referencesBytesMax = 4 << 20
 
-    /// What audit events and Provenance name as the place.
+    /// The workstation that audit events and Provenance name.
     var workstation: String {
         let destination = request.kind == .move ? request.command[.moveDestination] : nil
         return requester.workstation

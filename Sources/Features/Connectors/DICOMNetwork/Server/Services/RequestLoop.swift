@@ -11,7 +11,7 @@ struct RequestLoop {
     /// A scanner that expects its report on a new association releases this one at once.
     private static let releaseTime = Duration.milliseconds(500)
     private static let responseTime = Duration.seconds(10)
-    /// With more, the node reports without waiting for a pause.
+    /// With more reports outstanding, the node sends them without waiting for a pause.
     private static let owedMax = 8
 
     func run() async throws {

@@ -13,18 +13,18 @@ actor Association {
         let title: String
         let address: String
         let peer: DICOMSettings.Peer
-        /// Of its certificate; `nil` without TLS.
+        /// The fingerprint of the peer's certificate; `nil` without TLS.
         let fingerprint: Digest?
 
-        /// What audit events and Provenance name as the place.
+        /// The workstation that audit events and Provenance name.
         var workstation: String { "DICOM \(title) \(address)" }
     }
 
-    /// For TLS and negotiation together, and for a release.
+    /// The timeout for TLS and negotiation together, and for a release.
     private static let negotiationTime = Duration.seconds(15)
     /// Commands have some 200 bytes.
     private static let commandBytesMax = 4 << 10
-    /// Of an instance, read and sent at once.
+    /// How much of an instance is read and sent at once.
     private static let pieceBytes = 8 << 20
 
     /// The accepted ones.

@@ -22,10 +22,10 @@ final class SocketStream {
     private static let handshakeRecord: UInt8 = 0x16
 
     private(set) var socket: Int32 = -1
-    /// What DCMTK saw only as a closed connection.
+    /// The actual error, which DCMTK saw only as a closed connection.
     private(set) var failure: (any Error)?
     private var deadline = ContinuousClock.now
-    /// How long each write may take, if the deadline is not for all.
+    /// The timeout for each write, if there is no single deadline for all of them.
     var writeTime: Duration?
     private var input = ByteBuffer()
     private var tls: EmbeddedChannel?

@@ -51,7 +51,7 @@ struct PatientFacts {
             item.attributes[.allergies] = Self.list(
                 names(allergies.filter { ClinicalState.isCurrent(allergy: $0.json) }))
         }
-        // No record proves that somebody is not pregnant today.
+        // Never report "not pregnant": no record proves that for today.
         if wanted.contains(.pregnancy), try await isPregnant() { item.set(.pregnancy, .us, "3") }
         for (tag, codes, unit) in [
             (DICOMTag.weight, BodySize.weightCodes, "kg"),
@@ -171,7 +171,8 @@ struct PatientFacts {
         return "\((value * factor * 1_000).rounded() / 1_000)".replacing(/\.0$/, with: "")
     }
 
-    /// Scanners copy these into images, so it names no record more sensitive than the order.
+    /// Scanners copy these names into images, so records more sensitive than the order are left
+    /// out.
     private mutating func names(_ records: [Record]) -> [String] {
         sources += records.map(\.found)
         return records.map { found, json in
@@ -183,7 +184,7 @@ struct PatientFacts {
         }
     }
 
-    /// The patient's that the reader may see, without mistaken ones.
+    /// The patient's records that the reader may see, without those entered in error.
     private func records(_ type: String, _ clauses: [IndexClause] = []) async throws -> [Record] {
         var all: [Record] = []
         for found in try reader.find(type, [.subject(anyOf: subjects)] + clauses, limit: .max) {

@@ -7,7 +7,7 @@ import Orders
 /// its orders. Those stay active, since they still await their reports.
 struct PerformedStep {
     let uid: String
-    /// Of one N-CREATE or N-SET.
+    /// The attributes of one N-CREATE or N-SET.
     let attributes: TextDataSet
     let reader: RecordReader
     let source: String
@@ -19,7 +19,7 @@ struct PerformedStep {
     }
 
     private static let type = "Procedure"
-    /// Of the identifiers that are a `WorklistItem.key`.
+    /// The system of the identifiers whose value is a `WorklistItem.key`.
     private static let stepSystem = "urn:cairn:dicom:scheduled-step"
     /// "Incorrect worklist entry selected": nothing was done to this patient.
     private static let wrongEntry = "110514"
@@ -134,7 +134,8 @@ struct PerformedStep {
             reference[tag] != nil && reference[tag] == one.procedure[tag] ?? one.step[tag]
         }
         var named = open.filter { one in
-            // A step that is no longer open must not stand for another one of its study.
+            // A reference to a step that is no longer open must not match another step of its
+            // study.
             let isOther =
                 reference[.stepID] != nil && !agrees(one, .stepID)
                 && one.step[.stepID] != reference[.accessionNumber]

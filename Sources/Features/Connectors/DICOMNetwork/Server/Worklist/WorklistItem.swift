@@ -24,7 +24,7 @@ struct WorklistItem {
         steps(nowMs: 0).allSatisfy { $1[.modality] ?? $1[.stationTitle] != nil }
     }
 
-    /// Tells a step from all others, in the Procedure that performs it.
+    /// The key that identifies a step in the Procedure that performs it.
     func key(_ procedure: TextDataSet, _ step: TextDataSet) -> String {
         "\(order.row.record)/\(procedure[.procedureID] ?? "")/\(step[.stepID] ?? "")"
     }
@@ -44,7 +44,7 @@ struct WorklistItem {
         var ranks: [String?: Int] = [:]
         for id in details[3] where ranks[id] == nil { ranks[id] = ranks.count }
         return (0..<count).map { place in
-            // Of a list with gaps, nobody knows which step a value belongs to.
+            // If a list has gaps, it is unknown which step each value belongs to.
             let own = details.map { $0.count == count ? $0[place] : nil }
             var procedure = procedure
             var step = TextDataSet()
@@ -87,7 +87,7 @@ struct WorklistItem {
         return set
     }
 
-    /// Those that fit, with `L` as the scheme of a local one.
+    /// The order's codes that fit DICOM's limits, with `L` as the scheme of a local code.
     private var codes: [TextDataSet] {
         json.codings("code").compactMap { coding in
             var code = TextDataSet()

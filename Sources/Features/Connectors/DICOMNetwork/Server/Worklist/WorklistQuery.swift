@@ -10,7 +10,7 @@ struct WorklistQuery: Sendable {
     private let ignoresKeys: Bool
     private let station: String
 
-    /// The station's name and location. Orders leave them open, so any would do.
+    /// The station's name and location. Orders do not specify them, so any value matches.
     private static let open: Set<DICOMTag> = [0x0040_0010, 0x0040_0011]
     private static let stepKeys: Set<DICOMTag> = [
         .modality, .stationTitle, .startDate, .startTime, 0x0040_0006, 0x0040_0007, .stepID,
@@ -73,7 +73,7 @@ struct WorklistQuery: Sendable {
     }
 
     /// Scanners refuse a step without a station or a modality. Any station may take a step that
-    /// names none, but only the named station one that has no modality.
+    /// names no station, but a step without a modality goes only to the station that it names.
     private func assigned(_ scheduled: TextDataSet) -> TextDataSet {
         var step = scheduled
         for (tag, type, fallback) in [

@@ -5,7 +5,7 @@ import DevicesParser
 struct DeviceHandler: RouteHandler {
     let context: RouteContext
 
-    /// A policy, a key and a name.
+    /// Enough for a policy, a key and a name.
     private static let enrolmentBytesMax = 2 * DeviceLimits.policyBytesMax
 
     func enrolDevice() async throws -> DeviceEntry {
@@ -59,7 +59,7 @@ struct DeviceHandler: RouteHandler {
         }
         let id = call.argument(0)
         let reader = try reader
-        // A page that follows the chart leaves audit events only for what is new.
+        // A page that polls the chart causes audit events only for new readings.
         if after == 0 { _ = try await node.devices.read(id, as: reader) }
         let found = try await node.devices.observations(
             of: id, afterMs: min(after, Int64.max / 2), as: reader)

@@ -10,9 +10,9 @@ struct Conversions {
     static let complexTypes: Set = [
         "CodeableConcept", "Coding", "Quantity", "Duration", "Observation.referenceRange",
     ]
-    /// Before the name of an assigning authority that has no URI.
+    /// The URI prefix for the name of an assigning authority that has no URI.
     static let authorityPrefix = "urn:cairn:authority:"
-    /// The same for a coding system.
+    /// The URI prefix for the name of a coding system that has no URI.
     static let codesPrefix = "urn:cairn:codes:"
     static let tablePrefix = "http://terminology.hl7.org/CodeSystem/v2-"
 

@@ -1,5 +1,5 @@
 extension Draft {
-    /// What takes more than one element to say, after a table was applied.
+    /// Applies the rules that involve several elements, after a mapping table was applied.
     mutating func settle(_ tables: MappingTables) throws(HL7Error) {
         if var meta = elements["meta"] {
             var codes = Set<String?>()
@@ -8,7 +8,7 @@ extension Draft {
             elements["meta"] = meta.resolved()
         }
         if type == "ServiceRequest", let identifiers = elements["identifier"]?.items {
-            // Each step of an imaging order repeats them.
+            // Remove duplicates: each step of an imaging order repeats the identifiers.
             var seen = Set<[UInt8]>()
             elements["identifier"] = .list(identifiers.filter { seen.insert($0.json).inserted })
         }

@@ -2,15 +2,15 @@ package import FHIR
 
 /// What a message says about one resource, which may be stored already.
 package struct Draft: Sendable {
-    /// What happens to a stored resource, and if there is none.
+    /// How the draft affects a stored resource, and what happens if there is none.
     package enum Mode: Sendable, Equatable {
         /// Elements that the message has replace those that are stored; the others stay.
         case merge
         /// The message has the whole resource.
         case replace
-        /// It only fills the gaps of a stored one.
+        /// The draft only fills in the elements that a stored resource lacks.
         case create
-        /// A stored one stays as it is.
+        /// A stored resource stays unchanged.
         case mention
         /// It is never created. Of the drafts that name the same order, one must be found.
         case update(order: Int?)
@@ -27,15 +27,15 @@ package struct Draft: Sendable {
 
     package let type: String
     package var mode = Mode.merge
-    /// The draft that it is a part of: if that one is new, so is this.
+    /// The draft that this one is a part of. If that resource is new, so is this one.
     package internal(set) var parent: Int?
     var elements: [String: FHIRValue] = [:]
     var defaults: [String: FHIRValue] = [:]
-    /// Without one, a stored resource is found by its identifiers.
+    /// The key that finds the stored resource. Without a key, it is found by its identifiers.
     package internal(set) var key: String?
-    /// Of a result under an OBR, which may be one of several readings.
+    /// Set for a result under an OBR, which may be one of several readings.
     package internal(set) var reading: Reading?
-    /// Whether a stored resource with another code is another one.
+    /// Whether a stored resource with a different code counts as a different order.
     package internal(set) var isNewOrder = false
 
     init(type: String) { self.type = type }
@@ -55,7 +55,7 @@ package struct Draft: Sendable {
         key.map { [$0] } ?? ownIdentifiers.compactMap { $0["value"]?.text }
     }
 
-    /// The same under another key of its report.
+    /// This draft with its report's key replaced by another.
     package func rekeyed(from old: String, to new: String) -> Draft {
         var draft = self
         draft.key = key.map { new + $0.dropFirst(old.count) }

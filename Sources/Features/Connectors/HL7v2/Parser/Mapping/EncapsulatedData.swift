@@ -40,7 +40,8 @@ struct EncapsulatedData {
         guard encoding == "BASE64" || encoding == "HEX", !data.isEmpty, !next.data.isEmpty,
             zip(declared, next.declared).allSatisfy({ $1.isEmpty || $0 == $1 })
         else { return false }
-        // Amid pieces of one length, a signature is that of a file within the file.
+        // Between pieces of equal length, a file signature belongs to a file embedded in the
+        // document.
         return next.head != head
             && (Self.signature(next.head, encoding) == nil
                 || next.data.bytes.count == last.data.bytes.count)

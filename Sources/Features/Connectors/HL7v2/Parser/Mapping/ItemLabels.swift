@@ -1,12 +1,13 @@
-/// The ZCL segments of another Cairn, which give single records fewer labels than MSH-8 has.
+/// The ZCL segments from another Cairn node, which give single records fewer labels than MSH-8 has.
 ///
-/// ZCL-1 and ZCL-2 are the name and the third field of a segment, and ZCL-3 its labels. One without
-/// a name is for the visit, order or document itself. If an engine on the way changes a code or
-/// drops these segments, MSH-8 applies.
+/// ZCL-1 and ZCL-2 are the name and the third field of a segment, and ZCL-3 is its labels. A ZCL
+/// without a name applies to the visit, order or document itself. If an interface engine changes a
+/// code or drops these segments, MSH-8 applies.
 struct ItemLabels {
     private var segments: [[ArraySlice<UInt8>]: Segment] = [:]
 
-    /// By mapping table. Those that quote a whole message name MSH, for which there is no ZCL.
+    /// The segment name for each mapping table. Tables that quote a whole message name MSH, which
+    /// has no ZCL.
     private static let items = [
         "AllergyIntolerance": "AL1", "Condition": "DG1", "Coverage": "IN1", "Observation": "OBX",
         "Patient": "PID", "Procedure": "PR1", "Segments": "MSH", "Specimen": "SPM",

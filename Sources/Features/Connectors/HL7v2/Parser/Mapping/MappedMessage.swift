@@ -7,7 +7,8 @@ package struct MappedMessage: Sendable {
     /// For each MRG of a merge, the identifiers of the Patient that is replaced.
     package let merged: [[FHIRValue]]
     package let drafts: [Draft]
-    /// Of a restriction on a whole patient or visit: what its repeats share. It reveals no code.
+    /// For a restriction on a whole patient or visit, a key that all its repeats share. The key
+    /// reveals no code.
     package let restriction: String?
     /// Values that were left out, by their place.
     package let warnings: [String]

@@ -39,7 +39,7 @@ package struct MappingTables: Sendable {
     static let minutes = "minutes"
     /// Used like a table: all repetitions become the lines of one text.
     static let lines = "lines"
-    /// Tables that apply tables: deeper than this is a cycle.
+    /// The limit on tables that apply other tables. Deeper nesting is taken to be a cycle.
     private static let depthMax = 8
 
     private static let standard = Result { () throws(HL7Error) in

@@ -50,7 +50,7 @@ extension MessageMapper {
     private mutating func prescription(_ segments: [Segment], _ scope: MappingScope)
         throws(HL7Error) -> Draft
     {
-        // The pharmacy's encoded order follows the requested one, and counts.
+        // The pharmacy's encoded order (RXE) follows the requested order and takes precedence.
         let encoded = segments.drop { $0.name != "RXE" }.filter {
             !["NTE", "DG1"].contains($0.name)
         }
@@ -104,7 +104,7 @@ extension MessageMapper {
             scope = scope.with(rest.first { $0.name == "RXR" }.map { [$0] } ?? [])
             var draft = try evaluator.draft(
                 table, scope.with([segment] + rest.prefix { $0.name != name }))
-            // If the earlier record is not found, it would stand beside its correction.
+            // If the earlier record is not found, it would remain beside its correction.
             if Self.withdrawn.contains(draft.elements["status"]?.text ?? "")
                 || name == "RXA" && segment.code(21) == "U"
             {
@@ -126,7 +126,7 @@ extension MessageMapper {
             order.mode = isWhole ? .merge : .update(order: nil)
         } else {
             order.mode = isWhole ? .create : .refer
-            // The others are about the dose or the dispense.
+            // Any other status describes the dose or the dispense, not the order.
             if status != "active" { order.elements["status"] = nil }
         }
         let same = drafts.firstIndex {

@@ -79,7 +79,8 @@ struct MessageMapper {
             try appointment()
         } else if message.type == "DFT" {
             try charges()
-            // These repeat what is billed, whose results come in their own messages.
+            // A DFT's observations only repeat what is billed. The results come in their own
+            // messages.
             observations = []
         } else if message.type == "REF" {
             try add("Referral", scope.with(groups.general.segments.filter { !$0.isDeleted }))

@@ -26,7 +26,7 @@ struct RuleEvaluator {
     /// The offsets of the segments that a rule has taken a value from.
     private(set) var used = Set<Int>()
 
-    /// A message with more has a fault that the first ones show.
+    /// The limit on warnings. A message with more has a fault that the first ones already show.
     private static let warningsMax = 20
 
     init(_ conversions: Conversions) { self.conversions = conversions }
@@ -159,7 +159,7 @@ struct RuleEvaluator {
             let place = rule.sources[0].name ?? "a field of \(outer.segment?.name ?? "the message")"
             guard !rule.isStrict else { throw HL7Error("\(place) \(error)") }
             warn("\(place) \(error), and was left out")
-            // No later rule may stand in for a value that was sent.
+            // A later rule must not replace a value that was sent.
             return .list([])
         }
     }

@@ -1,8 +1,9 @@
-/// Whose records a written message states, when it goes among forwarded originals.
+/// Says which sender's records a generated message states, when it is sent among forwarded
+/// originals.
 ///
-/// A second Cairn orders a sender's messages by that sender's clock, and lets a list end only its
-/// own sender's items. It also knows a record without a number by another key than Cairn's id. ZCS
-/// segments give it all three.
+/// A receiving Cairn node orders a sender's messages by that sender's clock, and lets a list end
+/// only its own sender's items. It also identifies a record without a number by a key other than
+/// Cairn's id. ZCS segments provide all three: the time, the sender and the key.
 package struct Attribution: Sendable {
     struct Item: Hashable {
         let type, key, sender: String
@@ -57,7 +58,7 @@ extension OutboundMessage {
 
 /// The ZCS segments of a received message.
 package struct ReceivedAttribution: Sendable {
-    /// The Cairn that wrote it, as a sender.
+    /// The Cairn node that generated the message, as a sender.
     package let writer: String
     /// MSH-7 and EVN-2 of the original that it replaces; empty for a change by staff.
     package let sent, recorded: HL7Value
@@ -75,7 +76,7 @@ package struct ReceivedAttribution: Sendable {
         recorded = own[5]
         for segment in segments {
             let item = [segment[1].text, segment[2].text]
-            // Of two senders with the same item, the message's own counts.
+            // If two senders have the same item, the message's own sender takes precedence.
             if senders[item] != sender { senders[item] = segment[3].text }
             let name = [segment[1].text, segment[4].text]
             if keys[name] == nil || segment[3].text == sender { keys[name] = segment[2].text }
@@ -102,7 +103,7 @@ package struct ReceivedAttribution: Sendable {
         return zip(drafts, known).map { draft, key in
             var draft = draft
             if let key {
-                // Also an Observation that came without the OBR that it has now.
+                // This includes an Observation that first came without the OBR that it has now.
                 draft.key = key
                 draft.parent = nil
                 draft.reading = nil

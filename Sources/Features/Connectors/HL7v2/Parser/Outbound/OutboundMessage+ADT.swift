@@ -55,7 +55,7 @@ extension OutboundMessage {
         addLists(of: patient, visit)
     }
 
-    /// The same for an Observation.
+    /// The update message for a changed Observation.
     package init(
         observation: FHIRValue, patient: FHIRValue, visit: FHIRValue?, tables: MappingTables
     ) throws(HL7Error) {
@@ -102,7 +102,7 @@ extension OutboundMessage {
         add("PV1", now)
     }
 
-    /// `nil` if nothing changed that PV1 or the event would tell.
+    /// The event for a changed visit; `nil` if the change affects neither PV1 nor the event.
     package init?(visit: FHIRValue, was old: FHIRValue?, patient: FHIRValue, tables: MappingTables)
     {
         let writer = Self("", of: [], tables)
@@ -137,7 +137,7 @@ extension OutboundMessage {
                 "PV2",
                 [3: coded(visit.all("reasonCode")), 25: code(visit.all("priority"), table: "0217")])
         }
-        // The other structures have no place for them.
+        // The other message structures have no segments for the lists.
         if [nil, "A03", "A05", "A06"].contains(Self.structures[event]) {
             addLists(of: patient, visit)
         }

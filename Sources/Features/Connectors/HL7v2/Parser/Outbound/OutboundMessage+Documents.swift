@@ -80,7 +80,8 @@ extension OutboundMessage {
         let url = text(attachment["url"])
         let name = title(attachment, code)
         if let data = attachment["data"]?.text {
-            // Its own code keeps a receiver from taking it for the next piece of the last one.
+            // A code of its own keeps a receiver from treating this OBX as the next piece of the
+            // previous attachment.
             let earlier = lines.count { $0.hasPrefix("OBX") && $0.prefix(16).contains("|ED|") }
             let value = joined(
                 [""] + kind + [

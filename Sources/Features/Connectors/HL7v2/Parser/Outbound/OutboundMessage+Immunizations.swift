@@ -13,7 +13,7 @@ extension OutboundMessage {
         }
         try requireNone(of: ["occurrenceString"], in: immunization)
         var before = self
-        // A registry knows a dose by its vaccine too.
+        // A registry also identifies a dose by its vaccine.
         let isSame =
             known != nil
             && known?.at("vaccineCode.coding.code") == immunization.at("vaccineCode.coding.code")

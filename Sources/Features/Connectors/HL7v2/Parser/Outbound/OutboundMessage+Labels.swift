@@ -56,7 +56,7 @@ extension OutboundMessage {
             + (fields.count > 3 ? String(decoding: fields[3], as: UTF8.self) : "")
     }
 
-    /// The same for the segments that a resource becomes.
+    /// ZCL-1 and ZCL-2 for each segment that a resource becomes.
     private func keys(of item: FHIRValue) -> [String] {
         switch item["resourceType"]?.text {
         case "AllergyIntolerance":

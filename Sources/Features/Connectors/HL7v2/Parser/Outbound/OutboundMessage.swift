@@ -18,7 +18,7 @@ package struct OutboundMessage: Sendable {
     /// The most that MSH-10 holds.
     private static let controlIDLength = 20
 
-    /// Their code maps are read backwards.
+    /// The mapping tables, whose code maps are applied in reverse.
     let tables: MappingTables
     let encoding = Encoding()
     /// MSH-9.
@@ -36,11 +36,11 @@ package struct OutboundMessage: Sendable {
     var itemLabels: [String] = []
     /// Whether only receivers that ignore A45 need it.
     package var followsMove = false
-    /// Set if it goes among originals.
+    /// Set if the message is sent among forwarded originals.
     var attribution: Attribution?
     /// The keys and senders of its records.
     var itemSenders: Set<Attribution.Item> = []
-    /// A sender's own message, which goes in place of a written one.
+    /// A sender's original message, which is sent instead of a generated one.
     private var original: (bytes: [UInt8], controlID: String)?
     /// The patient or visit and the segments of each whole list that it carries.
     package internal(set) var lists: Set<String> = []
@@ -48,7 +48,7 @@ package struct OutboundMessage: Sendable {
     /// Such as `ADT^A01`.
     package var type: String { String(structure.prefix("ADT^A01".count)) }
 
-    /// The same whenever the same is said of the same versions.
+    /// The control id is the same whenever the same content is generated from the same versions.
     package var controlID: String {
         if let original { return original.controlID }
         let all = ([structure, versions] + lines.filter { !$0.hasPrefix("PID") }).joined()
@@ -162,7 +162,7 @@ package struct OutboundMessage: Sendable {
 }
 
 extension HL7Message {
-    /// MSH-21 of a message that says again what an A45 has said.
+    /// MSH-21 of a message that repeats what an A45 has already reported.
     fileprivate static let afterMove = "AFTER-A45^CAIRN"
 
     package var followsMove: Bool { header[21].bytes.elementsEqual(Self.afterMove.utf8) }

@@ -77,7 +77,7 @@ extension InterfaceHandler {
         composer.settings.header.charset = nil
         var bytes = [UInt8]()
         do { bytes = try await item.messages(composer).flatMap { try composer.bytes($0) } } catch {
-            // The item's reason says why it cannot be written.
+            // The page shows the item's reason, which says why the message cannot be generated.
             guard error is HL7Error || (error as? NodeError)?.code == .unprocessable else {
                 throw error
             }

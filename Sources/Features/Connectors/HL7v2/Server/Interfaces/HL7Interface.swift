@@ -9,7 +9,7 @@ struct HL7Interface: Sendable {
         var failure: InterfaceEvent?
         var skipsFailure = false
         var resends: [Identifier] = []
-        /// Of the newest block that was indexed since the start.
+        /// The height of the newest block that was indexed since the start.
         var height: UInt64 = 0
         var hasPendingWrites = false
     }
@@ -53,7 +53,7 @@ struct HL7Interface: Sendable {
     // MARK: Activity
 
     var activity: InterfaceActivity { state.withLock { $0.activity } }
-    /// Since when and why the sender cannot go on.
+    /// Since when and why the sender has been blocked.
     var failure: InterfaceEvent? { state.withLock { $0.failure } }
 
     @discardableResult

@@ -66,7 +66,7 @@ struct InterfaceCursor: Codable, Sendable {
     }
 }
 
-/// A record whose state a receiver lacks. Its message is written anew for each attempt.
+/// A record whose current state a receiver lacks. Its message is generated again for each attempt.
 struct ParkedMessage: Codable, Sendable {
     let record: Identifier
     /// The version that the receiver has; 0 for none.
@@ -88,7 +88,7 @@ struct ParkedMessage: Codable, Sendable {
         guard let row = try composer.node.records.index.version(record: record, version) else {
             return []
         }
-        // A receiver may hold on to what it refused, so it is told when that is cancelled.
+        // A receiver may have kept what it refused, so it is notified when that is cancelled.
         for earlier in min(known, version - 1)..<version {
             let messages = try await composer.messages(row, since: max(known, earlier))
             // Crediting a refused charge would take money off the bill.

@@ -16,7 +16,7 @@ struct LogEntry: Codable, Sendable {
     var record: Identifier?
     /// As in `ParkedMessage`.
     var known, version: UInt32?
-    /// Tells whether the message, written again, is the one that was sent.
+    /// Shows whether a regenerated message equals the one that was sent.
     var checksum: String?
 
     /// Some senders exceed the 20 characters of MSH-10 with a UUID.
@@ -59,7 +59,7 @@ extension LogEntry {
             ?? result.queued.map { ("Task", Records.queuePrefix + $0.id) }
         record = try id.flatMap { try records.index.current(type: $0, fhirID: $1) }?.record
         if result.queued != nil {
-            // The queue's reason may quote the message.
+            // Use a fixed reason, because the queue's own reason may quote the message.
             outcome = .queued
             reason = "it waits in the intake queue"
         } else if result.warnings.contains(where: { $0.hasPrefix(HL7Message.documentOnly) }) {

@@ -60,7 +60,8 @@ struct LogHandler: RouteHandler {
                     + "messages, and those of moved records, may be missing.")
     }
 
-    /// The readable records of the patient with a number, or those with it and their imports.
+    /// The readable records of the patient with this number, or the records that have the number
+    /// and their imports.
     private func records(numbered number: String) throws -> Set<Identifier> {
         guard isClinical else {
             throw NodeError(.forbidden, "searching by a number takes a clinical role")
@@ -141,7 +142,8 @@ struct LogHandler: RouteHandler {
         return message
     }
 
-    /// A received message's original; a sent one is written again from the records as they were.
+    /// The original of a received message. A sent message is regenerated from the records as they
+    /// were.
     private func content(of entry: LogEntry, _ row: VersionRow, _ settings: MLLPSettings)
         async throws -> [UInt8]?
     {

@@ -54,6 +54,7 @@ struct LoggedMessage: Codable {
 }
 
 struct ReplayOutcome: Codable {
-    /// The new entry of a received message. A sent one gets its own when it has gone out.
+    /// The new log entry of a replayed inbound message. An outbound one gets its entry once it is
+    /// sent.
     let message: LoggedMessage?
 }

@@ -8,7 +8,7 @@ final class MessageLog: Sendable {
         /// The pages that are being filled, or are not stored yet.
         var open: [Int: [LogEntry]] = [:]
         var isSaved = true
-        /// An answer may name a patient, so it is never stored.
+        /// The acknowledgements. One may name a patient, so they are never stored.
         var answers: [Int: String] = [:]
     }
 

@@ -12,7 +12,7 @@ package final class MLLPListener: Service {
     private let interfaces: [HL7Interface]
     private let node: CairnNode
     private let logger: Logger
-    /// Of open connections.
+    /// The number of open connections.
     private let count = Atomic(0)
 
     /// Each may hold one message in memory. Interfaces keep one connection for each feed.
@@ -81,7 +81,7 @@ package final class MLLPListener: Service {
                     for try await connection in connections {
                         let isAdmitted = admits(connection.channel)
                         group.addTask {
-                            // A broken connection is the sender's to open again.
+                            // If the connection breaks, the sender has to reopen it.
                             try? await self.serve(connection, isAdmitted: isAdmitted)
                             if isAdmitted { self.count.subtract(1, ordering: .relaxed) }
                         }
@@ -122,7 +122,8 @@ package final class MLLPListener: Service {
                 }
             }
         } onGracefulShutdown: {
-            // A message that is being stored is stored. Its resent copy gets the acknowledgement.
+            // A message that is being stored is still stored. The sender's resend gets the
+            // acknowledgement.
             connection.channel.close(promise: nil)
         }
     }

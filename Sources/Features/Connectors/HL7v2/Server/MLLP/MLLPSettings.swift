@@ -38,12 +38,13 @@ package struct MLLPSettings: Sendable {
     /// `ImportInput.options` of its messages.
     package var options: [String: String] = [:]
     package var topics: Set<Topic> = [.results]
-    /// Other interfaces of the same system. What they sent does not go to the receiver.
+    /// Other interfaces of the same system. Records that arrived through them are not sent to the
+    /// receiver.
     package var notFrom: [String] = []
     package var header = OutboundMessage.Header()
     /// Which records the receiver gets; `nil` for all.
     private(set) var filter: FHIRPathExpression?
-    /// Whether what arrived as HL7 v2 goes on as the sender's own message.
+    /// Whether data that arrived as HL7 v2 is forwarded as the sender's original message.
     package var sendsOriginals = false
     /// Where to listen. With senders it takes TLS, and without them plain connections.
     package var listen: Address?

@@ -6,7 +6,7 @@ struct MLLPUser: Sendable {
     let person: Identifier
     /// Of the client certificate; `nil` without one.
     var fingerprint: Digest?
-    /// What audit events and Provenance name as the place.
+    /// The workstation that audit events and Provenance name.
     let workstation: String
 
     /// The records as this person may see them now.
@@ -124,7 +124,8 @@ struct MessageReceiver: Sendable {
     private func refusal(_ error: any Error, _ header: Segment?) -> [[UInt8]] {
         let known = error as? NodeError
         let reason = (error as? HL7Error)?.description ?? known?.message ?? "an internal error"
-        // A sender that asks for no acknowledgement would never learn of it.
+        // Count and log the refusal: a sender that asks for no acknowledgement would never learn of
+        // it.
         interface.count(
             .refused, header?.messageType, problem: known?.loggedReason ?? reason)
         interface.logger.warning(

@@ -1,7 +1,7 @@
 import CairnKit
 import HL7v2Parser
 
-/// Finds in blocks and pending writes the changes that one receiver is to be told of.
+/// Finds the changes, in blocks and pending writes, that must be sent to one receiver.
 struct ChangeFeed {
     /// A version of one of the member's own records.
     struct Change {
@@ -10,18 +10,19 @@ struct ChangeFeed {
         let row: VersionRow
         /// All that its transaction wrote.
         let transaction: [VersionRow]
-        /// Of its transaction.
+        /// The short id of the change's transaction.
         let shortID: String
 
-        /// The same in the outbox and in the block.
+        /// The change's position within its transaction, which is the same in the outbox and in the
+        /// block.
         var positionInTransaction: [Int] { Array(position.dropFirst()) }
     }
 
     let node: CairnNode
     let settings: MLLPSettings
 
-    /// Within a transaction, what others refer to goes first.
-    /// Cursors hold their places, so new ones go last.
+    /// The order of types within a transaction: referenced types go first. Stored cursors hold
+    /// indexes into this list, so add new types at the end.
     private static let types =
         [
             "Patient", "Encounter", "ServiceRequest", "MedicationRequest", "DiagnosticReport",
@@ -30,7 +31,7 @@ struct ChangeFeed {
         ] + MessageComposer.listTypes
     /// Reports and panels that one result is part of.
     private static let parentsMax = 100
-    /// Between the commit of a message and the merge or move that it asks for.
+    /// The longest delay between the commit of a message and the merge or move that it requests.
     private static let moveDelayMsMax = Int64(Duration.seconds(60).ms)
 
     private var index: RecordIndex { node.records.index }
@@ -98,7 +99,7 @@ struct ChangeFeed {
         return Set(rows.filter { $0.type == "Observation" }.map(\.fhirID)).subtracting(reported)
     }
 
-    /// The reports whose result changed without them.
+    /// The reports that contain a changed result but did not change themselves.
     func reports(of change: Change) throws -> [VersionRow] {
         guard change.row.type == "Observation", change.row.version > 1,
             settings.topics.contains(.results)
@@ -125,8 +126,8 @@ struct ChangeFeed {
         }
     }
 
-    /// Whether a change of a record is not for the receiver: it came from there, it goes as its
-    /// original, or it is a visit or an order that an imported document only tells of.
+    /// Whether a change is not sent to the receiver: it came from the receiver, it is forwarded as
+    /// its original message, or it is a visit or an order that an imported document only mentions.
     func isExcluded(_ change: Change, of row: VersionRow) async throws -> Bool {
         if settings.isImplicit {
             let report = try await plain.read(row.type, row.fhirID, "1")
@@ -148,7 +149,7 @@ struct ChangeFeed {
         do { return try await !plain.originals(of: imported).isEmpty } catch let error as NodeError
             where error.code == .unprocessable
         {
-            // The original is parked with that reason.
+            // The original will be parked with this error as its reason.
             return true
         }
     }
@@ -164,8 +165,8 @@ struct ChangeFeed {
         }
     }
 
-    /// If a version merges, moves or renumbers: the Patient that it leads to, and the Patient or
-    /// the visit that it was.
+    /// If a version is a merge, a move or a renumbering: the Patient that it leads to, and the
+    /// Patient or the visit as it was before.
     private func move(by row: VersionRow) async throws -> (to: String?, from: FHIRValue?)? {
         guard row.version > 1 else { return nil }
         let new = try await plain.read(row.type, row.fhirID, "\(row.version)")

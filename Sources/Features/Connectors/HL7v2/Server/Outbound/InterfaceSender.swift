@@ -12,14 +12,15 @@ package struct InterfaceSender: Service {
     private let retries: RetryQueue<String>
     /// A report whose results change together is sent once.
     private var lastDelivered: String?
-    /// The lists in the last message. The changes of their items need no other.
+    /// The lists that the last message carried. Changes to their items need no further message.
     private var lastLists = Set<String>()
-    /// Of the transaction that is being sent; without one during a resend.
+    /// The list snapshot of the transaction that is being sent. A resend has no transaction.
     private var lists: (transaction: String?, snapshot: ListSnapshot) = (nil, ListSnapshot())
-    /// The newest version of each record of which an older one went out. All up to it follow, even
-    /// the receiver's own, or the receiver would be left with the older state.
+    /// For each record of which an outdated version was sent, its newest version. All versions up
+    /// to that one are sent too, even those from the receiver, or it would be left with the older
+    /// state.
     private var overtaken: [Identifier: UInt32] = [:]
-    /// The pending transactions that need no further look.
+    /// The pending transactions that need not be examined again.
     private var examined = Set<Digest>()
     private var feed: ChangeFeed { ChangeFeed(node: node, settings: interface.settings) }
 
@@ -151,7 +152,8 @@ package struct InterfaceSender: Service {
             item.version = row.version
             let isOwed = row.version <= overtaken[row.record] ?? 0
             if !isOwed, try await feed.isExcluded(change, of: row) {
-                // A resend must not take the receiver back behind its own change.
+                // Update the parked version, so that a resend does not undo the receiver's own
+                // change.
                 if item.event != nil { try interface.park(item) }
             } else if try await deliver(item) {
                 isSent = true
@@ -275,7 +277,7 @@ package struct InterfaceSender: Service {
                 let bytes = try composer.bytes(message)
                 sent.describe(sending: bytes)
                 do { return try await client.acknowledgement(of: bytes) } catch {
-                    // Only the first of the attempts during an outage.
+                    // During an outage, only the first failed attempt is logged.
                     if interface.failure == nil {
                         node.hl7Log.add(sent.ending(.failed, error.loggedReason))
                     }
@@ -283,7 +285,7 @@ package struct InterfaceSender: Service {
                 }
             }
             guard let answer else {
-                // A report that changed meanwhile goes with that change.
+                // A report that has changed meanwhile is sent with that later change.
                 if try await item.messages(self.composer(nil)).isEmpty { return nil }
                 return Refusal(reason: "the interface's user may not read the record, or export it")
             }

@@ -2,7 +2,7 @@ import CairnKit
 import HL7v2Parser
 
 extension MessageComposer {
-    /// Of `resolve()` after `resolve()`.
+    /// The limit on chained `resolve()` calls in a filter.
     private static let roundsMax = 8
 
     /// The first version of a record that passes the receiver's filter. All later ones follow it,
@@ -54,7 +54,8 @@ extension MessageComposer {
         return nil
     }
 
-    /// Evaluation cannot wait for a record, so it is repeated with those that it asked for.
+    /// FHIRPath evaluation cannot wait for a record, so it is repeated with the records it asked
+    /// for.
     private func test(_ filter: FHIRPathExpression, on row: VersionRow) async throws -> (
         holds: Bool, targets: [VersionRow]
     ) {

@@ -2,8 +2,8 @@ import CairnKit
 import HL7v2Parser
 import PatientIdentity
 
-/// The versions in each list when it was first read. The messages of one transaction have one
-/// time, so a receiver could not order them if their lists differed.
+/// The versions in each list when it was first read. The messages of one transaction share one
+/// timestamp, so a receiver could not order them if their lists differed.
 final class ListSnapshot: Sendable {
     fileprivate let rows = Mutex<[String: [VersionRow]]>([:])
 }
@@ -21,9 +21,11 @@ extension MessageComposer {
             in: owner)
     }
 
-    /// A resource that holds its records of some types, as members with their names.
+    /// A resource with its records of the given types attached, as JSON members named after the
+    /// types.
     ///
-    /// A receiver takes allergies and insurers for complete, so one hidden item omits the list.
+    /// A receiver treats the lists of allergies and insurers as complete, so one hidden item omits
+    /// the whole list.
     func listing(_ types: [String], in owner: FHIRValue) async throws -> FHIRValue {
         var owner = owner
         let labels = Set(try classes(in: owner))
@@ -37,7 +39,7 @@ extension MessageComposer {
                 guard var item = try await read(type, row.fhirID, "\(row.version)"),
                     try await isOwn(item, in: owner)
                 else { continue }
-                // Whoever follows admissions has no need of a sensitive diagnosis.
+                // A system that follows admissions does not need a sensitive diagnosis.
                 guard try isWhole || labels.isSuperset(of: classes(in: item)) else { continue }
                 item["encounter"] = nil
                 item["basedOn"] = nil
@@ -84,7 +86,7 @@ extension MessageComposer {
                 guard try Set(classes(in: owner)).isSuperset(of: classes(in: item)) else {
                     continue
                 }
-                // Its later versions have their own events.
+                // Read the visit as it was then. Its later versions have their own events.
                 var then = self
                 if !isResend { then.asOfMs = row.lastUpdatedMs }
                 guard let visit = try await numbered(then.read(place.type, place.fhirID)) else {

@@ -19,7 +19,8 @@ extension MessageComposer {
             new?[name] = value
         }
         guard old != new else { return [] }
-        // A receiver knows it by these, so the former one must be withdrawn if they change.
+        // A receiver identifies an Observation by these elements, so the former one must be
+        // withdrawn if they change.
         let marks =
             ["code.coding.code"] + (source == Draft.unreportedSource ? ["effectiveDateTime"] : [])
         var isMoved = false
@@ -31,7 +32,7 @@ extension MessageComposer {
             }
         }
         old?["status"] = .string("entered-in-error")
-        // Later versions of what it belongs to have their own events.
+        // Read its owners as they were then. Their later versions have their own events.
         var then = self
         if !isResend { then.asOfMs = row.lastUpdatedMs }
         var all = [OutboundMessage]()
@@ -82,7 +83,7 @@ extension MessageComposer {
         return try labelled(message, [item, patient])
     }
 
-    /// The receiver's orders and doses that carry an Observation, and did not go out with it.
+    /// The receiver's orders and doses that carry an Observation but were sent without it.
     private func owners(of item: FHIRValue, _ row: VersionRow) async throws -> [VersionRow] {
         let plain = Self(node: node, reader: nil, settings: settings, asOfMs: asOfMs)
         let wanted = settings.topics.flatMap(\.types)

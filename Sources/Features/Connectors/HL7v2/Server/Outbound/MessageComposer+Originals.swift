@@ -10,7 +10,7 @@ extension MessageComposer {
         "RAS RDS": ["MedicationAdministration", "MedicationDispense"], "SIU": ["Appointment"],
         "DFT": ["ChargeItem"], "MDM": ["DocumentReference"], "VXU": ["Immunization"],
     ]
-    /// These go to the receivers of another type.
+    /// Message types that are sent to the receivers of another type.
     private static let companions = [
         "Observation": "DiagnosticReport", "MedicationAdministration": "MedicationRequest",
         "MedicationDispense": "MedicationRequest",
@@ -64,8 +64,8 @@ extension MessageComposer {
         return []
     }
 
-    /// Among originals, a written message names the record's first sender. A receiver would
-    /// otherwise keep that sender's result beside its correction.
+    /// Among forwarded originals, a generated message names the record's first sender. A receiver
+    /// would otherwise keep that sender's result beside its correction.
     func attributed(_ messages: [OutboundMessage], toSenderOf row: VersionRow) async throws
         -> [OutboundMessage]
     {
@@ -83,8 +83,8 @@ extension MessageComposer {
         return all
     }
 
-    /// The lists as Cairn has them, if an original's would leave the receiver with others: it was
-    /// late, or its sender does not know of an allergy that staff entered.
+    /// Messages with Cairn's own lists, if an original would leave the receiver with different
+    /// ones: it arrived late, or its sender does not know of an allergy that staff entered.
     func correctedLists(after provenance: VersionRow) async throws -> [OutboundMessage] {
         let plain = Self(node: node, reader: nil, asOfMs: isResend ? nil : provenance.lastUpdatedMs)
         guard let original = try await parsedOriginal(of: provenance),

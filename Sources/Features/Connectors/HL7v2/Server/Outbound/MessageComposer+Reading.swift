@@ -2,18 +2,20 @@ import CairnKit
 import HL7v2Parser
 
 extension MessageComposer {
-    /// What a message may tell of, wherever it is referenced.
+    /// The resource types that a message may include wherever they are referenced.
     private static let directoryTypes = [
         "Location", "Organization", "Practitioner", "PractitionerRole",
     ]
-    /// The same by element, for the patient's own records.
+    /// The patient's own record types that a message may include, by the element that references
+    /// them.
     private static let targets = [
         "basedOn": "ServiceRequest", "context": "Encounter", "encounter": "Encounter",
         "link": "Media", "specimen": "Specimen",
         "supportingInfo": "Observation", "supportingInformation": "Observation",
         "target": "DocumentReference",
     ]
-    /// From a report over its order and that one's visit to a doctor's role and name.
+    /// Deep enough to go from a report to its order, the order's visit, and a doctor's role and
+    /// name.
     private static let depthMax = 4
 
     /// A resource whose References hold their targets, and whose Attachments their data, as far as

@@ -50,7 +50,7 @@ extension MessageComposer {
         return try labelled(message, [report, patient] + observations)
     }
 
-    /// A result that holds its organism, and has a key for OBR-26 if OBX-4 cannot tie it to that.
+    /// A result with its organism attached, and with a key for OBR-26 if OBX-4 cannot link the two.
     private func tied(_ result: FHIRValue, among all: [FHIRValue], _ patient: FHIRValue)
         async throws -> FHIRValue
     {

@@ -2,7 +2,7 @@ import Imaging
 import CairnKit
 import HL7v2Parser
 
-/// Reads the records that a change concerns, and writes the messages that tell of it.
+/// Reads the records that a change concerns, and generates the messages that report it.
 struct MessageComposer {
     let node: CairnNode
     /// `nil` reads without an access decision, only to learn whether there is anything to send.
@@ -16,7 +16,7 @@ struct MessageComposer {
 
     var tables: MappingTables { node.hl7Importer.tables }
 
-    /// Records with one number: the tests of an order.
+    /// The limit on records that share one number, such as the tests of an order.
     private static let twinsMax = 100
     /// Codes of `ServiceRequest.category`, as the worklists know them.
     private static let categories: [MLLPSettings.Topic: Set<String?>] = [
@@ -33,9 +33,10 @@ struct MessageComposer {
         return try message.bytes(header)
     }
 
-    /// What takes a receiver from an earlier version of a record, or from none, to this one.
+    /// The messages that bring a receiver from an earlier version of a record, or from none, to
+    /// this one.
     ///
-    /// - Throws: `HL7Error` or `NodeError.unprocessable` if that cannot be written.
+    /// - Throws: `HL7Error` or `NodeError.unprocessable` if they cannot be generated.
     func messages(_ row: VersionRow, since known: UInt32) async throws -> [OutboundMessage] {
         if row.type == "Provenance" {
             let all = try await originals(of: row)
@@ -189,7 +190,7 @@ struct MessageComposer {
         ].compactMap { try $0.map { try labelled($0, [new, patient, former]) } }
     }
 
-    /// A message with the labels of the records that it tells of.
+    /// A message with the labels of the records that it reports.
     func labelled(_ message: OutboundMessage, _ resources: [FHIRValue?]) throws -> OutboundMessage {
         var message = message
         try message.label(resources.compactMap { $0 }, by: classes(of:))
@@ -229,7 +230,8 @@ struct MessageComposer {
         return resource
     }
 
-    /// The record that goes on under a deleted one's number, which must then not be cancelled.
+    /// The record that continues under a deleted record's number. That number must then not be
+    /// cancelled.
     private func twin(of deleted: FHIRValue, _ type: String, _ patient: FHIRValue) async throws
         -> FHIRValue?
     {

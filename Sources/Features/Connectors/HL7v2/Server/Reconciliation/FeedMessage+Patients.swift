@@ -55,7 +55,8 @@ extension FeedMessage {
                 other?[latest: Self.mergedEvent] = source.time
                 if let other, source.time.isOlder(than: other.statedAt) { askAbout(other, step) }
             } else if prior == nil, event != "A47", !former.isEmpty {
-                // Its own messages are still to come, and may give another name.
+                // The merged patient is not registered yet, so create it. Its own messages are
+                // still to come, and may give a different name.
                 var random = SystemRandomNumberGenerator()
                 let early = step.create("Patient", id: "\(Identifier(using: &random))")
                 early.content["identifier"] = .array(former)

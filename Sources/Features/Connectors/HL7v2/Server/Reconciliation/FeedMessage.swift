@@ -37,7 +37,8 @@ struct FeedMessage: Sendable {
         event = mapped.isRegistration ? message.event : nil
         attribution = ReceivedAttribution(message)
         let all = attribution?.rekeyed(mapped.drafts) ?? mapped.drafts
-        // The visit is still the other patient's. A draft that is only looked up keeps its place.
+        // In an A45 the visit still belongs to the other patient, so its draft is only looked up.
+        // The draft keeps its index.
         drafts =
             event == "A45"
             ? all.map { $0.type == "Encounter" ? $0.referred : $0 } : all
@@ -51,12 +52,13 @@ struct FeedMessage: Sendable {
             }
     }
 
-    /// Another Cairn's lists are current when they are sent, and have items of any sender.
+    /// The source of a draft. Another Cairn node's lists are current when sent, and have items from
+    /// any sender.
     func source(of draft: Draft) -> Source {
         attribution?.sender(of: draft).map { Source(sender: $0, time: nil) } ?? source
     }
 
-    /// Whose lists it replaces.
+    /// The sources whose lists this message replaces.
     var listSources: [Source] {
         guard let attribution else { return [source] }
         return Set([source.sender, attribution.writer]).sorted().map {
@@ -75,7 +77,8 @@ struct FeedMessage: Sendable {
         return Set(patient.identifierValues + prior).map { Self.name("Patient", $0) }
     }
 
-    /// What an earlier message may wait for. None waits for a result.
+    /// The names that this message provides, for which an earlier message may be waiting. No
+    /// message waits for a result.
     var provides: [String] {
         let written = drafts.filter {
             $0.mayCreate && !["DiagnosticReport", "Observation", "Specimen"].contains($0.type)
@@ -99,8 +102,9 @@ extension Draft {
 extension Source {
     /// The header names the sender, so that it stays the same on another interface and in a file.
     init(_ message: HL7Message, _ zone: SenderZone, interface: String? = nil) {
-        // Another Cairn's own clock would outrank the originals of a delayed feed. Its messages
-        // arrive in order. A merge keeps its time, by which later ones are judged.
+        // Another Cairn node's own clock would outrank the originals of a delayed feed, and its
+        // messages arrive in order anyway. A merge keeps its time, against which later messages are
+        // compared.
         let written = message["MRG"] == nil ? ReceivedAttribution(message) : nil
         var time = message.rangeMs(of: written?.sent ?? message.header[7], zone: zone.offsetMinutes)
             .map {
@@ -118,7 +122,7 @@ extension Source {
         self.init(sender: message.sender ?? "^\(interface ?? "")", time: time)
     }
 
-    /// The same for a report, whose OBR-22 counts before MSH-7.
+    /// The source for a report, for which OBR-22 takes precedence over MSH-7.
     func issuing(_ report: JSONValue) -> Source {
         var time = time
         time.revisedMs = report["issued"]?.string.flatMap(Instant.parse)

@@ -1,7 +1,7 @@
 import CairnKit
 import HL7v2Parser
 
-/// Where a message and the record disagree on whether something is over.
+/// Resolves conflicts between a message and the record over whether something has ended.
 extension MessageTransaction {
     /// The event of a record that a message ended, and not staff.
     static let ended = "ended"
@@ -14,8 +14,8 @@ extension MessageTransaction {
         Dictionary(records.values.joined().map { ($0.reference, $0.content) }) { first, _ in first }
     }
 
-    /// A sender that has not heard of an ending goes on repeating the record. That undoes no ending
-    /// by staff, and a filler restarts no order.
+    /// A sender that does not know that a record has ended keeps repeating it. Such a repeat does
+    /// not undo an ending by staff, and a filler cannot restart an order.
     func settleEndings(since before: [String: JSONValue]) {
         for record in records.values.joined() {
             let old = before[record.reference] ?? [:]
@@ -25,7 +25,7 @@ extension MessageTransaction {
             let isOrder = record.type.hasSuffix("Request")
             let isFiller = ![nil, "", message.source.sender].contains(record.sender)
             let isRestart = isOrder && new.status != "completed" && (byStaff || isFiller)
-            // An allergy too many is the safer mistake.
+            // Allergies are exempt: keeping one too many is the safer mistake.
             let isRepeat =
                 byStaff && old.statusCodes.contains("entered-in-error")
                 && record.type != "AllergyIntolerance" && old.findings == new.findings
@@ -42,7 +42,8 @@ extension MessageTransaction {
         }
     }
 
-    /// The same where the repeat has overtaken the end of an order.
+    /// Like `settleEndings`, for the case that the repeat arrived before the message that ends the
+    /// order.
     func settleLateEnding(of order: ReconciledRecord, stated: JSONValue) {
         let time = message.source.time
         let isPlacer = order.sender == message.source.sender

@@ -23,7 +23,7 @@ extension MessageTransaction {
         {
             throw Unmappable("This report is already final, and OBR-22 gives no later time.")
         }
-        // These guards hold too where the repeat has overtaken what it would undo.
+        // These guards also apply if the repeat arrived before the message that it would undo.
         let isOvertaken =
             time.isOlder(than: report.statedAt)
             && time.revisedMs ?? .max >= report.statedAt?.revisedMs ?? .min
@@ -38,7 +38,8 @@ extension MessageTransaction {
         {
             askAboutRepeat()
         }
-        // It may have had another place among the samples of its first message.
+        // The report may have had a different position, and so key, among the samples of its first
+        // message.
         if let old = drafts[index].key, let new = finder.moved.content(of: report).keys.first,
             old != new
         {

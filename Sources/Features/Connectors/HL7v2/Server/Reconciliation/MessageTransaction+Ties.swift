@@ -1,8 +1,9 @@
 import CairnKit
 import HL7v2Parser
 
-/// Messages whose times do not tell their order. The later arrival counts, and a feed with times to
-/// the minute does this all day, so staff hear only of what is dangerous or probably wrong.
+/// Handles messages whose timestamps do not show their order. The later arrival wins. A feed with
+/// times to the minute causes this all day, so staff are told only of dangerous or probably wrong
+/// cases.
 extension MessageTransaction {
     /// The latest messages about a record whose control ids are compared.
     private static let tiedMax = 8
@@ -70,7 +71,8 @@ extension MessageTransaction {
 }
 
 extension Tie {
-    /// Whether the change itself tells the order: something was finalised, corrected or called off.
+    /// Whether the change itself shows which came later: something was finalised, corrected or
+    /// cancelled.
     fileprivate var isProgress: Bool {
         record.withdrawal != .unlisted
             && (ResultStage(old) < ResultStage(record.resource) || record.isEnded && !old.isOver)

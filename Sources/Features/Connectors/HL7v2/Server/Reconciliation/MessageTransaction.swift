@@ -7,12 +7,12 @@ struct MessageTransaction {
     let message: FeedMessage
     let finder: RecordFinder
     var drafts: [Draft]
-    /// What each draft is about, by its place. Only a change to an order may be about several.
+    /// The stored records for each draft, by its index. Only a change to an order may have several.
     var records: [Int: [ReconciledRecord]] = [:]
     var links: [FHIRValue.Link: String]
-    /// The stored results that matter to each report, by its place.
+    /// The stored results that matter to each report, by the index of its draft.
     var results: [Int: [ReconciledRecord]] = [:]
-    /// The places of the results that may replace another reading than their own.
+    /// The indexes of the results that may replace a reading other than their own.
     var guesses = Set<Int>()
     var step: Reconciliation { finder.step }
 
@@ -142,14 +142,14 @@ struct MessageTransaction {
         {
             elements["status"] = nil
         }
-        // A list brings back what an action code ended.
+        // A complete list reinstates an item that an action code ended.
         if message.changes.lists.contains(draft.type), record[latest: Self.ended] != nil {
             for name in Self.statuses {
                 elements[name] =
                     elements[name] ?? defaults[name] ?? record.content[name].map { _ in .null }
             }
         }
-        // Where the times do not tell, an order was placed before it was ended.
+        // If the timestamps do not decide, assume that an order was placed before it was ended.
         if draft.type.hasSuffix("Request"), elements.status == "active",
             record.isEnded, message.attribution == nil,
             record.statedAt?.isOlder(than: source.time) == false,

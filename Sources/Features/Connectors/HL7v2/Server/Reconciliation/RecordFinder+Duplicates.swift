@@ -1,7 +1,8 @@
 import CairnKit
 import HL7v2Parser
 
-/// Messages that overtake a merge or a move start a second record of a visit, an order or a report.
+/// Joins duplicates. A message that arrives before a merge or a move creates a second record of a
+/// visit, an order or a report.
 extension RecordFinder {
     /// The types that later messages find by a number.
     static let numberedTypes = [
@@ -10,9 +11,9 @@ extension RecordFinder {
         "MedicationDispense", "Procedure",
     ]
 
-    /// Makes one record of each of these and its twin among the patient's others.
+    /// Merges each of these records with its duplicate among the patient's other records.
     ///
-    /// - Parameter time: only a twin that a message after this time was about counts.
+    /// - Parameter time: a duplicate counts only if a message after this time was about it.
     func join(_ arrived: [ReconciledRecord], withTwinsAfter time: SourceTime?, of patient: String)
         async throws
     {

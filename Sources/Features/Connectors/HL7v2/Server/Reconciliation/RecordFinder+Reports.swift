@@ -2,19 +2,20 @@ import CairnKit
 import HL7v2Parser
 import struct HL7v2Parser.Reading
 
-/// What follows for a report's results from all messages about it, whatever their order.
+/// Derives the state of a report's results from all messages about it, whatever their order.
 extension RecordFinder {
     /// Events of a report: OBR-25 cancelled it, and a message gave all of its results.
     static let cancelled = "cancelled"
     static let whole = "whole"
     /// The event of a result that took the place of a reading with another key.
     static let guessed = "guessed"
-    /// The same if that reading was preliminary, so that its final version may still come.
+    /// Like `guessed`, if the replaced reading was preliminary, so that its final version may still
+    /// come.
     static let completed = "completed"
-    /// A report with more, such as a monitor's, is not read in full for each new result.
+    /// A report with more results, such as a monitor's, is not read in full for each new result.
     private static let resultsMax = 200
 
-    /// A report's results; of a long one, those that these may be versions of.
+    /// A report's results. For a long report, only those that `readings` may be versions of.
     func results(of report: ReconciledRecord, for readings: [Reading]? = nil) async throws
         -> [ReconciledRecord]
     {
@@ -38,7 +39,7 @@ extension RecordFinder {
             })
     }
 
-    /// Withdraws those of a report's results that it, or another of them, has ended since.
+    /// Withdraws the results that the report, or another of its results, has ended since.
     func settle(_ results: [ReconciledRecord], of report: ReconciledRecord) {
         for series in Dictionary(grouping: results, by: \.content.keys.last).values {
             Self.supersede(series) { later, stage, earlier in

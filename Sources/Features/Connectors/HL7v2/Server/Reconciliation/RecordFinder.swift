@@ -10,7 +10,7 @@ struct RecordFinder {
         let content: JSONValue
         let sender: String?
         var mode = Draft.Mode.merge
-        /// Whether an order with another code is another one.
+        /// Whether a stored order with a different code counts as a different order.
         var isNewOrder = false
     }
 
@@ -19,14 +19,15 @@ struct RecordFinder {
     var moved = MovedCandidates()
     private let misses = Misses()
 
-    /// The keys that no report has. A new order's would be searched twice.
+    /// Caches the keys that no report has. A new order's keys would otherwise be searched twice.
     private final class Misses { var keys = Set<String>() }
 
     /// The event of an order that its sender placed, and did not merely change.
     static let placed = "placed"
-    /// Of one patient and type that share an identifier value: the tests of one order.
+    /// The limit on records of one patient and type that share an identifier value, such as the
+    /// tests of one order.
     private static let candidatesMax = 100
-    /// Of one order and test. Further samples are found by their time alone.
+    /// The limit on samples of one order and test. Further samples are found by their time alone.
     private static let samplesMax = 8
     /// The latest messages about a record that are read to date it.
     private static let originalsMax = 16

@@ -2,7 +2,7 @@ import CairnKit
 import HL7v2Parser
 import struct HL7v2Parser.Reading
 
-/// How far a result or a report has come.
+/// The stage that a result or a report has reached.
 enum ResultStage: Int, CaseIterable, Comparable {
     case open, final, amended
 
@@ -41,7 +41,8 @@ struct ResultMatch {
         }
     }
 
-    /// By the new result's place: the stored one's, and whether that may be another reading.
+    /// By the new result's index: the stored result's index, and whether that may be a different
+    /// reading.
     private(set) var pairs: [Int: (stored: Int, isGuess: Bool)] = [:]
 
     init(_ new: [Result?], _ stored: [Result?]) {

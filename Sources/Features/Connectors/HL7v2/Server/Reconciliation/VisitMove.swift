@@ -12,12 +12,12 @@ struct VisitMove {
     private let done: String
     private var records: Records { reader.records }
 
-    /// By these, a record belongs to another.
+    /// The elements by which a record belongs to another record.
     private static let owners = [
         "authorizingPrescription", "basedOn", "context", "derivedFrom", "encounter", "partOf",
         "request",
     ]
-    /// By these, a record names its parts.
+    /// The elements by which a record names its parts.
     private static let parts = ["hasMember", "imagingStudy", "result", "specimen"]
 
     init?(_ message: FeedMessage, key: String, to id: String, as reader: RecordReader) throws {
@@ -45,7 +45,8 @@ struct VisitMove {
             targets += try await RecordFinder(prior, context.reader, message.zone).visits(number)
                 .map { .unchanged($0.reference) }
         }
-        // No moved record withholds it yet. A queued file must stay readable for its replay.
+        // No moved record causes the original to be withheld yet, so withhold it here. A queued
+        // file must stay readable for its replay.
         if message.event == "A45", targets.isEmpty, !context.original.hasPrefix("Binary/") {
             return [Original.withholding([context.original], of: context.patient, context.reader)]
         }
@@ -182,7 +183,7 @@ struct VisitMove {
         let old = try await finder.visits(former).first
         guard let visit = try await finder.visits(number).first ?? old else { return }
         if let old, old !== visit {
-            // Of two merged visits, the surviving one says how things stand.
+            // When two visits are merged, the surviving visit's state applies.
             if message.event == "A42" {
                 visit.assume(
                     ["meta": ["security": old.content["meta"]?["security"]]],

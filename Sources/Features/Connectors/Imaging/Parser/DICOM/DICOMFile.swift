@@ -5,9 +5,9 @@ package struct DICOMFile: Sendable {
     package let syntax: TransferSyntax
     package let dataSet: DataSet
     let environment: any DICOMEnvironment
-    /// Of a `DICOMOutline`: the value that `bytes` lack, with its places in the whole file.
+    /// For a `DICOMOutline`: the value that `bytes` omit, with its ranges in the whole file.
     var omitted: DICOMElement?
-    /// Its offset table and the first bytes of each fragment, by those places.
+    /// The omitted value's offset table and the first bytes of each fragment, by their offsets.
     var excerpts: [Int: [UInt8]] = [:]
 
     static let prefixEnd = 132

@@ -25,7 +25,7 @@ struct TimeRange: Sendable {
             offsetSeconds = (offset / 100 * 60 + offset % 100) * 60
         }
 
-        /// Its start on another's clock, with that one's precision.
+        /// This value's start in another value's time zone, with that value's precision.
         func digits(like other: Moment, _ type: ValueRepresentation) -> String {
             let start = type == .tm ? "000000000000" : "00000101000000000000"
             var all = Array(digits + start.dropFirst(digits.count))

@@ -15,7 +15,7 @@ extension DICOMwebExchange {
         let isMultipart: Bool
         /// Whether the request names no transfer syntax, so that the stored one will do as well.
         var isDefault = false
-        /// Whom it must name after a merge.
+        /// The patient attributes that the file must have after a merge.
         var survivor: [DICOMTag: String]?
 
         var isRewritten: Bool { isConverted || survivor != nil }
@@ -54,7 +54,8 @@ extension DICOMwebExchange {
         if let (choice, stored) = parts.first, parts.count == 1, !stored.isStreamed,
             choice.isRewritten || !choice.isMultipart
         {
-            // While nothing has been sent, a failed conversion can still be the status.
+            // Convert first: until something is sent, a failed conversion can still set the HTTP
+            // status.
             let (bytes, sent) = try await content(choice, stored)
             return respond([bytes], type, sent)
         }
@@ -105,7 +106,8 @@ extension DICOMwebExchange {
         let (study, instances) = try await instances()
         let survivor = try await MergedPatients(reader: reader).survivor(of: study)
         var output = Array("[".utf8)
-        // A slice has some 10 KB. Whoever holds memory already does not wait for more.
+        // A slice has about 10 KB of metadata. Reserve it all now, so that no request waits for
+        // more memory while holding some.
         try await call.accessContext.lease?.reserve(instances.count << 14)
         try await studies.forEachMetadata(instances, of: study) { _, json in
             if output.count > 1 { output += ",".utf8 }

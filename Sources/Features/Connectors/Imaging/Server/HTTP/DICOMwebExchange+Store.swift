@@ -32,7 +32,8 @@ extension DICOMwebExchange {
             guard let instance = try await report.read(file, part: count) else { return }
             pending.append(instance)
             pendingBytes += instance.large?.workingBytes ?? instance.sizeBytes
-            // A signature covers the whole body, so nothing of it counts before its end.
+            // A signature covers the whole body, so nothing of a signed body is stored before its
+            // end.
             if !call.body.isSigned, pendingBytes >= InstanceStore.batchBytesMax * 9 / 10 {
                 try await flush()
             }

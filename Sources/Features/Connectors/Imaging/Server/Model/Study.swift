@@ -57,10 +57,10 @@ struct Study: Sendable {
         }
     }
 
-    /// Empty until an instance is stored.
+    /// The StudyInstanceUID; empty until an instance is stored.
     var uid: String { attributes[.study].flatMap { DICOMFile.isUID($0.utf8) ? $0 : nil } ?? "" }
     var instances: [Instance] { series.flatMap(\.instances) }
-    /// Of the files that it has received, rejected ones too.
+    /// The digests of the files that the study has received, including rejected ones.
     var digests: Set<String> {
         Set(instances.flatMap(\.files).map(\.digest)).union(rejected.digests)
     }

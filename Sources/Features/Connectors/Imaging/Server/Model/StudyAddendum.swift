@@ -11,7 +11,8 @@ struct StudyAddendum {
 
     private static let tagSystem = "urn:cairn:dicom-unmerged"
     private static let instanceURL = "urn:cairn:dicom-instance"
-    /// The tag that all have. The others are the study's record id and the instances' UIDs.
+    /// The tag that every addendum has. Its other tags are the study's record id and the instances'
+    /// UIDs.
     static let anyTag = "any"
 
     /// The Provenance's `entity` for an instance.
@@ -48,7 +49,7 @@ struct StudyAddendum {
         try find(["\(study)"], records).filter { $0.row.addendumTo == study }
     }
 
-    /// The same, opened.
+    /// The unmerged addenda of a study, opened.
     static func all(of study: Identifier, _ records: Records) async throws -> [StudyAddendum] {
         var all: [StudyAddendum] = []
         for found in try find(of: study, records) {
@@ -83,8 +84,8 @@ struct StudyAddendum {
         }
     }
 
-    /// Whether a move of the study overtook it. No refiling would rewrite its files, so they stay
-    /// with the patient whom they name.
+    /// Whether the study was moved before this addendum was merged. No refiling would rewrite the
+    /// addendum's files, so they stay with the patient whom they name.
     fileprivate func isOvertaken(_ study: FoundRecord, _ records: Records) throws -> Bool {
         guard let subject = found.data.subject, subject != study.data.subject,
             let first = try records.index.version(record: found.row.record, 1)

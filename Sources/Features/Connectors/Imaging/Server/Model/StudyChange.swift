@@ -2,7 +2,7 @@ package import CairnKit
 import ImagingParser
 
 /// What another archive lacks of a study: new and replaced files, and a note on rejected ones.
-/// Making one decides nothing about access; `instances` does.
+/// Creating this value checks no access rights; `instances` does.
 package struct StudyChange: Sendable {
     /// Whether an instance of a modality is for that archive, by the source of its Provenance.
     package typealias Rule = (_ modality: String, _ source: String) -> Bool
@@ -11,7 +11,7 @@ package struct StudyChange: Sendable {
     private let study: Study
     private var added: [Study.Instance] = []
     private var rejected: [Study.Instance] = []
-    /// Of the study before its last instance was rejected.
+    /// The study's attributes before its last instance was rejected.
     private var attributes = Attributes()
 
     /// PS3.16 CID 7010. Each archive has its own retention period, so that reason is not passed on.

@@ -122,7 +122,7 @@ extension Attributes {
         return next
     }
 
-    /// Those of a study, for another patient.
+    /// A study's attributes, rewritten for another patient.
     fileprivate func refiled(for patient: [DICOMTag: String]) -> Attributes {
         keeping(Set(byTag.keys.filter { !DICOMFile.isIdentifying($0) })).naming(patient)
     }

@@ -23,7 +23,7 @@ struct IncomingInstance: Sendable {
     /// The system of its PatientID, if it names an issuer.
     private let issuer: String?
 
-    /// Identifies a patient of whom the files say too little, by the study.
+    /// The identifier system that identifies a patient by the study, if the files say too little.
     static let unidentified = "urn:cairn:dicom-study"
     /// Precedes an issuer's name that is no URI or OID, as it does an HL7 v2 assigning authority.
     static let authorityPrefix = "urn:cairn:authority:"

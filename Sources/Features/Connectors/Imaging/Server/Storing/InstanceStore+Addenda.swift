@@ -2,8 +2,9 @@ import CairnKit
 import FoundationEssentials
 
 extension InstanceStore {
-    /// A smaller study is rewritten about as fast. A larger one may be near the limits of a
-    /// resource, and the sender must learn if it does not fit.
+    /// The study sizes for which addenda are used. A smaller study is rewritten about as fast. A
+    /// larger one may be near the limits of a resource, and the sender must learn if it does not
+    /// fit.
     static let instancesWithAddenda = 16...20_000
 
     /// Stores new instances of a study's known series as a `StudyAddendum`.
@@ -17,7 +18,8 @@ extension InstanceStore {
             let found = try records.studies.find(uid: first.study, in: reader.scope).first,
             try takesAddenda(found)
         else { return false }
-        // No version check orders an addendum against a correction or a rejection note.
+        // Take locks, because no version check orders an addendum against a correction or a
+        // rejection note.
         let locks = DICOMImporter.locks(study: first.study, instances: batch.map(\.uid))
         let turns = [await importer.turns.take(locks), await intake.turn(on: locks)]
         defer { turns.forEach { $0.end() } }
@@ -43,7 +45,7 @@ extension InstanceStore {
         return after?.row.deleted == false && after?.data.subject == now.data.subject
     }
 
-    /// Whether the node can merge on its own, and no erasure may come before that.
+    /// Whether the node can merge an addendum by itself, and no erasure may come before that merge.
     private func takesAddenda(_ study: FoundRecord) throws -> Bool {
         let state = reader.records.state
         return try study.data.share == nil && state.recordGuard(study.row.record).asked.isEmpty

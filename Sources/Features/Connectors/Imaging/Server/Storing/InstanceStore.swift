@@ -53,8 +53,8 @@ struct InstanceStore: Sendable {
         return outcomes
     }
 
-    /// Stores those before the next rejection note or streamed file if their study is filed with a
-    /// patient, and otherwise the first.
+    /// If the study is filed under a patient, stores the instances before the next rejection note
+    /// or streamed file. Otherwise stores only the first instance.
     private func storeSome(_ instances: [IncomingInstance]) async throws -> [Outcome] {
         let first = instances[0]
         let batch = Array(instances.prefix { $0.rejection == nil && $0.large == nil })
@@ -107,7 +107,8 @@ struct InstanceStore: Sendable {
         let files = instances.map { ($0, content: RandomUUID.urn()) }
         guard let update = StudyUpdate(study, adding: files) else { return }
         let provenance = provenance(of: study, update.contents.map { .source($0, display: source) })
-        // Files first. The next request reads the study, which has its whole pack checked.
+        // Put the files first. The next request reads the study, which causes its whole pack to be
+        // checked.
         let entries =
             try update.contents.map(Self.binaryEntry)
             + update.entries(patient: study.patient ?? "", reader)

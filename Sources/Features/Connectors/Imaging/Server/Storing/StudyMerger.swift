@@ -1,6 +1,6 @@
 import CairnKit
 
-/// Lists the instances of addenda in their ImagingStudies, many in one version.
+/// Merges the instances of addenda into their ImagingStudies, many in one version.
 final class StudyMerger: PrimaryWorker, AddendumMerger {
     /// A stored study that is receiving instances, so that it is not parsed for each.
     struct Growing: Sendable {
@@ -9,7 +9,7 @@ final class StudyMerger: PrimaryWorker, AddendumMerger {
     }
 
     private enum Job: Hashable {
-        /// Finds the addenda that a stop has left.
+        /// Finds the addenda that were left unmerged when the node stopped.
         case scan
         case merge(Identifier)
     }
@@ -29,7 +29,7 @@ final class StudyMerger: PrimaryWorker, AddendumMerger {
     private static let delay = Duration.seconds(2)
     /// As long as a write waits for the ordering service.
     private static let waitMax = Duration.seconds(10)
-    /// In one transaction.
+    /// The limit on addenda that are merged in one transaction.
     private static let addendaMax = 1_000
 
     private var records: Records { access.records }

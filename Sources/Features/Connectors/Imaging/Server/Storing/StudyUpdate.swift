@@ -86,7 +86,8 @@ struct StudyUpdate {
         return [.updating(study.row.reference, with: members, etag: study.row.etag)] + rest
     }
 
-    /// The entry of a Provenance that keeps files from everybody, and has them erased with a study.
+    /// The transaction entry of a Provenance that hides files from everybody and has them erased
+    /// with the study.
     static func withholding(_ files: Set<String>, of study: Study, _ reader: RecordReader)
         -> JSONObject
     {
@@ -155,7 +156,7 @@ struct StudyUpdate {
         }
     }
 
-    /// The accession number among them follows the attribute.
+    /// The study's identifiers, with the accession number updated to match the DICOM attribute.
     private func identifiers(_ attributes: Attributes) -> [JSONValue] {
         let former = study?.attributes.line(.accessionNumber)
         let number = attributes.line(.accessionNumber)
@@ -175,7 +176,7 @@ struct StudyUpdate {
         return all
     }
 
-    /// Those that it has, without those of a series that is gone, and with those of new ones.
+    /// The study's modalities, without those of removed series and with those of new ones.
     private func modalities(of series: [JSONView]) -> [JSONView] {
         let present = series.compactMap { $0["modality"] }
         var unwanted = Set(study?.series.map { $0.json["modality"]?["code"]?.string } ?? [])
@@ -315,7 +316,7 @@ struct StudyUpdate {
         return kept.adding(corrected.attributes.keeping(tags.subtracting(Attributes.ofPatient)))
     }
 
-    /// It follows the attribute, unless somebody else wrote it.
+    /// The description follows the DICOM attribute, unless somebody else wrote it.
     private static func description(_ old: JSONView?, _ tag: DICOMTag, _ attributes: Attributes)
         -> String?
     {
@@ -324,7 +325,7 @@ struct StudyUpdate {
             ? attributes.line(tag) : text
     }
 
-    /// Those of others, and the attributes.
+    /// The extensions that others wrote, and the extension with the DICOM attributes.
     private static func extensions(_ old: JSONView?, _ attributes: Attributes) -> [JSONValue] {
         let others = old?.items("extension").filter {
             ![Attributes.url, RejectedInstances.url].contains($0["url"]?.string)
