@@ -7,7 +7,8 @@ final class ExportRun {
     private let base: ServerBase?
     private var writers: [String: ExportWriter] = [:]
     private var written = 0
-    /// Records outside the selection that were reached, and those whose turn has yet to come.
+    /// The records outside the selection that references have reached, and those still to be
+    /// processed.
     private var reached = Set<Identifier>()
     private var referenced: [FoundRecord] = []
     /// By type, how many records the requester may read but not export.
@@ -57,7 +58,8 @@ final class ExportRun {
         }
         for type in request.types {
             try await selection.forEachPage(of: type, sinceMs: request.sinceMs) { page in
-                // One about no patient can be both in a compartment and referred to.
+                // A record about no patient can be both in a compartment and referenced, so list it
+                // once.
                 try await add(
                     page.filter { selection.covers($0) || reached.insert($0.row.record).inserted }
                 ) { _ in true }

@@ -10,8 +10,8 @@ struct ExportSelection {
     private let records: Records
     /// The patients to whom the export is limited; `nil` for all.
     private var subjects: Set<Identifier>?
-    /// The ids of those whose Patient may be exported. Only for them are records added that are
-    /// filed under others, since their own objections do not cover those.
+    /// The ids of the patients whose Patient may be exported. Records filed under other patients
+    /// are added only for them, because their own objections do not cover such records.
     private var compartments = Set<String>()
     /// The people who have several Patients.
     private(set) var linked: [CombinedPatient] = []

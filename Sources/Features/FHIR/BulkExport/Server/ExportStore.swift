@@ -11,7 +11,7 @@ struct ExportFile: Sendable, Codable {
     /// The resource type of its lines.
     let type: String
     var lines = 0
-    /// Without the node's base URL, which occurs `urls` times.
+    /// The size without the node's base URL, which occurs `urls` times.
     var sizeBytes = 0
     var urls = 0
     /// See `ExportLines.held`.

@@ -71,7 +71,7 @@ extension OperationHandler {
         return id
     }
 
-    /// The same whether the target is unknown, deleted or hidden.
+    /// The error is the same whether the target is unknown, deleted or hidden.
     private static func incomplete(_ reference: String) -> NodeError {
         NodeError(
             .unprocessable, "the document would be incomplete: \(reference) was not found",

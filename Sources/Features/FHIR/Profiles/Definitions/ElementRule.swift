@@ -15,7 +15,7 @@ final class ElementRule: Sendable {
         let isRequired: Bool
     }
 
-    /// Of the element without `[x]`, or of the slice.
+    /// The name of the element without `[x]`, or of the slice.
     let name: String
     /// The profile's name, for messages.
     let profile: String
@@ -32,8 +32,8 @@ final class ElementRule: Sendable {
     let slicing: Slicing?
     let slices: [ElementRule]
     let children: [String: ElementRule]
-    /// The children to look at even if they are absent: required ones, and a differential's, whose
-    /// names no tool may have checked.
+    /// The children to check even if they are absent: required ones, and those of a differential,
+    /// whose names may never have been validated.
     let expected: [ElementRule]
     /// The URL that selects a slice of extensions.
     let extensionURL: String?

@@ -22,7 +22,8 @@ struct ElementTree: Sendable {
     let name: String
     /// The most derived first.
     var layers: [Layer] = []
-    /// Those of the element of another profile that it takes its children and invariants from.
+    /// The layers of another profile's element, from which this one takes its children and
+    /// invariants.
     var partLayers: [Layer] = []
     var children: [ElementTree] = []
     var slices: [ElementTree] = []

@@ -42,7 +42,7 @@ extension ProfileService: WriteRuleSource {
                 throw NodeError(
                     .unprocessable, "\(profile.name) cannot be required, because \(gap)")
             }
-            // With its version, so that installing a package never changes what is refused.
+            // Pin the version, so that installing a package never changes what is refused.
             let isPinned = profile.entry?.origin != nil || name.contains("|")
             return ProfileSettings.Requirement(
                 type: profile.type,

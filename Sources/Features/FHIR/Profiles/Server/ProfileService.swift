@@ -97,7 +97,8 @@ final class ProfileService: CanonicalSource, ProfileSource {
             }
     }
 
-    /// This member's own definitions. Findings quote them to any caller, so labelled ones stay out.
+    /// This member's own definitions. Findings quote them to any caller, so those with sensitivity
+    /// labels are left out.
     func storedRows(_ types: [String] = FHIRPackage.types) throws -> [VersionRow] {
         try types.flatMap { type in
             var query = IndexQuery(type: type, clauses: [], limit: IndexLimits.pageRowsMax)

@@ -23,7 +23,7 @@ final class ProfilePass {
     /// By the offset of a Bundle, and then by fullUrl, the types of its entries.
     var entryTypes: [Int?: [String: [String]]] = [:]
     private var start = ContinuousClock.now
-    /// The first pass keeps one for each of `settings.targets` that was reached.
+    /// The first pass keeps one pass for each of `settings.targets` that was reached.
     private var targetPasses: [String: ProfilePass] = [:]
     private weak var first: ProfilePass?
     /// By the offset of an element.

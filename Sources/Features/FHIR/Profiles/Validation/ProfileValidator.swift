@@ -18,7 +18,8 @@ enum ValidationLimits {
 package struct ProfileValidator: Sendable {
     enum Scope {
         case everything
-        /// What a required profile refuses a write for: R4's invariants, profiles and extensions.
+        /// The checks by which a required profile refuses a write: R4's invariants, profiles and
+        /// extensions.
         case profiles
         /// A response against its Questionnaire, in any order.
         case answers
@@ -38,7 +39,7 @@ package struct ProfileValidator: Sendable {
     var targets: [String: JSONView] = [:]
     /// Whether an extension without a definition is only a warning.
     var allowsUnknownExtensions = false
-    /// Whether the question is if a node would store the resource.
+    /// Whether the validation asks if a node would store the resource.
     var isForWrite = false
     let nowMs: Int64
     /// The resource must conform to one profile of each group.

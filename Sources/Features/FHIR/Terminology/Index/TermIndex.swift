@@ -105,7 +105,8 @@ final class TermIndex: Sendable {
         guard edits > 0, !vocabulary.contains(typed) else { return terms[0] }
         let alike = bySound[Words.sound(of: typed), default: []].prefix(Self.correctionsMax)
         terms += alike.map { quoted($0) + "*" }
-        // A short word is one error away from so many that they would crowd these out.
+        // A short word is one edit away from so many words that they would crowd out the
+        // sound-alikes.
         if edits == 1, !alike.isEmpty { return terms.joined(separator: " OR ") }
         for word in vocabulary where Words.starts(word, with: typed, edits: edits) {
             terms.append(quoted(word))

@@ -116,7 +116,7 @@ struct RowError: Error {
 }
 
 extension UnsafeRawBufferPointer {
-    /// Of the next such byte, or of the end.
+    /// The offset of the next such byte, or of the end.
     fileprivate func offset(of byte: UInt8, from start: Int) -> Int {
         guard let base = baseAddress, let found = memchr(base + start, Int32(byte), count - start)
         else { return count }

@@ -22,7 +22,7 @@ final class LineBatches: Sendable {
 
     private struct Piece: Sendable {
         var part: TableWriter
-        /// What was consumed of it.
+        /// How much of the piece was consumed.
         var bytes = 0
         var lines = 0
     }

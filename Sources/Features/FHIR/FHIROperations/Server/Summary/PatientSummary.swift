@@ -89,9 +89,9 @@ extension OperationHandler {
         return document
     }
 
-    /// The medicines that one of these records stops, or a `StopReport` that came by itself. An
-    /// extract cannot list another member's report. It tells of one, as a pharmacy is told, unless
-    /// that is more sensitive than the medicine.
+    /// The medicines that one of these records stops, or that a separate `StopReport` stops. An
+    /// extract cannot list another member's report. It mentions the stop, as a pharmacy is told of
+    /// it, unless the report is more sensitive than the medicine.
     private static func reportedStopped(_ all: [Record], _ reader: RecordReader, isExtract: Bool)
         throws -> Set<Identifier>
     {
@@ -214,7 +214,7 @@ extension OperationHandler {
             rows[index] =
                 conflicts.joined() + rows[index].filter { !conflicts.joined().contains($0) }
         }
-        // Receivers act on the codes, so "none known" must not stand for an incomplete list.
+        // Receivers act on the codes, so an incomplete list must not claim "none known".
         denials.formUnion(allergies.denials)
         for (index, section) in sections.enumerated()
         where hasGaps || section.isLimited(for: reader)
@@ -228,7 +228,8 @@ extension OperationHandler {
 }
 
 extension Record {
-    /// The same with its references to linked Patients leading to one: a summary has one subject.
+    /// This record with its references to linked Patients replaced by one: a summary has one
+    /// subject.
     fileprivate func referring(to patient: Record, for ids: [String]) throws -> Record {
         guard ids.count > 1, row != patient.row else { return self }
         let edits = ReferenceFinder.references(in: resource).compactMap { found -> Edit? in

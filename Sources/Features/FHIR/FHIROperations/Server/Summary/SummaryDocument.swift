@@ -24,7 +24,7 @@ struct SummaryDocument {
     /// Medicines that a clinician has reported as stopped.
     var reportedStopped: Set<Identifier> = []
     private var sections: [JSONObject] = []
-    /// IPS 1.1 does not allow them, so the Bundle then claims no profile.
+    /// IPS 1.1 does not allow empty sections, so the Bundle then claims no profile.
     private var hasEmptySections = false
     /// The cells of each section's narrative.
     private(set) var tables: [(title: String, rows: [SummaryRow])] = []
@@ -123,7 +123,8 @@ struct SummaryDocument {
         return .reference(urn)
     }
 
-    /// The section takes statements of use, whereas many systems only give a Device its patient.
+    /// A DeviceUseStatement for a Device. The section takes such statements, but many systems only
+    /// set the Device's patient.
     private func use(of device: Record) -> JSONObject {
         JSONObject([
             "resourceType": "DeviceUseStatement", "status": "active", "subject": link(patient),

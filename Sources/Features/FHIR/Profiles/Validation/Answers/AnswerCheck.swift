@@ -15,7 +15,8 @@ final class AnswerCheck {
             self.outer = outer
         }
 
-        /// For each question below, the values of its answers; `nil` within what repeats.
+        /// The answer values of each question below this level; `nil` for a question inside a
+        /// repeating item.
         private lazy var questions: [String: [JSONView]?] = {
             var found: [String: [JSONView]?] = [:]
             func define(_ item: JSONView, isRepeated: Bool) {

@@ -174,7 +174,7 @@ package struct QuestionRules {
     }
 }
 
-/// Of the value of an answer, an option or a limit.
+/// Accessors for the value of an answer, an option or a limit.
 extension JSONView {
     /// Whether both are the same answer. A Coding without a system matches by its code.
     package func isSame(as other: JSONView) -> Bool {

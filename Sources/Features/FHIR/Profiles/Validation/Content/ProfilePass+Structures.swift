@@ -75,7 +75,7 @@ extension ProfilePass {
         for name in path.dropFirst().map({ String($0.prefix { $0 != "[" }) }) {
             found = types.compactMap { BaseElement(name, of: $0) }
             guard !found.isEmpty else {
-                // A primitive's value, and the elements of a resource of any type.
+                // Accept a primitive's value, and any element of an untyped resource.
                 if types == ["Resource"]
                     || name == "value" && types.contains(where: \.namesPrimitive)
                 {
