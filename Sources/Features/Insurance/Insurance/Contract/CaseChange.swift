@@ -5,7 +5,7 @@ import LedgerCore
 struct CaseChange {
     let id: Identifier
     let member: Identifier
-    /// Who signed, or for whom the node acts.
+    /// The person who signed, or on whose behalf the node acts.
     let person: Identifier
     var entry = WireInsuranceEntry()
 
@@ -16,7 +16,7 @@ struct CaseChange {
         state.set(.insurance(id), entry)
     }
 
-    /// Refuses unless the step is a party's, by a person there who has one of the roles.
+    /// Refuses the step unless it comes from `party`, by a person there who has one of the roles.
     private func require(_ roles: [Role], at party: some Sequence<UInt8>, _ state: StateOverlay)
         throws
     {
@@ -73,7 +73,7 @@ struct CaseChange {
             guard entry.officer.isEmpty else { throw Refusal(.alreadyStamped) }
             entry.officer = person.bytes.field
         case .accept(let terms):
-            // Only their member's node knows whether they are this patient.
+            // Only the member's own node can check that the signer is this policy's patient.
             try require([.patient, .guardian], at: entry.member, state)
             guard terms == entry.commitment else { throw Refusal(.caseChanged) }
             guard entry.holder.isEmpty else { throw Refusal(.alreadyStamped) }
@@ -135,7 +135,7 @@ struct CaseChange {
         }
     }
 
-    /// A step of the insurer.
+    /// Checks a step by the insurer, and records the new version and outcome hash of its file.
     private mutating func note(_ file: WireInsuranceFile, if isAllowed: Bool, _ state: StateOverlay)
         throws
     {
@@ -154,7 +154,7 @@ struct CaseChange {
         guard isApproval || [.pending, .denied].contains(decision.status) && !decision.isPayable,
             decision.services.count <= ClaimsContract.servicesMax, let turn = Digest(decision.turn)
         else { throw Refusal(.malformed) }
-        // The payee signs for one payment before there can be another.
+        // No payable decision is accepted until the payee has confirmed the last payment.
         try note(
             decision.file, if: entry.isOpen && !(decision.isPayable && entry.payment == .sent),
             state)
@@ -177,7 +177,8 @@ struct CaseChange {
         return token
     }
 
-    /// Takes these service tokens, and releases the claim's others unless it keeps them.
+    /// Reserves these service tokens for the claim. Its other tokens are released, unless
+    /// `keepsServices` is set.
     private mutating func hold(_ services: [Digest?], _ state: inout StateOverlay) throws {
         if !entry.keepsServices {
             for held in entry.services.compactMap({ Digest($0) }) {

@@ -1,16 +1,17 @@
 import Contracts
 import LedgerCore
 
-/// Carries an erasure over to the case files of a claim or policy.
+/// Extends an erasure to the case files of a claim or policy.
 ///
-/// The privacy officer who erased the Claim or Coverage has decided for these too, so the erasure
-/// begins as approved, and each party gets to name one file. A provider can also name a Claim
-/// whose patient another member has erased. A legal hold stops either.
+/// The approval of the privacy officer who erased the Claim or Coverage covers these files too, so
+/// the erasure starts as approved, and each party may name one file. A provider can also name a
+/// Claim whose patient another member has erased. A legal hold blocks both kinds.
 enum CaseErasure {
     /// A ClaimResponse and an ExplanationOfBenefit.
     private static let responsesMax = 2
 
-    /// - Parameter supersedes: whether the files were rewritten, and follow no other erasure.
+    /// - Parameter supersedes: whether the files are erased because they were rewritten, and not
+    ///   because of another erasure.
     static func apply(
         _ command: WireInsuranceErasures, supersedes: Bool, _ id: Digest, _ authority: Authority,
         _ context: BlockContext, _ state: inout StateOverlay
@@ -66,7 +67,8 @@ enum CaseErasure {
         state.set(.erasure(id), erasure)
     }
 
-    /// Uses up the one time that an insurer may supersede a claim's file; the node answers for it.
+    /// Records that the insurer has superseded a claim's file, which it may do only once. The node
+    /// is responsible for this erasure.
     private static func supersede(
         _ file: WireInsuranceErasure, _ authority: Authority, _ state: inout StateOverlay
     ) throws -> WireErasureState {
@@ -118,7 +120,7 @@ extension StateOverlay {
         return erasure
     }
 
-    /// A record that a member keeps and has not erased.
+    /// Returns a record's entry. Refuses unless the member holds the record and has not erased it.
     @discardableResult
     func requireRecord(_ record: Identifier, of member: Identifier) throws -> WireRecordState {
         guard let entry = try value(.record(record), as: WireRecordState.self) else {

@@ -26,8 +26,8 @@ package enum ClaimsContract: LedgerContract {
 
     /// Whether an insurer's node may erase the file of an earlier claim, once, after rewriting it.
     ///
-    /// That begins with version 4 of the records contract, which lets nodes erase, so blocks from
-    /// before it replay as they did.
+    /// This is allowed from version 4 of the records contract, which lets nodes erase, so earlier
+    /// blocks replay unchanged.
     package static func supersedesFiles(_ state: StateOverlay) throws -> Bool {
         try NodeRecords.areActive(state)
     }

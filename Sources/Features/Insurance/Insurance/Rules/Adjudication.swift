@@ -17,18 +17,18 @@ package struct ClaimFacts: Sendable {
     /// The policy's period, as FHIR dates.
     package var coverageStart: String?
     package var coverageEnd: String?
-    /// A cited Patient's date of death counts too.
+    /// The patient's date of death. One in a cited Patient is also taken into account.
     package var deathDay: String?
     /// The claim's contained resources, and the records that came with it with valid proofs.
     package var citedRecords: [JSONView] = []
-    /// Lines whose service another claim has taken.
+    /// Lines whose service is already reserved by another claim.
     package var duplicates: Set<Int> = []
     /// What other insurers have granted; for a secondary claim, by default what cited responses
     /// say.
     package var paidByOthers: [Int: Int64]?
     /// By `ClaimLine.code`: how many more lines are authorised.
     package var authorisations: [String: Int] = [:]
-    /// By year, without this claim.
+    /// The benefit used in each year, excluding this claim.
     package var used: [Int: BenefitUse] = [:]
     /// The `ClaimLine.code` of each line in the patient's other claims, by day.
     package var otherServices: [String: [String]] = [:]
@@ -68,7 +68,7 @@ package struct OfficerReview: Sendable, Equatable, Codable {
     /// Whether it sets no amount, and so accepts a proposal or upholds a decision.
     var isPlain: Bool { self == OfficerReview(note: note) }
 
-    /// The same, with an earlier review's decision on the lines that it does not name.
+    /// Returns this review, plus an earlier review's decisions on the lines that this one omits.
     func completed(by earlier: OfficerReview?, lines: [Int]) -> OfficerReview {
         guard let earlier, !isDenial, !allowsAll else { return self }
         var review = self
@@ -123,7 +123,7 @@ package struct Adjudication: Sendable, Equatable, Codable {
     package let currency: String
     package internal(set) var status = Status.pending
     package internal(set) var lines: [LineOutcome] = []
-    /// Those that concern the whole claim.
+    /// The reasons that concern the whole claim.
     package internal(set) var claimReasons: [AdjudicationReason] = []
     /// Sentences on the whole claim: how its total was treated, and the officer's note.
     package internal(set) var notes: [String] = []
@@ -138,7 +138,7 @@ package struct Adjudication: Sendable, Equatable, Codable {
 
     /// The fraud indicators among the reasons.
     package var indicators: [AdjudicationReason] { reasons.filter(\.isIndicator) }
-    /// The same without fraud indicators.
+    /// A copy without the fraud indicators.
     package var withoutIndicators: Adjudication {
         var copy = self
         for index in lines.indices { copy.lines[index].reasons.removeAll(where: \.isIndicator) }
@@ -189,7 +189,8 @@ package struct Adjudication: Sendable, Equatable, Codable {
 }
 
 extension Adjudication {
-    /// A provider has it from another member, so amounts whose sums could overflow are refused.
+    /// Refuses amounts whose sums could overflow, since a provider decodes this from another
+    /// member.
     package init(from decoder: any Decoder) throws {
         let values = try decoder.container(keyedBy: CodingKeys.self)
         self.init(

@@ -161,7 +161,7 @@ private struct Adjudicator {
         return outcome
     }
 
-    /// What not even an officer can pay.
+    /// Returns the reason, if any, why not even an officer can approve payment of the line.
     private mutating func bar(_ line: ClaimLine) -> AdjudicationReason? {
         if claim.use == .claim {
             guard let identity = line.identity else { return .noPrice }

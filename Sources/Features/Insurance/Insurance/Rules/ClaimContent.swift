@@ -37,8 +37,8 @@ package struct ClaimContent: Sendable {
 
     /// The limit of an X12 institutional claim, the largest kind.
     package static let linesMax = 999
-    /// In which the provider's node names the drug of `Claim.prescription`, whose id differs with
-    /// the way it came.
+    /// The extension in which the provider's node names the drug of `Claim.prescription`. The
+    /// prescription's id is not stable: it depends on how the prescription arrived.
     static let drugExtension = "urn:cairn:prescribed-drug"
 
     package let use: Use
@@ -130,8 +130,8 @@ package struct ClaimContent: Sendable {
         return Dictionary(uniqueKeysWithValues: zip(lines.map(\.sequence), parts))
     }
 
-    /// Gives what the total leaves over to the first line without a price, and each billed line
-    /// its identity.
+    /// Assigns the unpriced remainder of the total to the first line without a price, and sets the
+    /// `identity` of each billed line.
     private mutating func identify(_ items: [JSONView], of claim: JSONView) {
         if let total, total > linesTotal, let index = lines.firstIndex(where: { !$0.isPriced }) {
             lines[index].billed = total - linesTotal
@@ -145,7 +145,8 @@ package struct ClaimContent: Sendable {
         var repeats: [String: Int] = [:]
         for (index, line) in lines.enumerated() where line.billed > 0 {
             var parts = [line.code, line.day, line.marks.site]
-            // Such a line names the visit, and bills the drug that was prescribed at it.
+            // An unpriced line without a drug code names the visit, but bills the drug prescribed
+            // at that visit.
             if let order, !line.isPriced, !line.codes.contains(where: \.isDrug) {
                 parts[0] = "prescription \(order)"
             }

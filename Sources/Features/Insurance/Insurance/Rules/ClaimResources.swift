@@ -10,7 +10,7 @@ package struct ClaimResources {
 
     /// The resource's id.
     package var id: String?
-    /// References that replace those of the claim, which hold at the provider only.
+    /// References that replace the claim's own, which resolve only at the provider.
     package var provider: (any JSONWritable)?
     package var coverage: (any JSONWritable)?
     /// The number of an authorisation that was granted.
@@ -119,7 +119,7 @@ package struct ClaimResources {
         return amounts + line.reasons.map(Self.entry)
     }
 
-    /// All but the first two add up to the first.
+    /// The adjudication categories and their amounts. All but the first two add up to the first.
     private static func shares(_ result: Adjudication) -> [(String, (LineOutcome) -> Int64)] {
         let prefix = result.status == .pending ? "proposed-" : ""
         let shares: [(String, (LineOutcome) -> Int64)] = [

@@ -78,7 +78,7 @@ struct FraudIndicators {
         let supplies = supplies.filter { Self.isNear($0.period, line.day) }
         let named = supplies.filter { $0.codes.contains(where: line.codes.matches) }
         guard !named.isEmpty else {
-            // A fee, or a drug that the dispense names by reference.
+            // The line may be a fee, or a drug that the dispense names only by reference.
             let isNamed = line.codes.contains(where: \.isDrug)
             return supplies.contains { !isNamed || $0.codes.isEmpty }
         }

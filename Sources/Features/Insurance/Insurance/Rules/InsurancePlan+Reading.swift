@@ -1,7 +1,7 @@
 package import CairnKit
 
 extension InsurancePlan {
-    /// Room for some thousand tariffs. A policy carries its plan.
+    /// Large enough for a few thousand tariffs, and bounded because each policy embeds its plan.
     package static let bytesMax = 256 * 1024
 
     /// Reads a plan file.

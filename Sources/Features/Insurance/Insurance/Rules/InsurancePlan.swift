@@ -18,7 +18,7 @@ package struct InsurancePlan: Sendable {
         var coverage = Coverage.covered
         /// The most that is allowed for one unit.
         var tariff: Int64?
-        /// Replaces the plan's.
+        /// Overrides the plan's co-payment.
         var copayment: Copayment?
         var hasDeductible = true
         var needsAuthorisation = false

@@ -3,17 +3,18 @@ import FoundationEssentials
 import InsuranceContract
 import Sharing
 
-/// Keeps a bill's services from the insurer's officers once the patient no longer permits them.
+/// Hides a bill's services from the insurer's officers once the patient no longer permits their
+/// disclosure.
 ///
 /// The insurer's rules need the bill for duplicates, deductibles and appeals, so its file stays.
-/// But each read by a person asks the provider, which applies her wishes as they are then.
+/// But each read by a person asks the provider, which applies the patient's current consent.
 struct BillWithholder: InsurancePart {
     let insurance: InsuranceService
 
     /// At the insurer: the claims whose services an officer may not see now.
     ///
-    /// - Parameter limit: how many of those that have a file are asked about. Any further one is
-    ///   unconfirmed.
+    /// - Parameter limit: the most claims with a file to ask providers about. Any further claim
+    ///   counts as unconfirmed.
     func withheldBills(
         among claims: [(id: Identifier, entry: WireInsuranceEntry)], atMost limit: Int = 1,
         from reader: RecordReader
@@ -33,11 +34,11 @@ struct BillWithholder: InsurancePart {
         return withheld
     }
 
-    /// Leaves out those that the provider says nothing of.
+    /// Asks a provider whether each bill is still permitted. Unanswered ids are left out.
     private func ask(_ provider: Data, aboutBills ids: [String]) async -> [String: Bool] {
         var answer = [String: Bool]()
         do { answer = try await ask(provider, .bills, ids) } catch {
-            // A node of release 0.5.0 does not know the question, and withdraws nothing.
+            // A node of release 0.5.0 does not implement this call, and never withdraws a bill.
             if (error as? NodeError)?.code == .notFound { for id in ids { answer[id] = true } }
         }
         let asked = Set(ids)
@@ -65,7 +66,7 @@ struct BillWithholder: InsurancePart {
         let classes = try await insurance.classifier.classes(
             of: try claim.bill, in: claim, record, stored)
         if try insurance.discloser.permits(record, as: classes, to: entry.insurer) { return true }
-        // A shared copy of the Claim has the same lines.
+        // End the share too, since a shared copy of the Claim has the same lines.
         try await insurance.disclosures.end(topic: record.row.record, because: "superseded")
         return false
     }
@@ -74,7 +75,7 @@ struct BillWithholder: InsurancePart {
 extension ClaimView {
     private static let placeholder = "Withheld service"
 
-    /// Leaves the patient, the days and the amounts.
+    /// Removes the services, and keeps the patient, the days and the amounts.
     mutating func withholdServices(because reason: WithheldRecord.Reason) throws {
         let bare = try resource.changing { name, value in
             switch name {

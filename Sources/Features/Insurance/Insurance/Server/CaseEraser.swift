@@ -3,15 +3,15 @@ import Erasure
 import FoundationEssentials
 import InsuranceContract
 
-/// Erases case files after their sources, at the provider and at the insurer.
+/// Erases case files once their source records are erased, at the provider and at the insurer.
 struct CaseEraser: InsurancePart {
     let insurance: InsuranceService
 
     /// The search key of every file that has sources.
     private static let dependentKey = "dependent"
 
-    /// The ids of other members' records through which a claim knows a patient who has no Patient
-    /// here, as at a pharmacy: the policy's Coverage, and the Patient of a cited dispense.
+    /// The ids of other members' records that identify a claim's patient when there is no local
+    /// Patient, as at a pharmacy: the policy's Coverage, and the Patient of a cited dispense.
     func sources(of stored: StoredVersion, _ reader: RecordReader) async throws -> [String] {
         if let subject = stored.sidecar.patient,
             try !records.index.records(ofSubject: subject, type: "Patient").isEmpty
@@ -109,7 +109,7 @@ struct CaseEraser: InsurancePart {
         var files = [WireInsuranceErasure]()
         for (id, entry) in try ledger.entries(where: isErased) {
             for isInsurers in [false, true] {
-                // A step that began before the erasure may still be writing.
+                // Wait for the lock: a step that began before the erasure may still be writing.
                 await insurance.turns.take([id.fileName(isInsurers: isInsurers)]).end()
                 let name = isInsurers ? try store.caseName(id) : id.fileName(isInsurers: false)
                 guard !(isInsurers ? entry.isInsurersFileErased : entry.isMembersFileErased),
@@ -128,7 +128,7 @@ struct CaseEraser: InsurancePart {
     }
 }
 
-/// What a provider and an insurer tell the custodian of an erasure.
+/// Reports to the custodian of an erased record what a provider or an insurer has yet to erase.
 extension CaseEraser: RemainderSource {
 
     func remainders(after erased: ErasedSet) async throws -> [Remainder] {
@@ -164,7 +164,8 @@ extension CaseEraser: RemainderSource {
 
     /// Counts what this node has yet to erase.
     ///
-    /// - Parameter groups: the records of each thing, which go together or not at all.
+    /// - Parameter groups: the records of each counted item, which are erased together or not at
+    ///   all.
     private func due(_ groups: [[Identifier]], _ noun: String) throws -> [Remainder] {
         let held = try groups.map { try $0.filter { try state.erasure(of: $0) == nil } }
             .filter { !$0.isEmpty }
@@ -176,8 +177,8 @@ extension CaseEraser: RemainderSource {
         }
     }
 
-    /// This member's Claims that know their patient only by one of some records, each with its
-    /// responses.
+    /// This member's Claims whose patient is identified only through one of `sources`, each with
+    /// its responses.
     private func claims(knowing sources: Set<Identifier>) throws -> [[Identifier]] {
         try store.names(withAnyOf: sources.map { "\($0)" }).compactMap { name in
             let (id, entry) = try ledger.entry(

@@ -6,7 +6,7 @@ struct Insured: Codable, Sendable {
     /// More identifiers than any real Patient has.
     private static let identifiersMax = 32
 
-    /// The same in all that one member sends to one insurer about this patient.
+    /// The patient's pseudonym, which is stable for one pair of member and insurer.
     var pseudonym = ""
     var name = ""
     var birthDate, deathDate: String?
@@ -30,15 +30,15 @@ struct Insured: Codable, Sendable {
         }
     }
 
-    /// Whether this can be the holder of a policy. Its number is on the ledger, so that alone is
-    /// not enough, and an identifier may be mistyped.
+    /// Whether this patient can be the holder of a policy. The policy number alone is not enough,
+    /// since it is on the ledger, and an identifier may be mistyped.
     func resembles(_ holder: Insured, sharesKey: Bool) -> Bool {
         if let birthDate, let other = holder.birthDate { return birthDate == other }
         let words = [name, holder.name].map { Set($0.lowercased().split { !$0.isLetter }) }
         return sharesKey || words[0].intersection(words[1]).count >= max(1, min(2, words[1].count))
     }
 
-    /// By which an insurer finds the patient's policies.
+    /// The search keys by which an insurer finds the patient's policies.
     func searchKeys(_ key: InsuranceKey) -> [String] {
         ([pseudonym] + identifiers.prefix(Self.identifiersMax)).map {
             "\(key.token("insured", $0))"
@@ -63,7 +63,7 @@ struct PolicyFile: Codable, Sendable {
     var insured: Insured?
 }
 
-/// A version of a record with what opens its commitment on the ledger.
+/// A version of a record, with the secret that opens its commitment on the ledger.
 struct Opening: Codable, Sendable {
     /// `Type/id` at the provider.
     var reference: String
@@ -77,7 +77,7 @@ struct Opening: Codable, Sendable {
         JSONView.directoryTypes.contains(ReferenceTarget(reference).typeName ?? "")
     }
 
-    /// Of a Claim, no more than its bill.
+    /// This opening of a Claim, reduced to the Claim's bill.
     var billed: Opening {
         get throws {
             let claim = try content.json
@@ -104,7 +104,7 @@ struct Citation: Codable, Sendable {
         self.version = version
     }
 
-    /// The provider's id of a record may say what it is about, and is left out.
+    /// Omits the provider's FHIR id for the record, since that id may reveal what it is about.
     init(_ opening: Opening) {
         reference = "\(ReferenceTarget(opening.reference).typeName ?? "")/\(opening.record)"
         record = opening.record
@@ -117,7 +117,7 @@ struct Evidence: Codable, Sendable {
     /// The Claim itself, if it is more than its bill.
     var claim: Citation?
     var cited: [Citation] = []
-    /// The ids of the shares that bring them.
+    /// The ids of the shares that deliver these records.
     var shares: [String] = []
 
     var all: [Citation] { cited + [claim].compactMap { $0 } }
@@ -158,7 +158,7 @@ struct ClaimOutcome: Codable, Sendable {
 struct ClaimReport: Codable, Sendable {
     var revision: UInt32
     var outcome: Data?
-    /// In the provider's file: other members' records through which it knows the patient.
+    /// In the provider's file: the other members' records that identify the patient.
     var sources: [String]?
 }
 
@@ -176,7 +176,8 @@ struct ClaimFile: Codable, Sendable {
     var usage = Account.Usage()
 }
 
-/// The names of the calls from a provider or a patient's member to an insurer, and four back.
+/// The names of the calls from a provider or a patient's member to an insurer, and of the four
+/// calls from an insurer to a provider.
 enum InsuranceCall: String {
     /// Answered with the plans, as `[Data]`.
     case plans = "insurance.plans"
@@ -209,7 +210,7 @@ enum InsuranceCall: String {
 
     struct NewShares: Codable {
         let ids: [String]
-        /// A block that has them all.
+        /// The height of a block by which all of these shares are on the ledger.
         let height: UInt64
     }
 
@@ -233,7 +234,7 @@ enum InsuranceCall: String {
 
     struct Objection: Codable {
         let claim: String
-        /// By which the patient's member speaks, where it is not the provider.
+        /// The policy that authorises the patient's member to object, if it is not the provider.
         let policy: String?
         let isDispute: Bool
         let text: String

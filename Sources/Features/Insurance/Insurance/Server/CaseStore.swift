@@ -16,7 +16,7 @@ struct InsuranceKey: Sendable {
 }
 
 extension Digest {
-    /// Its first half.
+    /// The first half of the digest, as an identifier.
     func identifier() throws -> Identifier {
         try Identifier(field: Data(bytes.prefix(Identifier.size)), of: "derived id")
     }
@@ -38,14 +38,14 @@ struct CaseStore: Sendable {
     struct Write {
         let type, id: String
         let json: [UInt8]
-        /// The record whose patient and sensitivity it takes.
+        /// The record whose patient and sensitivity the new resource inherits.
         var like: Sidecar?
-        /// Under whom it is filed, if it is like no record.
+        /// The patient under whom the resource is filed if `like` is `nil`.
         var patient: Identifier?
     }
 
-    /// It lies in the keystore beside the patients' random names, and so is in backups and at
-    /// replicas. No FHIR id has a slash.
+    /// The member's insurance key. It is stored in the keystore beside the patients' random ids, so
+    /// backups and replicas have it. Its name cannot collide, since no FHIR id has a slash.
     var key: InsuranceKey {
         get throws {
             let secret = try records.vault.keystore.patient(named: "insurance/key") { nil }
@@ -71,7 +71,7 @@ struct CaseStore: Sendable {
         return try records.index.rows(query, in: .whole).map(\.row.fhirID)
     }
 
-    /// The same for any number of keys, in several queries.
+    /// Like `names(withKeys:atMost:)`, but for any number of keys, using several queries.
     func names(withAnyOf keys: [String]) throws -> Set<String> {
         Set(
             try stride(from: 0, to: keys.count, by: Self.keysMax).flatMap {

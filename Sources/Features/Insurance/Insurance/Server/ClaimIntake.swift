@@ -1,11 +1,11 @@
 import CairnKit
 
-/// Reads the body of `$submit`, and makes of each Claim in it one that this member can store.
+/// Reads the body of `$submit`, and converts each Claim in it to one that this member can store.
 ///
-/// Of a Bundle, only the Patient becomes a record. Other entries that a Claim cites become its
-/// contained resources, so that a claim adds nothing to the clinical record.
+/// Of a Bundle's entries, only the Patient becomes a record. Other entries that a Claim cites
+/// become its contained resources, so that a claim adds nothing to the clinical record.
 struct ClaimIntake {
-    /// One request waits for all of them.
+    /// The most resources in one body. A single request waits for all of them.
     static let resourcesMax = 1_000
 
     private static let uuidPrefix = "urn:uuid:"
@@ -63,7 +63,7 @@ struct ClaimIntake {
 
     // MARK: Following references
 
-    /// The `Type/id` at this member that a reference which names no entry stands for.
+    /// Resolves a reference that names no Bundle entry to a `Type/id` at this member.
     private mutating func local(_ text: String) async throws -> String? {
         switch ReferenceTarget(base?.resource(text) ?? text) {
         case .relative(let type, let id, _): return "\(type)/\(id)"
@@ -80,8 +80,8 @@ struct ClaimIntake {
         }
     }
 
-    /// The record that was an entry of a Bundle, for a Claim that was cut out of it. The entry's
-    /// UUID lives on as its id or as an identifier.
+    /// Finds the record imported from a Bundle entry, for a Claim that was extracted from that
+    /// Bundle. The record keeps the entry's UUID as its id or as an identifier.
     private mutating func imported(_ uuid: String) async throws -> String? {
         guard ReferenceTarget.isID(uuid) else { return nil }
         for type in ["Patient", "Encounter", "MedicationRequest", "MedicationDispense"] {
@@ -145,7 +145,7 @@ struct ClaimIntake {
         guard let entry = entries[text] else { return try await local(text) }
         if let known = resolved[text] { return known }
         var found = try identified(by: entry.identifiers)
-        // An id alone may be another system's.
+        // A matching id may come from another system, so name and birth date must match too.
         if found == nil, let same = try reader.cited(entry.typeAndID) {
             let stored = try await reader.opened(same.row).parsed()
             let isSame = ["name", "birthDate"].allSatisfy {
@@ -225,7 +225,7 @@ struct ClaimIntake {
             var object = try await rewritten(
                 resource, targets, dropping: ["id", "meta", "text", "contained"])
             object.add("id", id)
-            // Sensitivity labels go along.
+            // Keep the sensitivity labels.
             object.add("meta", JSONObject(["security": resource["meta"]?["security"]]))
             contained.append(object)
         }
@@ -240,7 +240,7 @@ struct ClaimIntake {
         return object
     }
 
-    /// The claim's own, and the drug of its prescription where that is at hand.
+    /// The claim's own extensions, plus one for its prescription's drug if that is available.
     private mutating func extensions(of claim: JSONView, _ targets: [String: String]) async throws
         -> [JSONObject]
     {
@@ -279,8 +279,8 @@ struct ClaimIntake {
             hint: "cite only records of the claim's patient")
     }
 
-    /// A resource whose references point to these targets, to what is stored, or, where they would
-    /// point nowhere, only name what was meant.
+    /// Rewrites a resource's references to point to `targets` or to stored records. A reference
+    /// that would not resolve becomes a logical reference.
     private mutating func rewritten(
         _ resource: JSONView, _ targets: [String: String] = [:], dropping: [String] = []
     ) async throws -> JSONObject {

@@ -2,7 +2,7 @@ import CairnKit
 import FoundationEssentials
 import InsuranceContract
 
-/// What each role sees of claims, and the steps of providers and patients.
+/// Shows claims to each role, and carries out providers' and patients' actions on those claims.
 struct ClaimViewer: InsurancePart {
     let insurance: InsuranceService
 
@@ -54,8 +54,8 @@ struct ClaimViewer: InsurancePart {
 
     /// A claim of this member as provider or insurer; `nil` if the caller may not see it.
     ///
-    /// - Parameter fetches: whether it is asked for alone. It then has its cited and withheld
-    ///   records, and an outcome that has not arrived yet.
+    /// - Parameter fetches: whether the claim is read singly, not in a list. The view then includes
+    ///   its cited and withheld records, and an outcome that has not arrived yet is fetched.
     /// - Parameter withheld: the bills whose services an officer may not see.
     private func localView(
         _ id: Identifier, _ entry: WireInsuranceEntry, _ reader: RecordReader,
@@ -172,7 +172,7 @@ struct ClaimViewer: InsurancePart {
                 views.append(view)
             }
         }
-        // An insurer that cannot be reached hides no local claim.
+        // An unreachable insurer must not keep local claims from being listed.
         for (id, policy) in try ownPolicies(reader, about: subjects) {
             let more = try await claims(on: id, policy, reader)
             let known = Set(views.map(\.id))
@@ -201,7 +201,7 @@ struct ClaimViewer: InsurancePart {
     // MARK: Other providers' claims on a patient's policy
 
     /// The signed policies of the caller and their wards. Other providers' claims have no labels
-    /// here, so a guardian from whom a class of data is kept gets none.
+    /// here, so a guardian who is denied any sensitivity class gets no policies for that ward.
     private func ownPolicies(_ reader: RecordReader, about subjects: Set<Identifier>? = nil) throws
         -> [(id: Identifier, entry: WireInsuranceEntry)]
     {

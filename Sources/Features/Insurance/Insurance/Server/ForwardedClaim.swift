@@ -2,7 +2,7 @@ package import CairnKit
 import FoundationEssentials
 import InsuranceContract
 
-/// What a pharmacy outside the network asks for a dispense.
+/// The amount that a pharmacy outside the network bills for a dispense.
 package struct ForwardedBill: Codable, Sendable {
     let amount, currency: String
     /// By default that of the patient's policy at this member.
@@ -30,7 +30,7 @@ package struct ForwardedClaim: Sendable {
 
     /// How the ids of such dispenses begin.
     package static let dispensePrefix = "abroad-"
-    /// Of the Claim's identifier, whose value is the MedicationDispense's id.
+    /// The system of the Claim's identifier, whose value is the MedicationDispense's id.
     private static let system = "urn:cairn:forwarded-dispense"
     /// Keeps another network from flooding a patient's record with corrections.
     private static let claimsMax = 8
@@ -47,7 +47,7 @@ package struct ForwardedClaim: Sendable {
         return json.reference("provider")?.display
     }
 
-    /// All that were made, the one in force last.
+    /// All claims made for this dispense, with the current one last.
     private func all() throws -> [(id: Identifier, entry: WireInsuranceEntry)] {
         let name = TokenMatch.exact(system: Self.system, code: dispense.row.fhirID)
         let query = IndexQuery(
@@ -78,7 +78,8 @@ package struct ForwardedClaim: Sendable {
             reasons: result?.reasons.map(\.words) ?? [])
     }
 
-    /// Submits the claim. It replaces an unpaid one, unless that has the same bill and stands.
+    /// Submits the claim, replacing an unpaid one. Does nothing if the current claim has the same
+    /// insurer and amount and was not denied.
     package func submit(_ bill: ForwardedBill, payee: String, _ reader: RecordReader) async throws {
         guard let currency = Money.code(bill.currency) else {
             throw NodeError(.unprocessable, "the currency must be an ISO 4217 code such as EUR")

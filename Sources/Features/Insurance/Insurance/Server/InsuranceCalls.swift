@@ -18,7 +18,7 @@ struct LocalQuestion: InsuranceQuestion {
     }
 }
 
-/// Asks other members about claims and policies, and answers their questions.
+/// Makes and answers the calls between members about claims and policies.
 struct InsuranceCalls: InsurancePart, MemberCallHandler {
     let insurance: InsuranceService
 
@@ -34,7 +34,7 @@ struct InsuranceCalls: InsurancePart, MemberCallHandler {
         return try JSONEncoder().encode(try await answer(call, asked, from: member)).decoded()
     }
 
-    /// Asks a member; `nil` if it cannot be reached, or refuses. Damage at this node is thrown.
+    /// Asks a member; `nil` if it cannot be reached, or refuses. Throws if local data is damaged.
     func askIfReachable<Answer: Codable>(
         _ party: Data, _ call: InsuranceCall, _ question: some Encodable
     ) async throws -> Answer? {
@@ -112,7 +112,8 @@ struct InsuranceCalls: InsurancePart, MemberCallHandler {
         return (id, entry)
     }
 
-    /// Without its opening, a proof has only what the insurer's own ledger has.
+    /// A proof without the commitment's opening, so it reveals only what the insurer's own ledger
+    /// has.
     private func proof(_ asked: InsuranceCall.Proof, for asker: Identifier) async throws -> Data {
         _ = try ledger.claim(asked.claim, sentTo: asker)
         guard let record = Identifier(hex: asked.record), try state.isOwn(record, member),

@@ -26,7 +26,7 @@ struct InsuranceLedger: InsurancePart {
         return (id, entry)
     }
 
-    /// The same, which must exist.
+    /// Like `find`, but throws if there is no such entry.
     func entry(_ text: String, isPolicy: Bool) throws -> (Identifier, WireInsuranceEntry) {
         guard let found = try find(text, isPolicy: isPolicy) else {
             throw Self.missing(isPolicy: isPolicy)

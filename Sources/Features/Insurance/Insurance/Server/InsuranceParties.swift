@@ -2,7 +2,7 @@ import CairnKit
 import FoundationEssentials
 import InsuranceContract
 
-/// Finds insurers and their officers, and checks the roles of a caller.
+/// Identifies the insurers, officers and callers who may act on a claim or policy.
 struct InsuranceParties: InsurancePart {
     let insurance: InsuranceService
 
@@ -52,7 +52,8 @@ struct InsuranceParties: InsurancePart {
             hint: hint ?? "use one of these names or ids")
     }
 
-    /// The officer who answers for a step that the node takes: this one, while they hold the role.
+    /// The officer responsible for a step that the node takes: `preferred` while they hold the
+    /// role, else another officer.
     func responsibleOfficer(_ preferred: Data) throws -> Caller {
         let all = try officersByMember()[member] ?? []
         guard let officer = all.first(where: { $0 == Identifier(preferred) }) ?? all.first else {
@@ -63,7 +64,8 @@ struct InsuranceParties: InsurancePart {
             evidence: .zero)
     }
 
-    /// The view of whoever submitted a claim or requested a policy, or of a colleague if they left.
+    /// A reader with the access of whoever submitted a claim or requested a policy, or of a
+    /// colleague if that person has left.
     func reader(for entry: WireInsuranceEntry) throws -> RecordReader {
         func isAuthor(_ person: PeopleDirectory.Person) -> Bool {
             person.member == member && !person.knownRoles.isDisjoint(with: Permissions.authors)

@@ -14,12 +14,12 @@ final class InsuranceService: Sendable {
     let store: CaseStore
     let exchange: ShareExchange
     let clock: @Sendable () -> UInt64
-    /// The node owns them.
+    /// Unowned, because the node owns the services.
     unowned let services: FeatureServices
     /// One step at a time on a claim, and one decision at a time on a policy.
     let turns = KeyedMutex()
     let jobs: RetryQueue<InsuranceJob>
-    /// Claims that a request is seeing through, so that the worker need not.
+    /// Claims that a request is currently processing, so that the worker can skip them.
     let submitting = Mutex(Set<Identifier>())
     let outbox = Mutex(Outbox())
     let accounts = Mutex(AccountCache())
@@ -30,7 +30,7 @@ final class InsuranceService: Sendable {
     /// Each insurer's officers, as of a count of changes to people.
     let officers = Mutex<(changes: Int, byMember: [Identifier: [Identifier]])?>(nil)
 
-    /// Of a note, a statement or a payment's reference.
+    /// The size limit of a note, a statement or a payment's reference.
     static let textBytesMax = 4_000
 
     init(_ context: NodeContext) {

@@ -15,7 +15,7 @@ enum InsuranceJob: Hashable, Sendable {
     case refile([Identifier])
 }
 
-/// Completes in the background what the ledger says about this member's claims and policies.
+/// Brings this member's claims and policies up to date with the ledger, in the background.
 struct InsuranceWorker: InsurancePart, BlockObserver {
     let insurance: InsuranceService
 
@@ -50,9 +50,9 @@ struct InsuranceWorker: InsurancePart, BlockObserver {
 }
 
 extension InsuranceWorker: PrimaryWorker {
-    /// After an insurer could not be reached, its other claims fail for so long without a call.
+    /// For this long after an insurer was unreachable, its other claims fail without a call.
     private static let unreachableFor = Duration.seconds(1)
-    /// A held claim is looked at after each consent, and this often for a changed label.
+    /// A held claim is rechecked after each consent, and at this interval in case a label changed.
     private static let heldFor = Duration.seconds(60)
 
     /// Leaves a claim or policy to the worker.
@@ -99,7 +99,7 @@ extension InsuranceWorker: PrimaryWorker {
 
     private func catchUp(_ id: Identifier, _ entry: WireInsuranceEntry) async throws {
         guard !entry.isPolicy else { return try await insurance.policyRegister.catchUp(policy: id) }
-        // Before the attempt, so that a consent during it is not missed.
+        // Mark the claim as held before the attempt, so that a consent during it is not missed.
         if entry.status == .submitted { insurance.outbox.withLock { _ = $0.held.insert(id) } }
         if try await catchUp(claim: id).revision == 0 {
             insurance.jobs.add(.catchUp(id), after: Self.heldFor)

@@ -31,7 +31,7 @@ struct Policy: Sendable {
     func covers(_ day: String) -> Bool { terms.start <= day && day <= end ?? day }
 }
 
-/// Requesting, signing and finding policies.
+/// Manages policies from request to signature and end, and finds the one for a claim.
 struct PolicyRegister: InsurancePart {
     let insurance: InsuranceService
 
@@ -315,8 +315,8 @@ struct PolicyRegister: InsurancePart {
 }
 
 extension PolicyRegister: IntentValidator {
-    /// The contract knows that a patient or guardian signs; only this node knows whose policy it
-    /// is.
+    /// The contract checks only that a patient or guardian signs. This node checks that the signer
+    /// may act for the policy's patient.
     func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?) async throws {
         guard intent.contract == Contracts.Name.claims.rawValue else { return }
         let command = try Wire.decode(

@@ -63,7 +63,7 @@ struct CitedRecord: Codable, Sendable {
 
 /// A record that a claim cites and its insurer does not get.
 struct WithheldRecord: Codable, Sendable {
-    /// None tells a label from an objection, or a hidden record from a missing one.
+    /// No reason distinguishes a label from an objection, or a hidden record from a missing one.
     enum Reason: String, Codable, Sendable {
         case notPermitted = "not-permitted"
         case billNotPermitted = "bill-not-permitted"
@@ -121,7 +121,8 @@ struct ClaimView: Codable, Sendable {
     var events: [ClaimEvent] = []
     /// For officers only.
     var cited: [CitedRecord] = []
-    /// At the provider, for a claim that is asked for alone. At the insurer, only a whole bill.
+    /// What the insurer does not get. The provider sets it for a claim that is read singly. The
+    /// insurer sets it only when the whole bill is withheld.
     var withheld: [WithheldRecord]?
     var actions: Set<ClaimAction> = []
 
@@ -164,7 +165,7 @@ struct InsurerView: Sendable {
 
 /// A policy as one caller sees it.
 struct PolicyView: Sendable {
-    /// Of the identifier that is a policy's number.
+    /// The system of the identifier that holds a policy's number.
     static let system = "urn:cairn:policy"
 
     enum Status: String, Codable, Sendable, CaseIterable { case requested, active, ended }

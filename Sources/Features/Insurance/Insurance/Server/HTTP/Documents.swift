@@ -44,7 +44,7 @@ struct ClaimDocument: Codable, Sendable {
 }
 
 extension ClaimDocument {
-    /// As a list has it.
+    /// The short form used in lists.
     init(_ view: ClaimView) {
         let result = view.adjudication
         id = view.id
@@ -128,7 +128,7 @@ struct PolicyDocument: Codable, Sendable {
 }
 
 extension InsurancePlan {
-    /// Of a plan's file: docs/reference/insurance-plans.md.
+    /// The schema of a plan file: docs/reference/insurance-plans.md.
     static var schema: JSONSchema {
         let value = APISchema.of(Lenient.self)
         let codes = APISchema.of(LenientList.self)

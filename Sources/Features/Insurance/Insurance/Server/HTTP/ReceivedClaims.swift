@@ -18,7 +18,7 @@ struct ReceivedClaimSource: InsurancePart, ComputedResourceSource {
 private struct ReceivedClaims {
     private typealias Case = (id: Identifier, entry: WireInsuranceEntry)
 
-    /// Claims about whose bills the providers are asked together.
+    /// How many claims are batched when providers are asked whether their bills are permitted.
     private static let casesAtOnce = 100
 
     private let call: Call

@@ -1,11 +1,11 @@
 import CairnKit
 import InsuranceContract
 
-/// What the claims on one policy have used, or those of one patient who has none.
+/// The benefits used by the claims on one policy, or by those of one patient without a policy.
 ///
-/// The ledger orders its decisions: the nth takes the nth turn token, which the contract gives out
-/// once. So no decision can overlook an earlier one, and the tokens lead to all of its claims.
-/// Without the insurer's key they are unrelated.
+/// The ledger orders an account's decisions: the nth takes the nth turn token, which the contract
+/// gives out once. So no decision can overlook an earlier one, and the tokens lead to all of the
+/// account's claims. Without the insurer's key the tokens cannot be linked.
 struct Account: Sendable {
     /// One claim's part.
     struct Usage: Codable, Sendable {
@@ -25,7 +25,7 @@ struct Account: Sendable {
 
     func nextTurn(_ key: InsuranceKey) -> Digest { key.token("turn", name, "\(turns)") }
 
-    /// Adds what all other claims than one have used, and their services on some days.
+    /// Adds to `facts` the usage of all claims except `id`, and their services on the given days.
     func inform(_ facts: inout ClaimFacts, besides id: Identifier?, days: [String] = []) {
         let wanted = Set(days)
         for (other, (_, usage)) in claims where other != id {
@@ -44,7 +44,7 @@ struct Account: Sendable {
     }
 }
 
-/// What an insurer's node remembers. It is dropped when it is full, and after an erasure.
+/// An insurer's in-memory cache of accounts. It is dropped when it is full, and after an erasure.
 struct AccountCache {
     /// Some tens of megabytes.
     static let entriesMax = 10_000

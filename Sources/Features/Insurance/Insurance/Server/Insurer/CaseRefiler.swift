@@ -4,8 +4,8 @@ import InsuranceContract
 
 /// Migrates the insurer's files of release 0.5.0, every version of which holds the cited records.
 ///
-/// Each is written to a new record without them, and the old record is erased. Until then
-/// `ClaimFile.withoutRecords` keeps them from every reader. Each step may be made again.
+/// Each file is written to a new record without the cited records, and the old record is erased.
+/// Until then `ClaimFile.withoutRecords` hides them from every reader. Each step is idempotent.
 struct CaseRefiler: InsurancePart {
     let insurance: InsuranceService
 
@@ -54,13 +54,14 @@ struct CaseRefiler: InsurancePart {
         let entry = try await ledger.entry(id)
         let old = try store.row(name)
         guard try !ledger.isErased(entry) else {
-            // `eraseFiles` takes the one in use.
+            // `eraseFiles` erases the record that is in use.
             let inUse = entry.isInsurersFileErased ? nil : try store.caseName(id)
             return try [name, id.refiledName].filter { $0 != inUse }
                 .compactMap { try store.row($0)?.record }.first { try state.erasure(of: $0) == nil }
         }
         guard let old, try state.erasure(of: old.record) == nil else { return nil }
-        // The ledger names a file by its version, so the new record gets as many.
+        // The ledger names a file by its version, so the new record needs as many versions as the
+        // old one.
         while try store.row(id.refiledName)?.version ?? 0 < old.version {
             guard
                 let file: ClaimFile = try await store.read(

@@ -3,8 +3,8 @@ import FoundationEssentials
 import InsuranceContract
 import Sharing
 
-/// The insurer's side of the records that a claim cites. It has them only as shared copies, which
-/// were checked against the ledger when they arrived.
+/// Reads, at the insurer, the records that a claim cites. The insurer has them only as shared
+/// copies, which were checked against the ledger when they arrived.
 struct CitedCopies: InsurancePart {
     let insurance: InsuranceService
 
@@ -52,7 +52,7 @@ struct CitedCopies: InsurancePart {
             citation.version = sent.cited.first { $0.record == new.record }?.version ?? new.version
             return citation
         }
-        // No share stands between a member and its own records, so only the answer counts.
+        // A member has no shares of its own records, so only the current answer applies.
         guard !ledger.isOwn(entry.member) else { return now }
         _ = try await awaitCopies(now, of: entry)
         now.claim = now.claim ?? sent.claim
@@ -132,7 +132,8 @@ struct CitedCopies: InsurancePart {
         reader.trail.add(note, record: record)
     }
 
-    /// Audit events travel with shares, so both parties exchange also while they share nothing.
+    /// Registers the other party as a share partner. Audit events travel with the share exchange,
+    /// so it must run even while nothing is shared.
     func expectAuditEvents(with entry: WireInsuranceEntry) {
         for party in [entry.member, entry.insurer].compactMap({ Identifier($0) })
         where party != member && !access.shares.isPartner(party) {
@@ -140,7 +141,7 @@ struct CitedCopies: InsurancePart {
         }
     }
 
-    /// Under which the insurer files what it keeps of a patient of some member.
+    /// The subject id under which the insurer files its records about a member's patient.
     func subject(of insured: Insured, at party: Data) throws -> Identifier {
         try records.vault.keystore.patient(
             named: "insured/\(try store.key.token("subject", Hex.encode(party), insured.pseudonym))"

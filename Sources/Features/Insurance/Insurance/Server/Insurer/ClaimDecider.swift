@@ -6,7 +6,7 @@ import InsuranceContract
 struct ClaimDecider: InsurancePart {
     let insurance: InsuranceService
 
-    /// How often a decision is made anew because another insurer or node came first.
+    /// The most attempts at a decision that conflicts with another insurer's or node's.
     private static let attemptsMax = 4
     /// A transaction with fewer writes is decoded quickly.
     private static let importWritesMin = 16
@@ -95,7 +95,7 @@ struct ClaimDecider: InsurancePart {
         return writes
     }
 
-    /// Applies the plan and records the decision. The caller has the claim's turn.
+    /// Applies the plan and records the decision. The caller must hold the claim's lock.
     ///
     /// - Parameter officer: who reviewed it; `nil` if the rules decide.
     func adjudicate(
@@ -154,7 +154,7 @@ struct ClaimDecider: InsurancePart {
         }
     }
 
-    /// Makes a decision in an account's turn, and again if it returns `nil`.
+    /// Runs `decide` under the account's lock, and retries if it returns `nil`.
     private func onAccount(_ name: String, _ decide: (Account) async throws -> ClaimReport?)
         async throws -> ClaimReport
     {
@@ -197,7 +197,7 @@ struct ClaimDecider: InsurancePart {
         }
         var file = draft.file
         file.usage = draft.usage(result, account: account.name)
-        // A secondary claim that waits leaves the primary token to a primary one.
+        // A pending secondary claim leaves the primary token free for a primary claim.
         let count = result.status == .pending ? 2 : Int.max
         let services = result.lines.filter(\.isAccepted)
             .flatMap { tokens[$0.sequence]?.prefix(count) ?? [] }.map { $0.bytes.field }
@@ -267,7 +267,7 @@ struct ClaimDecider: InsurancePart {
     ) throws -> (named: WireInsuranceFile, records: InsuranceLedger.StepRecords) {
         var named = WireInsuranceFile()
         var write = try store.file(store.caseName(id), file)
-        // That it has no patient marks a file as one to migrate.
+        // A file without a patient is still to be migrated, and must stay recognisable as such.
         if try !store.isUnfiled(write.id) {
             write.patient = try insurance.citedCopies.subject(
                 of: file.submission.insured, at: entry.member)

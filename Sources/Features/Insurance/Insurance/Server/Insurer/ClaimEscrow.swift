@@ -14,7 +14,8 @@ package protocol ClaimEscrow: Sendable {
 
 /// One payment on a claim.
 package struct ClaimPayment: Sendable {
-    /// The same at both parties. Nothing leads from it to the claim once their files are erased.
+    /// Identifies the payment at both parties. It cannot be linked to the claim once their files
+    /// are erased.
     package let token: Digest
     package let provider: Identifier
 
@@ -45,8 +46,8 @@ struct EscrowPayments: InsurancePart {
         try services.all((any ClaimEscrow).self).first { try $0.isInUse }
     }
 
-    /// A joint commit dictates the nonce, so the file goes first. It counts only once the payment
-    /// names it.
+    /// Commits the file first, because a joint commit would dictate the nonce. That version of the
+    /// file takes effect only once the payment names it.
     func release(
         _ transfer: WireInsuranceTransfer, on id: Identifier, nonce: Identifier,
         _ file: InsuranceLedger.StepRecords
@@ -63,7 +64,7 @@ struct EscrowPayments: InsurancePart {
             try records.retry(refusal, attempt: &attempt)
             throw LedgerProblem.error("version-conflict")
         }
-        // A refused transaction would reveal the nonce too.
+        // Check the revision first, since even a refused transaction would reveal the nonce.
         let entry = try await ledger.entry(id)
         guard entry.revision == transfer.file.revision else {
             throw ClaimDecider.conflict(entry, "another step came first")

@@ -2,11 +2,11 @@ import CairnKit
 import FoundationEssentials
 import InsuranceContract
 
-/// Handles what follows the rules' decision at the insurer: review, objection and payment.
+/// Settles a claim at the insurer after automatic adjudication: review, objection and payment.
 struct ClaimSettler: InsurancePart {
     let insurance: InsuranceService
 
-    /// Runs a step on a claim that has reached this insurer, in the claim's turn.
+    /// Runs a step on a claim that has reached this insurer, under the claim's lock.
     private func step<Result>(
         on text: String, _ body: (Identifier, WireInsuranceEntry, ClaimFile) async throws -> Result
     ) async throws -> Result {

@@ -1,7 +1,7 @@
 import CairnKit
 import FoundationEssentials
 
-/// An insurer's plans, and what they say about a patient.
+/// Maintains an insurer's plans, and answers eligibility requests from them.
 struct PlanCatalogue: InsurancePart {
     let insurance: InsuranceService
 
@@ -107,7 +107,8 @@ struct PlanCatalogue: InsurancePart {
         ]).bytes
     }
 
-    /// Refuses a request that the patient does not permit, and enters any other in her access log.
+    /// Refuses an eligibility request that the patient does not permit, and records a permitted one
+    /// in the patient's access log.
     private func release(_ items: [JSONView], of patient: FoundRecord?, to insurer: InsurerView)
         async throws
     {

@@ -84,7 +84,7 @@ extension InsuranceHandler {
             reader, status: status, patient: patient, limit: Self.listMax)
     }
 
-    /// A titled list; `nil` if it is empty and has no words for that.
+    /// A titled list; `nil` if there are no items and no `empty` text.
     func list(_ title: String, _ id: String, _ items: [WorkItem], empty: String? = nil)
         -> PageSection?
     {

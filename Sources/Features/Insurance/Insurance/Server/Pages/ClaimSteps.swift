@@ -147,7 +147,8 @@ extension InsuranceHandler {
         }
     }
 
-    /// The claim of the path. A POST is left to the service, which knows a repeated one.
+    /// The claim that the path names. Refuses if `action` is not possible now, except for a POST:
+    /// the service checks that, and recognises a repeated one.
     func claim(for action: ClaimAction, _ done: String) async throws -> ClaimView {
         let claim = try await service.viewer.claim(reader, id)
         guard call.head.method == .post || claim.actions.contains(action) else {
@@ -159,7 +160,7 @@ extension InsuranceHandler {
         return claim
     }
 
-    /// Shows or takes the form of a step, and returns to the claim.
+    /// Shows or processes the form of a step, and returns to the claim.
     private func step(
         _ title: String, _ step: String, _ claim: ClaimView, _ sentence: String,
         _ fields: [Field] = [], button: String, submit: (FormValues) async throws -> ClaimView

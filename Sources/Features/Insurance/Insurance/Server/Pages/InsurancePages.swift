@@ -127,7 +127,7 @@ extension InsuranceHandler {
         }
     }
 
-    /// Shows or takes a form. `submit` returns the path to open next.
+    /// Shows or processes a form. `submit` returns the path to open next.
     func answer(_ form: Form, submit: (FormValues) async throws -> String) async throws -> Response
     {
         try await answer(form: form) { .saved(next: try await submit($0)) }

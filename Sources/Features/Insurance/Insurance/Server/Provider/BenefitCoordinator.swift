@@ -1,8 +1,8 @@
 import CairnKit
 import InsuranceContract
 
-/// Coordination of benefits. Only the provider knows both claims for a service, so its node tells
-/// each insurer what the other has granted.
+/// Coordinates benefits between two insurers. Only the provider knows both claims for a service, so
+/// its node tells each insurer what the other has granted.
 struct BenefitCoordinator: InsurancePart {
     let insurance: InsuranceService
 
@@ -34,7 +34,7 @@ struct BenefitCoordinator: InsurancePart {
                 continue
             }
             if known[other] == nil { known[other] = try await benefits(of: other, entry) }
-            // What cannot be read any more may have been paid in full.
+            // If the other insurer's grant is no longer readable, assume it paid in full.
             paid[line.sequence] = known[other]?[identity] ?? line.billed
         }
         return paid
@@ -58,7 +58,7 @@ struct BenefitCoordinator: InsurancePart {
         return Dictionary(pairs, uniquingKeysWith: max)
     }
 
-    /// At the provider: the same for a claim's insurer, as of now.
+    /// At the provider: answers a claim's insurer with what the other insurer has granted by now.
     func grants(_ text: String, for asker: Identifier) async throws -> InsuranceCall.Grants {
         let (id, entry) = try ledger.claim(text, sentTo: asker)
         let stored = try await insurance.submitter.submitted(entry)
@@ -74,7 +74,8 @@ struct BenefitCoordinator: InsurancePart {
         return InsuranceCall.Grants(paidByOthers: paid)
     }
 
-    /// At the insurer: the same for an officer's approval, which may come long after the claim.
+    /// At the insurer: the other insurer's current grants, for an officer's approval, which may
+    /// come long after the claim.
     func currentGrants(_ id: Identifier, _ content: ClaimContent, _ sent: ClaimSubmission)
         async throws -> [Int: Int64]?
     {

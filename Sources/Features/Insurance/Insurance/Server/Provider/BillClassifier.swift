@@ -1,8 +1,8 @@
 import CairnKit
 import Sharing
 
-/// How sensitive a bill is. The Claim's own label does not say: it includes diagnoses that the bill
-/// leaves out, and lacks the classes of records that are hidden from its author.
+/// Determines a bill's sensitivity classes. The Claim's own label is unsuitable: it includes
+/// diagnoses that the bill leaves out, and lacks the classes of records hidden from its author.
 struct BillClassifier: InsurancePart {
     let insurance: InsuranceService
 
@@ -11,7 +11,7 @@ struct BillClassifier: InsurancePart {
     func classes(
         of bill: JSONView, in claim: JSONView, _ record: FoundRecord, _ stored: StoredVersion
     ) async throws -> Choice<Sensitivity> {
-        // A privacy officer has labelled the Claim since.
+        // A label that a privacy officer set after this version of the Claim takes precedence.
         guard record.data.judgedIn <= stored.row.version else { return record.data.sensitivity }
         let order = claim.reference("prescription")?.literal
         func isBilled(_ type: String?, _ reference: String) -> Bool {

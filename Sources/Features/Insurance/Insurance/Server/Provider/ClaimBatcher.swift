@@ -46,12 +46,14 @@ struct Outbox: Sendable {
     }
 }
 
+/// Batches the claims that a provider sends to an insurer.
+///
 /// Members have few connections to each other, and an answer takes two blocks. So the claims that
-/// arrive during one call travel together in the next.
+/// arrive during one call are sent together in the next.
 struct ClaimBatcher: InsurancePart {
     let insurance: InsuranceService
 
-    /// The caller has the claim's turn.
+    /// Sends a submission in the next batch. The caller must hold the claim's lock.
     func send(_ submission: ClaimSubmission, to insurer: Data) async throws -> ClaimReport {
         insurance.outbox.withLock { $0.waiting[insurer, default: []].append(submission) }
         let turn = await insurance.turns.take(["call \(Hex.encode(insurer))"])

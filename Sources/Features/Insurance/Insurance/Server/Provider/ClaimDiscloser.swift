@@ -3,18 +3,19 @@ import FoundationEssentials
 import InsuranceContract
 import Sharing
 
-/// What of a claim may go to its insurer at one moment.
+/// The parts of a claim that may be disclosed to its insurer at one moment.
 struct Selection {
     var ground = Disclosure.Ground.agreement
-    /// The cited records that may go, and the Claim if it is more than its bill.
+    /// The cited records that may be disclosed, and the Claim if it is more than its bill.
     var permitted: [FoundRecord] = []
     var withheld: [WithheldRecord] = []
 
-    /// Whether not even the bill may go.
+    /// Whether not even the bill may be disclosed.
     var isHeld: Bool { withheld.contains { $0.reason == .billNotPermitted } }
 }
 
-/// The provider's side of the records that a claim cites: they leave only as a `Disclosure`.
+/// Discloses to the insurer those records cited by a claim that the patient permits. They leave the
+/// provider only as a `Disclosure`.
 struct ClaimDiscloser: InsurancePart {
     let insurance: InsuranceService
 
@@ -24,10 +25,11 @@ struct ClaimDiscloser: InsurancePart {
     /// A literal reference, and the record if it is this member's and the reader may pass it on.
     typealias Cited = (reference: String, found: FoundRecord?)
 
-    /// What a claim cites itself. What these records refer to in turn stays here, as do the Patient
-    /// and other claims.
+    /// The records that a claim cites directly. Records that these refer to in turn are not
+    /// disclosed, nor are the Patient and other claims.
     ///
-    /// - Parameter isNew: refuses another patient's record. Later it may have been moved.
+    /// - Parameter isNew: whether to refuse another patient's record. For an existing claim, the
+    ///   record may have been moved to another patient since.
     func cited(by claim: JSONView, _ reader: RecordReader, isNew: Bool = false) throws -> [Cited] {
         // A clerk bills for diagnoses that she may not read.
         let reader = reader.withoutRoleLimits()
@@ -55,7 +57,7 @@ struct ClaimDiscloser: InsurancePart {
                 all.append((text, nil))
                 continue
             }
-            // A pharmacy files a dispense under a name that is no Patient of its own.
+            // A pharmacy files a dispense under a subject id that has no local Patient.
             if let other = found.data.subject, other != subject,
                 try !records.index.records(ofSubject: other, type: "Patient").isEmpty
             {
@@ -70,7 +72,7 @@ struct ClaimDiscloser: InsurancePart {
 
     /// Applies the patient's labels, objections and consents to a claim.
     ///
-    /// - Parameter hasPolicy: is asked only if there is something to decide about.
+    /// - Parameter hasPolicy: is called only if there is something to decide about.
     func select(
         _ stored: StoredVersion, for entry: WireInsuranceEntry, _ reader: RecordReader,
         hasPolicy: () async throws -> Bool
@@ -102,7 +104,7 @@ struct ClaimDiscloser: InsurancePart {
             } else if try insurance.disclosures.obstacle(to: found, in: terms) != nil {
                 selection.withheld.append(.init(reference, refusal))
             } else if found.row.record == record.row.record, let cause = selection.withheld.first {
-                // The Claim may describe what it cites.
+                // Withhold the Claim too, since it may describe a withheld record that it cites.
                 selection.withheld.append(.init(reference, cause.reason))
             } else if !selection.permitted.contains(where: { $0.row.record == found.row.record }) {
                 selection.permitted.append(found)
@@ -111,9 +113,9 @@ struct ClaimDiscloser: InsurancePart {
         return selection
     }
 
-    /// Whether the patient lets an insurer have what a call says of one of her records.
+    /// Whether the patient permits a call to tell an insurer about one of her records.
     ///
-    /// - Parameter classes: how sensitive that is.
+    /// - Parameter classes: the sensitivity classes of what the call reveals.
     func permits(_ found: FoundRecord, as classes: Choice<Sensitivity> = .none, to insurer: Data)
         throws -> Bool
     {
@@ -143,7 +145,7 @@ struct ClaimDiscloser: InsurancePart {
             topic: topic)
     }
 
-    /// Shares what may go. A record that the insurer has for another claim takes no second share.
+    /// Shares the permitted records. One already shared for another claim is not shared again.
     func disclose(_ selection: Selection, for entry: WireInsuranceEntry) async throws -> Evidence {
         var evidence = Evidence()
         var shared = selection.permitted
@@ -247,7 +249,7 @@ struct ClaimDiscloser: InsurancePart {
             let found: [String] = try await insurance.calls.ask(entry.insurer, .cover, question)
             return try isSigned(found.first, with: entry.insurer)
         } catch let error as NodeError where error.code == .notFound {
-            // Its node is of a release that does not know the question.
+            // The insurer's node runs a release that does not implement this call.
             return false
         }
     }

@@ -2,7 +2,7 @@ import CairnKit
 import FoundationEssentials
 import InsuranceContract
 
-/// What a provider sends in its call to the insurer: the bill, and who the patient is.
+/// Delivers a claim to its insurer: the bill, and who the patient is.
 struct ClaimSender: InsurancePart {
     let insurance: InsuranceService
 
@@ -12,7 +12,7 @@ struct ClaimSender: InsurancePart {
     private static let sendingsMax = 20
 
     /// Shares a claim's records and has it adjudicated; `nil` if the patient does not permit its
-    /// bill. The caller has the claim's turn.
+    /// bill. The caller must hold the claim's lock.
     func deliver(
         _ id: Identifier, _ entry: WireInsuranceEntry, _ stored: StoredVersion,
         _ reader: RecordReader, selected: (Selection) -> Void

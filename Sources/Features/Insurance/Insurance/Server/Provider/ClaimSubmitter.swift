@@ -113,7 +113,7 @@ struct ClaimSubmitter: InsurancePart {
             var command = WireInsuranceSubmission()
             command.replaces =
                 try await corrected(by: claim, at: insurer, reader)?.bytes.field ?? Data()
-            // Both refuse what could not be sent.
+            // These two calls throw if the claim could not be sent later.
             _ = try insurance.discloser.cited(by: claim, reader, isNew: true)
             _ = try await insurance.sender.directory(citedBy: claim, reader)
             let write = try await records.planUpdate(
@@ -207,9 +207,9 @@ struct ClaimSubmitter: InsurancePart {
     /// Brings the provider's records of a claim up to the ledger: sends it if the insurer has not
     /// answered, fetches the newest outcome, and writes ClaimResponse and ExplanationOfBenefit.
     ///
-    /// The caller has the claim's turn. A claim that is held back keeps the revision 0.
+    /// The caller must hold the claim's lock. A claim that is held back keeps the revision 0.
     ///
-    /// - Parameter selected: is told what of the claim may go, each time it is sent.
+    /// - Parameter selected: receives the disclosable parts of the claim, each time it is sent.
     func update(
         _ id: Identifier, _ claim: StoredVersion, _ reader: RecordReader,
         selected: (Selection) -> Void = { _ in }
@@ -229,7 +229,7 @@ struct ClaimSubmitter: InsurancePart {
                 let answer = try await insurance.sender.deliver(
                     id, entry, claim, reader, selected: selected)
             else {
-                // It follows its patient's erasure also while it is held.
+                // Record the sources, so that even a held claim is erased with its patient.
                 if report.sources == nil, !sources.isEmpty {
                     report.sources = sources
                     try await store.write(
