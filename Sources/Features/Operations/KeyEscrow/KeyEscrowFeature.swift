@@ -30,16 +30,16 @@ private struct EscrowObligations: ErasureParticipant, RecordHolderSource {
     let index: RecordIndex
     let peers: PeerDirectory
 
-    /// Holders answer within seconds, or are away.
+    /// Holders answer within seconds, unless they are offline.
     private static let attempts = 150
     private static let pause = Duration.milliseconds(20)
 
-    /// Has the patients' emergency sets made anew, wherever there are any.
+    /// Has the patients' emergency sets rebuilt at every holder that has any.
     func erase(_ records: [Identifier], for erasure: Digest) throws {
         try files.owe(Set(try records.compactMap { try index.subject(of: $0) }), for: erasure)
     }
 
-    /// Waits a moment until nothing that others keep of this member's keys opens what was erased.
+    /// Waits briefly until no escrowed copy of this member's keys can decrypt the erased records.
     func confirmErased() async throws {
         for _ in 0..<EscrowObligations.attempts {
             if try files.hasEndedOlder() { return }

@@ -4,7 +4,7 @@ import Governance
 /// A person's latest invitation. That of a patient or guardian is erased with the patient.
 struct Invitation: PatientRecordValue {
     static let kind = "account-invitation"
-    /// The search key of those that wait for staff.
+    /// The search key of invitations that wait for staff.
     static let answeredKey = "answered"
     /// Enough for slips of the finger, and too few to guess a date of birth.
     static let attemptsMax = 5
@@ -19,7 +19,7 @@ struct Invitation: PatientRecordValue {
         var isOpen: Bool { self == .sent || self == .answered }
     }
 
-    /// What becomes a RelatedPerson.
+    /// The guardian's details, from which a RelatedPerson is made.
     struct Guardian: Codable {
         let name: String
         let relationship: String
@@ -48,7 +48,7 @@ struct Invitation: PatientRecordValue {
     /// The record id of the Patient whose chart it opens.
     var patient: Identifier?
     var guardian: Guardian?
-    /// The patient's, which the invited person must enter.
+    /// The patient's date of birth, which the invited person must enter.
     var birthDate: String?
     var email: String?
     /// The tag of the language in which it was accepted, for later mail.

@@ -5,7 +5,7 @@ struct PatientChart {
     let row: VersionRow
     let json: JSONView
 
-    /// Whose codes make a RelatedPerson a guardian.
+    /// The relationship codes that make a RelatedPerson a guardian.
     static var relationships: [(value: String, label: String)] {
         [
             (value: "PRN", label: localized("Parent")),

@@ -119,7 +119,8 @@ struct BackupVerifyCommand: AsyncParsableCommand {
         let folder = "\(scratch)/cairn-verify-\(Identifier.random())"
         let own = node.directory(running.data)
         let copy = DataDirectory(folder + "/data")
-        // The pipe closes however this process ends, and the shell then deletes the keys.
+        // The pipe closes however this process ends, and the shell then deletes the scratch folder
+        // with the restored keys.
         setenv("CAIRN_SCRATCH", folder, 1)
         guard
             let cleaner = popen(
@@ -175,7 +176,7 @@ struct BackupVerifyCommand: AsyncParsableCommand {
             throw NodeError(.damaged, "it lacks \(Counted.text(lacking, "version"))")
         }
         let report = try await DataVerifier(copy, features: Installation.current).run()
-        // A private channel's state is built when the channel opens.
+        // Ignore state findings: a private channel's state is built only when the channel opens.
         let damage = report.findings.first { $0.severity == .damage && $0.part != "state" }
         if let damage {
             throw NodeError(.damaged, "\(damage.part): \(damage.place): \(damage.reason)")

@@ -32,7 +32,7 @@ struct ChannelCipher {
         return (Digest(hasher.finalize()), try output.size)
     }
 
-    /// Returns the same; `nil` if a part does not decrypt.
+    /// Returns a SHA-256 and a length, as `encrypt` does; `nil` if a part does not decrypt.
     func decrypt(_ input: FileStream, to output: FileStream) throws -> (Digest, UInt64)? {
         var hasher = SHA256()
         var isIntact = true

@@ -10,7 +10,8 @@ package struct ColdLogs: Sendable {
     private let folder: String
     private let age: Duration
 
-    /// Private channels stay, because their blocks are not encrypted and not every member's.
+    /// Private channels are not moved: their blocks are unencrypted, and not all members may see
+    /// them.
     private static let logs = ["chain", "access/log"]
     private static let pieceBytes = 1 << 20
 
@@ -37,7 +38,7 @@ package struct ColdLogs: Sendable {
         }
     }
 
-    /// Has the node move them every hour.
+    /// Makes the node move old segments every hour.
     package func enable(at node: CairnNode) {
         node.services.add(
             ColdLogWorker(
@@ -50,7 +51,7 @@ package struct ColdLogs: Sendable {
             access(log, R_OK | X_OK) == 0
         }.flatMap {
             log in
-            // After a crash, the last but one may be written again.
+            // Skip the last two segments: after a crash, the last but one may be written again.
             try FileSystem.names(in: log).filter { $0.hasSuffix(".chain") }.sorted().dropLast(2).map
             { "\(log)/\($0)" }
         }

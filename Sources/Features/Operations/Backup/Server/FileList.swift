@@ -53,7 +53,8 @@ struct FileList {
         }
     }
 
-    /// Adds the very bytes that were seen to decrypt, so that damage never replaces a good copy.
+    /// Adds exactly the bytes that were checked to decrypt, so that damage never replaces a good
+    /// copy.
     private mutating func add(_ store: StoreFolder) throws {
         let path = store.declaration.path
         // Only a migration removes a store's folder.
@@ -119,7 +120,8 @@ struct FileList {
         for name in names { try add("\(path)/\(name)", isFixed: name != names.last) }
     }
 
-    /// Adds a provider's fragments, each named by its digest. Those in its journal become files.
+    /// Adds a storage backend's fragments, each named by its digest. Those in its journal become
+    /// files.
     private mutating func addProvider(_ path: String, mayLack: Bool) throws {
         let backend = DirectoryProvider(name: path, path: "\(source.path)/\(path)")
         var journalled: Set<String> = []
@@ -146,8 +148,8 @@ struct FileList {
 
     /// The names in a folder.
     ///
-    /// - Throws: where it must not lack and is missing, or has none and had some at the last
-    ///   backup: a disk that is not mounted would take its files out of that, too.
+    /// - Throws: unless `mayLack`, if the folder is missing, or is empty but had files at the last
+    ///   backup. Otherwise an unmounted disk would remove its files from the backup too.
     private func names(
         in path: String, mayLack: Bool = false, where isOne: (String) -> Bool
     ) throws -> [String] {

@@ -2,18 +2,19 @@ package import CairnKit
 import FoundationEssentials
 import Glibc
 
-/// The keys of a node in one file, sealed under a passphrase: node keys, wallets, how the member
-/// entered, keyrings and slots.
+/// The keys of a node in one file, encrypted under a passphrase: node keys, wallets, how the member
+/// joined, keyrings and slots.
 ///
-/// The bytes `cairn-keys-1` and a newline, the head behind its length (4 bytes, big-endian), then
-/// parts, each behind its length; the last one is marked by its seal, and nothing follows.
+/// The format is the bytes `cairn-keys-1` and a newline, the header prefixed by its length (4
+/// bytes, big-endian), then length-prefixed parts. The last part is marked as last in its
+/// authenticated encryption, and nothing follows it.
 package struct KeysBackup {
     let head: WireKeysBackupHead
     let headBytes: [UInt8]
 
     static let magic = Array("cairn-keys-1\n".utf8)
     static let version: UInt32 = 1
-    /// With a passphrase that is sealed to an offline key: 1.2 kB.
+    /// Fits a header with a passphrase that is encrypted to an offline key, which takes 1.2 kB.
     private static let headBytesMax = 4_096
     private static let partBytes = 1 << 20
     private static let partBytesMax = 4 << 20
@@ -25,7 +26,7 @@ package struct KeysBackup {
         headBytes = Wire.encode(head)
     }
 
-    /// The head of a new file, for whatever passphrase.
+    /// The header of a new file. It does not depend on the passphrase.
     package static func head(
         _ identity: NodeIdentity, createdMs: UInt64, generation: Identifier
     ) -> WireKeysBackupHead {
@@ -39,8 +40,9 @@ package struct KeysBackup {
         return head
     }
 
-    /// Writes the file under a draft's name and then in place of an older one: of a node's keys the
-    /// newest generation alone is kept. So drafts go that others left which were cut off.
+    /// Writes the file under a temporary name, then replaces the older one: only the newest
+    /// generation of a node's keys is kept. Temporary files left by interrupted runs are deleted
+    /// too.
     static func write(
         _ head: WireKeysBackupHead, to path: String, passphrase: String, cost: PassphraseCost,
         files: [(path: String, content: [UInt8])],
@@ -105,7 +107,7 @@ package struct KeysBackup {
         withUnsafeBytes(of: UInt32(count).bigEndian) { [UInt8]($0) }
     }
 
-    /// Reads the head of a file without opening it.
+    /// Reads the header of a file without decrypting the file.
     static func read(_ path: String) throws -> (keys: KeysBackup, rest: FileStream) {
         let file = try FileStream(reading: path)
         guard try file.whole(magic.count) == magic, let size = try size(file), size <= headBytesMax,
@@ -122,7 +124,7 @@ package struct KeysBackup {
         return (KeysBackup(head), file)
     }
 
-    /// Opens the parts one after the other.
+    /// Decrypts the parts in order.
     func open(
         _ path: String, _ file: FileStream, passphrase: String,
         _ visit: (WireKeysBackupChunk) throws -> Void
@@ -170,6 +172,7 @@ package struct KeysBackup {
 }
 
 extension KeysBackup {
-    /// How the secret stands in for a passphrase: nobody guesses 256 bits, at whatever cost.
+    /// Encodes a 256-bit secret as a passphrase. It cannot be guessed, whatever the key derivation
+    /// cost.
     package static func passphrase(_ secret: [UInt8]) -> String { Base64.encodeURL(secret) }
 }

@@ -1,7 +1,7 @@
 package import CairnKit
 import Glibc
 
-/// Makes a node's folder from a backup: whole, or not at all.
+/// Creates a node's data directory from a backup, atomically.
 package struct Restore: Sendable {
     private let source: BackupTarget
     private let keys: String
@@ -35,7 +35,7 @@ package struct Restore: Sendable {
         self.directory = directory
     }
 
-    /// Copies and checks every file under another name, and then gives the folder its own.
+    /// Copies and checks every file in a temporary folder, then renames that folder into place.
     package func run(passphrase: String) throws -> Summary {
         guard let manifest = try source.read() else {
             throw NodeError(
@@ -57,7 +57,7 @@ package struct Restore: Sendable {
             files: manifest.files.count, bytes: manifest.files.reduce(0) { $0 + $1.bytes })
     }
 
-    /// The same, with keys that were sealed to an offline key.
+    /// Like `run(passphrase:)`, for keys that were encrypted to an offline key.
     package func run(offline key: OfflineKey) throws -> Summary {
         let head = try KeysBackup.read(keys).keys.head
         let passphrase = EscrowSeal.open(
@@ -73,8 +73,8 @@ package struct Restore: Sendable {
         return try run(passphrase: text)
     }
 
-    /// Refuses a folder that is not empty, and what no folder can take the place of: that is better
-    /// told now than after all was copied. An empty one goes.
+    /// Refuses a destination that is not empty or cannot be replaced by a folder, so that the
+    /// restore fails before copying anything. Removes an empty folder.
     package static func requirePlace(for directory: DataDirectory) throws {
         guard FileSystem.exists(directory.path) else { return }
         guard let names = try? FileSystem.names(in: directory.path), names.isEmpty else {
@@ -166,7 +166,7 @@ package struct Restore: Sendable {
         try store.flush()
     }
 
-    /// Paths as ``Backup`` writes them, and no others: none leads out of the folder.
+    /// Accepts only paths as ``Backup`` writes them, so that none escapes the folder.
     func isData(_ path: String) -> Bool {
         let files = ["genesis.cairn", "snapshot.cairn", "lost"] + siteFiles.map(\.backupName)
         if files.contains(path) { return true }

@@ -34,8 +34,8 @@ struct BridgeVote: ParsableArguments {
         }
     }
 
-    /// - Parameter command: is given the bridge of that name and this network. It throws to spare
-    ///   the members a vote that would change nothing.
+    /// - Parameter command: receives the named bridge and this network's id. It throws to spare the
+    ///   members a vote that would change nothing.
     func submit(_ done: String, _ command: (BridgeSummary?, Digest) throws -> [UInt8]) async throws
     {
         try await acting.server.withClient { client, wallet in

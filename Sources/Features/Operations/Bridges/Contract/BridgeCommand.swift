@@ -3,7 +3,7 @@ import Contracts
 package import LedgerCore
 import SwiftProtobuf
 
-/// The commands of the `bridges` contract, as they stand in an intent.
+/// The commands of the `bridges` contract, encoded for an intent.
 package enum BridgeCommand {
     /// A relay tries them in turn.
     package static let urlsMax = 8

@@ -51,9 +51,9 @@ package struct BridgeMessage: Equatable, Sendable {
     /// Tells equal messages apart.
     var sequence: UInt64 = 0
 
-    /// Of a payload or an acknowledgement: room for ids and commitments.
+    /// The size limit of a payload or an acknowledgement: enough for ids and commitments.
     static let bytesMax = 4_096
-    /// For each bridge; their ids share one entry.
+    /// The most pending messages per bridge, since their ids share one state entry.
     static let pendingMax = 1_024
     /// Bounds how long a removed bridge keeps a message.
     static let lifetimeMaxMs = Duration.days(31).ms

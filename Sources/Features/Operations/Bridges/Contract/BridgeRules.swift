@@ -7,7 +7,7 @@ import SwiftProtobuf
 package enum BridgeRules: GovernedContract {
     package static var name: Contracts.Name { .bridges }
     package static var admitsNodes: Bool { true }
-    /// With the removed ones; a look-up by name reads them all.
+    /// The most bridges, including removed ones. A look-up by name reads them all.
     private static var bridgesMax: Int { 256 }
 
     package static func summary(of command: [UInt8]) -> String? { BridgeCommand.summary(command) }

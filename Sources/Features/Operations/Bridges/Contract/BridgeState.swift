@@ -17,7 +17,7 @@ extension RefusalReason {
 extension StateKey {
     /// The bridge to a network. It outlasts its removal, so that no message is received twice.
     package static func bridge(_ network: Digest) -> StateKey { own("b", network.bytes) }
-    /// What this network tells that one about itself.
+    /// This network's end of a bridge: what it publishes about itself to the other network.
     package static func bridgeEnd(for network: Digest) -> StateKey { own("e", network.bytes) }
     /// A pending message, at its source.
     package static func bridgeMessage(_ id: Digest) -> StateKey { own("m", id.bytes) }
@@ -36,7 +36,7 @@ extension WireBridgeState {
     package var id: Digest { Digest(network) ?? .zero }
     /// Whether this network still takes part.
     package var isActive: Bool { !isRemoved && !isFrozen }
-    /// Whether both do, and the trusted keys can still prove anything.
+    /// Whether both networks take part, and the trusted keys can still prove anything.
     package var isOpen: Bool { isActive && remote.isOpen && doubted.isEmpty }
     /// Whether the other network has proved that it has the keys that were voted for.
     package var isConfirmed: Bool { !remote.names.isEmpty }

@@ -57,8 +57,9 @@ extension WireBridgeState {
         return (entries, end)
     }
 
-    /// Fewer than a quorum can withdraw trust in a key, if no quorum can form without them: they
-    /// could stop the bridge anyway. They gain none, so one of two members cannot take it over.
+    /// Lets fewer than a quorum withdraw trust in a key, if no quorum can form without them: they
+    /// could stop the bridge anyway. They cannot add a trusted key, so one of two members cannot
+    /// take over the bridge.
     private mutating func doubt(_ proof: WireBridgeProof, at own: Digest) throws {
         let trusted = remote.validators
         guard isConfirmed, !isFrozen, let checkpoint = proof.head.unverifiedCheckpoint else {

@@ -51,7 +51,8 @@ extension BridgeCallHandler {
 }
 
 extension WireBridgeEnvelope {
-    /// A checkpoint has no zero byte, so its key can sign both.
+    /// The signature domain. A checkpoint contains no zero byte, so the checkpoint key can safely
+    /// sign both checkpoints and calls.
     private static let domain = Array("cairn/v1/bridge-call\0".utf8)
     /// How far two networks' clocks may differ, and so how long a call can be replayed.
     private static let skewMaxMs = Duration.minutes(5).ms

@@ -1,7 +1,7 @@
 import BridgesContract
 import CairnKit
 
-/// What this member's checkpoint key signs when it is given up.
+/// Signs the announcements with which this member retires its checkpoint key.
 extension BridgeLedger: IntentValidator {
     private var identity: NodeIdentity { main.engine.keys.identity }
 

@@ -92,7 +92,8 @@ struct BridgeLedger: Sendable {
             keyChanges: keyChanges())
     }
 
-    /// Waits only if it must, so that a relay that lost a race can win the next.
+    /// Waits for a new final state only if the current one does not show the keys' values, so that
+    /// a relay that lost a race can win the next.
     private func head(showing keys: [StateKey], size: UInt64) async throws
         -> ChannelLedger.FinalHead
     {

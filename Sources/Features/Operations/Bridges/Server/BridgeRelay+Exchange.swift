@@ -5,11 +5,12 @@ import ChannelsContract
 /// Requests and responses both carry messages and receipts. A proof must extend the last accepted
 /// one, so relays race; this way the winner does the loser's work too.
 extension BridgeRelay {
-    /// One learns the accepted size, and three open a bridge. The others allow for lost races.
+    /// One round learns the accepted log size, and three open a bridge. The rest allow for lost
+    /// races.
     private static let roundsMax = 8
 
     /// Succeeds only on proof that the oldest message has ended, and that the other network knows
-    /// this one's members: a node that merely says so is passed over for the next.
+    /// this network's members. If a node claims so without proof, the next node is tried.
     func exchange(_ network: Digest, _ rival: WireFinalHeader?, _ url: String) async throws {
         let oldest = try ledger.outgoing(to: network).first
         var size = UInt64(0)

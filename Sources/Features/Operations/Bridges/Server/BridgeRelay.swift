@@ -3,15 +3,15 @@ import CairnKit
 import Channels
 import ChannelsContract
 
-/// Decides when to exchange proofs with bridged networks, in one task for each.
-/// What is left to do stands on the ledger, so any member's relay can take over at any point.
+/// Decides when to exchange proofs with bridged networks, in one task per network. All pending work
+/// is recorded on the ledger, so any member's relay can take over at any point.
 final class BridgeRelay: PrimaryWorker, BlockObserver, HealthSource {
     private enum Job: Hashable {
         case scan
         case relay(Digest)
     }
 
-    /// The ledger's part in a bridge; a change wakes its task.
+    /// The ledger entries of a bridge. A change to them wakes the bridge's task.
     private struct Entries: Equatable {
         let bridge: WireBridgeState
         let end: [UInt8]?
@@ -87,7 +87,7 @@ final class BridgeRelay: PrimaryWorker, BlockObserver, HealthSource {
         }
     }
 
-    /// Does what needs no other network, so none can hold it up.
+    /// Does the local work, which no other network can delay.
     private func scan() async throws {
         let bridges = try ledger.state.bridges()
         guard !bridges.isEmpty else { return }

@@ -2,7 +2,7 @@ import CivilTime
 package import LedgerCore
 import SwiftProtobuf
 
-/// The commands of the `channels` contract, as they stand in an intent.
+/// The commands of the `channels` contract, encoded for an intent.
 package enum ChannelCommand {
     /// Long enough for a member to repair its node and answer an exit.
     package static let challengeMsDefault = Duration.days(1).ms

@@ -9,7 +9,8 @@ package enum ChannelRules: LedgerContract {
     package static let name = Contracts.Name.channels
     package static let admitsNodes = true
 
-    /// With the largest certificates and keys, so many still fit into the founding's one entry.
+    /// The most members whose largest possible certificates and keys fit into the single founding
+    /// entry.
     package static let membersMax = 32
     /// From a second, for trials, to 31 days.
     package static let challengesMs = 1_000...Duration.days(31).ms

@@ -124,7 +124,8 @@ package struct EntryCopier {
         state.set(.roll, roll)
     }
 
-    /// Also writes the entries of its signing keys: a relay that left them out would silence it.
+    /// Copies a node and the entries of its signing keys. Otherwise a relay could omit the keys,
+    /// and so block the node from signing.
     private func copy(
         node main: WireNodeState, _ id: Identifier, _ state: inout StateOverlay
     ) throws {

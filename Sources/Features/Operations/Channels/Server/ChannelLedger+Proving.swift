@@ -53,8 +53,8 @@ extension ChannelLedger {
         return try finalHead(in: final)
     }
 
-    /// How long this node leaves a task to the members before its own, so that usually only one
-    /// submits it.
+    /// How long this node waits before submitting a shared task. The delay grows with its member's
+    /// position, so that usually only one member submits.
     package func turn() throws -> Duration {
         let members = try engine.state.overlay.validators().members
         let place = members.firstIndex { Identifier($0) == engine.keys.identity.member }

@@ -65,7 +65,8 @@ package final class ChannelMirror: Sendable {
     }
 
     private func relay(_ keys: [StateKey], to channel: ChannelLedger) async throws {
-        // A stale proof was overtaken by another member's, which may lack these entries.
+        // Retry if another member's proof made this one stale, since that proof may lack these
+        // entries.
         for _ in 0..<3 {
             let proof = try await proofs.ofMain(keys)
             if try outdated(keys, on: channel).isEmpty { return }
@@ -212,7 +213,7 @@ extension ChannelMirror: BlockObserver {
 }
 
 extension ChannelMirror: ChannelValidator {
-    /// Relays what has changed about the signers first, so that a revocation holds at once.
+    /// First relays any changes to the signers from main, so that a revocation applies immediately.
     package func validate(_ intent: Intent, _ stamps: [EStamp], on channel: ChannelLedger)
         async throws
     {

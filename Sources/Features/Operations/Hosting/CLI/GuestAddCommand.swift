@@ -131,7 +131,7 @@ struct GuestAddCommand: AsyncParsableCommand {
         }
     }
 
-    /// The folder appears at once, because the host's node starts whatever it finds.
+    /// Creates the folder atomically, because the host's node starts every guest that it finds.
     private func create(
         _ host: DataDirectory, _ settings: JSONObject, _ url: String, _ invitation: Invitation
     ) throws -> Guest {

@@ -19,7 +19,7 @@ struct GuestCommand: ParsableCommand {
             GuestHandOverCommand.self, Remove.command,
         ])
 
-    /// Of the commands that work on a guest's files.
+    /// Options of the commands that work on a guest's files.
     struct Local: ParsableArguments {
         @Argument(help: "The guest's short name: lower-case letters, digits and hyphens.")
         var name: String
@@ -38,7 +38,7 @@ struct GuestCommand: ParsableCommand {
         }
     }
 
-    /// Of the commands that ask the host's node.
+    /// Options of the commands that ask the host's node.
     struct Remote: ParsableArguments {
         @Argument(help: "The guest's short name.") var name: String
 

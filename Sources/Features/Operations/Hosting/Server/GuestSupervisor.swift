@@ -16,7 +16,7 @@ final class GuestSupervisor: BackgroundWorker {
     private let restarts: RetryQueue<String>
     private let runs = Mutex<[String: Run]>([:])
 
-    /// Between two looks for new guests; a running one is looked at more often.
+    /// The interval between scans for new guests. A running guest is checked more often.
     private static let pause = Duration.seconds(1)
     /// A process that lasts so long ends its guest's back-off.
     private static let stableTime = Duration.seconds(30)
@@ -105,7 +105,7 @@ final class GuestSupervisor: BackgroundWorker {
 
     /// The child gets none of the host's options, environment, descriptors or working directory.
     private func launch(_ guest: Guest) throws -> LocalProcess {
-        // On an empty folder it would found a network of its own.
+        // Check that the guest has an identity: on an empty folder it would create a new network.
         _ = try guest.member()
         guard let folder = Self.resolved(guest.path) else {
             throw NodeError(.notFound, "cannot open \(guest.path)")

@@ -101,9 +101,9 @@ struct EscrowEndCommand: AsyncParsableCommand {
     }
 }
 
-/// How it stands with a member's keys, for a person or a program.
+/// Prints the escrow status of a member's keys, as text or JSON.
 enum EscrowOutput {
-    /// - Parameter sets: how it stands with emergency sets.
+    /// - Parameter sets: the status of the emergency sets.
     static func tell(
         _ state: WireEscrowState?, sets: WireSetsState? = nil, _ output: OutputOptions
     ) {

@@ -25,13 +25,13 @@ struct EscrowRecoverCommand: AsyncParsableCommand {
         }
     }
 
-    /// Between two questions whether something was let go.
+    /// The interval between polls for released key shares.
     private static let pauseMs = 500
 
     func run() async throws {
         OpenFiles.raiseLimit()
         let directory = DataDirectory(data)
-        // Before anybody is called on the telephone.
+        // Check the destination before the operator has to phone any holder.
         try CommandFailure.telling { try Restore.requirePlace(for: directory) }
         let keyPath = directory.path + ".recovery"
         let key = try FileSystem.exists(keyPath) ? .read(keyPath) : newKey(keyPath)
@@ -78,7 +78,7 @@ struct EscrowRecoverCommand: AsyncParsableCommand {
         return key
     }
 
-    /// Asks all holders until enough have let their parts go.
+    /// Polls all holders until enough have released their key shares.
     private func collect(
         _ recovery: inout EscrowRecovery, _ clients: [String: PeerClient]
     ) async throws -> EscrowRecovery.Found {

@@ -1,9 +1,9 @@
 package import CairnKit
 import FoundationEssentials
 
-/// Ties what members keep for each other to the client that speaks to their nodes.
+/// Connects key escrow to the HTTP client for other members' nodes.
 package enum EscrowWiring {
-    /// How the node reaches those who keep its keys. Whoever answers must be a node on the ledger.
+    /// How the node connects to the holders of its keys. The peer must be a node on the ledger.
     package static func connect(_ node: CairnNode) -> HolderConnection.Connect {
         { url in
             guard let server = HTTPURL(base: url) else {
@@ -34,10 +34,10 @@ package enum EscrowWiring {
     /// Seconds between attempts at a piece of a file.
     private static let pauses = [1, 2, 4, 8, 15]
 
-    /// Posts to another node, and says in a node's words why it will not.
+    /// Posts to another node, and converts a failure to a `NodeError`.
     ///
-    /// Where the connection breaks, a piece of a file is asked for or sent again: the keys of a
-    /// hospital have thousands, and would begin anew with the first.
+    /// If the connection breaks, the request for a piece of a file is retried. A hospital's key
+    /// file has thousands of pieces, and the transfer would otherwise restart from the first.
     static func post(
         _ path: String, _ body: [UInt8], _ client: PeerClient
     ) async throws -> [UInt8] {
@@ -59,9 +59,9 @@ package enum EscrowWiring {
         }
     }
 
-    /// A client of somebody who has lost their keys: its certificate is drawn for the occasion. Who
-    /// answers is not looked at. What is sent is no secret, and what comes is compared with what
-    /// other holders say.
+    /// A client for a member that has lost its keys, with a throwaway certificate. The server is
+    /// not authenticated: requests contain no secret, and responses are compared with those of
+    /// other holders.
     static func stranger(_ server: HTTPURL) throws -> PeerClient {
         let keys = try NodeKeys.generate()
         let authority = try CertificateAuthority.create(
@@ -72,7 +72,7 @@ package enum EscrowWiring {
     }
 }
 
-/// Which node is at the other end: the same one on every connection.
+/// Records which node answers, and requires the same node on every connection.
 private final class Answering: Sendable {
     private let found = Mutex<PeerDirectory.Node?>(nil)
 

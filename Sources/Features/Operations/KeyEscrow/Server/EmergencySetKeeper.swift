@@ -3,28 +3,28 @@ package import CairnKit
 import FoundationEssentials
 import Sharing
 
-/// Has the holders of this member's keys keep its patients' emergency sets, too, where its operator
-/// wants that: for the day on which its node is away.
+/// Deposits the emergency sets of this member's patients with the holders of its keys, if the
+/// operator has enabled that, for use while this member's node is offline.
 ///
 /// Contract:
-/// - Each set is sealed under a secret of its own, of which each holder gets a part.
-/// - Whatever changes of a patient goes out anew, to all holders that answer, where these are as
-///   many as open it. Whoever was away gets what changed meanwhile.
-/// - Before anybody gets any, it is noted who may have some: they destroy them when they are not
-///   wanted any more.
-/// - The first time all patients' sets go out, group by group, and what changes goes before them.
-///   Which groups a holder lacks is noted after each: a start goes on from there.
+/// - Each set is encrypted under its own secret, of which each holder gets a share.
+/// - When a patient's records change, a new set goes to all reachable holders, provided that they
+///   are enough to decrypt it. A holder that was offline gets the changes it missed.
+/// - Holders are recorded before they get any set, so that they can be told to destroy their sets
+///   once those are no longer wanted.
+/// - The initial upload sends all patients' sets group by group, and changes take priority. The
+///   groups that a holder lacks are saved after each group, so a restart resumes there.
 package struct EmergencySetKeeper: Sendable {
     let sender: ShareSender
     let draft: EscrowDraft
 
     private static let pause = Duration.milliseconds(500)
-    /// After so long a holder that was away is asked again.
+    /// The delay before an unreachable holder is tried again.
     var retryMs: UInt64 = 5_000
-    /// Blocks in which nothing changed are looked through again, up to so many.
+    /// The most blocks without relevant changes that are rescanned before progress is saved.
     private static let quietBlocks: UInt64 = 64
-    /// So many of those who wait for their first sets are taken up at once, or a group of them:
-    /// some seconds' work, after which comes what changed meanwhile.
+    /// How many patients, or at least one group, each step of the initial upload covers. A step
+    /// takes a few seconds, and changes made meanwhile are sent after it.
     var patientsAtOnce = 128
 
     private var files: EscrowFiles { draft.files }
@@ -53,37 +53,38 @@ package struct EmergencySetKeeper: Sendable {
         try files.keep(state)
     }
 
-    /// What is to be done at the moment.
+    /// The work of one pass.
     private struct Work {
         var state: WireSetsState
         let plan: WireEscrowPlan
-        /// Up to this block.
+        /// The height of the last block that this pass covers.
         let through: UInt64
-        /// Of whom something changed.
+        /// The patients whose records have changed.
         var subjects: Set<Identifier> = []
         var owed: [OwedSet] = []
-        /// Groups that somebody lacks, and who is in them.
+        /// The patient groups that some holder lacks. `others` lists their patients.
         var groups: Set<UInt32> = []
         var others: Set<Identifier> = []
         var connections: [String: HolderConnection] = [:]
-        /// Why there is no newer set of some patients.
+        /// The errors that prevented building a newer set for some patients.
         var unread: [any Error] = []
-        /// The groups of those whose records are out of reach.
+        /// The groups of patients whose records are temporarily unavailable.
         var left: Set<UInt32> = []
 
-        /// Holders that are not to have any sets, and may have some.
+        /// Holders that are no longer in the plan, but may still have sets.
         var leaving: [String] { state.holders.map(\.url).filter { !plan.holders.contains($0) } }
     }
 
-    /// Does what can be done now.
+    /// Runs one pass, which sends the sets that are due to the reachable holders.
     ///
-    /// - Parameter away: until when holders are left alone that did not answer.
+    /// - Parameter away: for each holder that did not answer, the time until which it is skipped.
     func bringAbout(
         _ connect: HolderConnection.Connect, _ away: inout [String: UInt64]
     ) async throws {
         let now = draft.clock()
-        // What one lacks goes to all, so that its parts fit: not before that one answers again.
-        // Where the clock was ahead, they would be left alone until it is there once more.
+        // A set that one holder lacks is resent to all, so that the key shares match. So first
+        // check that the holder answers again. A retry time too far ahead means that the clock was
+        // set back, and counts as due.
         for url in away.filter({ $0.value <= now || $0.value > now + retryMs }).keys {
             do {
                 try await requireSpace(at: connect(url))
@@ -94,7 +95,7 @@ package struct EmergencySetKeeper: Sendable {
         }
         let left = Set(away.keys)
         guard var work = try await due(besides: left) else { return }
-        // Before anybody gets anything: whoever may have some must be known.
+        // Save the holders before sending anything, so that all who may have sets are known.
         try files.keep(work.state)
         for url in work.state.holders.map(\.url) where !left.contains(url) {
             do {
@@ -114,10 +115,10 @@ package struct EmergencySetKeeper: Sendable {
         if let problem { throw problem }
     }
 
-    /// Refuses a holder that answers and has no space: all others would get everything again each
-    /// time that it is asked.
+    /// Throws if a holder answers but has no space. Otherwise each retry for that holder would
+    /// resend everything to all the others.
     private func requireSpace(at connection: HolderConnection) async throws {
-        // To end a set that nobody has takes space as any other does.
+        // Probe by deleting a set that does not exist, which needs space like any other request.
         var held = WireHeldSet()
         held.deposit.deposit = Identifier.random().bytes.field
         held.deposit.owner = draft.identity.member.bytes.field
@@ -129,9 +130,9 @@ package struct EmergencySetKeeper: Sendable {
         if let problem { throw problem }
     }
 
-    /// Sees what there is to do; `nil` for nothing.
+    /// Returns the work that is due; `nil` if there is none.
     ///
-    /// - Parameter away: holders that are left alone.
+    /// - Parameter away: the holders to skip.
     private func due(besides away: Set<String>) async throws -> Work? {
         var plan = try files.plan() ?? WireEscrowPlan()
         if !plan.emergencySets { plan.holders = [] }
@@ -162,7 +163,7 @@ package struct EmergencySetKeeper: Sendable {
         return isIdle && !isEnded ? nil : work
     }
 
-    /// Takes up the next groups that some holders lack.
+    /// Adds to `work` the next groups that some holders lack.
     private func takeGroups(lackedBy asked: [WireSetHolder], _ work: inout Work) throws {
         let lacked = Set(asked.flatMap(\.lacks))
         guard !lacked.isEmpty else { return }
@@ -171,14 +172,15 @@ package struct EmergencySetKeeper: Sendable {
         work.groups = next.groups
         work.others = next.patients
         work.state.next = next.end
-        // Parts of two sets do not fit: whoever misses the new ones lacks them from here on.
+        // Key shares of different versions of a set do not combine, so every holder lacks these
+        // groups until it gets the new sets.
         for index in work.state.holders.indices {
             let lacks = Set(work.state.holders[index].lacks).union(next.groups)
             work.state.holders[index].lacks = lacks.sorted()
         }
     }
 
-    /// Notes that some holders have everything that there was, but for what is out of reach.
+    /// Records that these holders are up to date, except for groups whose records were unavailable.
     private func settle(_ work: inout Work, with holders: Set<String>) throws {
         var isWhole = !holders.isEmpty
         for index in work.state.holders.indices {
@@ -194,8 +196,8 @@ package struct EmergencySetKeeper: Sendable {
         try files.keep(work.state)
     }
 
-    /// This member's patients of whom something was written in the blocks after one, or was taken
-    /// away, since it is another one's.
+    /// This member's patients with a record that was written, or moved to another patient, in the
+    /// blocks after `start` and up to `end`.
     private func patients(
         after start: UInt64, through end: UInt64
     ) async throws -> Set<Identifier> {
@@ -204,7 +206,8 @@ package struct EmergencySetKeeper: Sendable {
         for height in (start + 1)...end {
             let block = try sender.records.reader.whole(height)
             for bytes in try Batch(bytes: block.batchBytes).submissions {
-                // What did not decode was left out when the block was made, and is left out here.
+                // A submission that does not decode was skipped when the block was executed, so
+                // skip it here too.
                 guard let submission = try? Submission(bytes: bytes) else { continue }
                 for transaction in submission.transactions
                 where transaction.intent.contract == Contracts.Name.records.rawValue {
@@ -221,7 +224,7 @@ package struct EmergencySetKeeper: Sendable {
         return subjects
     }
 
-    /// Whose a record was in one version; `nil` where that does not open any more.
+    /// The patient of a record's version; `nil` if that version can no longer be decrypted.
     private func subject(of record: Identifier, _ version: UInt32) async throws -> Identifier? {
         guard version > 0, let row = try sender.records.index.version(record: record, version)
         else { return nil }
@@ -253,18 +256,18 @@ package struct EmergencySetKeeper: Sendable {
         }
         let subjects = work.subjects.union(work.owed.map(\.subject))
         try await handOut(subjects, &work)
-        // A certificate does not wait for those whose first set this is.
+        // Record this now, so that an erasure certificate does not wait for the initial upload.
         try settleOwed(work)
         try await handOut(work.others.subtracting(subjects), &work)
         if work.connections.count == work.state.holders.count { work.state.problem = "" }
         if let damage = work.unread.first as? NodeError { work.state.problem = damage.message }
         try settle(&work, with: Set(work.connections.keys))
-        // After a pause their groups are tried again.
+        // Throwing makes `run` retry the groups with unavailable records after a pause.
         let away = work.unread.first(where: EmergencySetKeeper.comesBack)
         if let away { throw away }
     }
 
-    /// What is out of reach comes back, and what is damaged does not.
+    /// Whether an error is temporary. Unavailable data comes back, but damaged data does not.
     private static func comesBack(_ error: any Error) -> Bool {
         (error as? NodeError)?.code != .damaged
     }
@@ -276,7 +279,7 @@ package struct EmergencySetKeeper: Sendable {
         }
     }
 
-    /// Notes who may still have older sets of those of whom something was erased.
+    /// Records which holders may still have outdated sets of patients with erased records.
     private func settleOwed(_ work: Work) throws {
         for var owed in work.owed {
             owed.holders = work.state.holders.map(\.url).filter { work.connections[$0] == nil }
@@ -284,12 +287,13 @@ package struct EmergencySetKeeper: Sendable {
         }
     }
 
-    /// Gives all who answer a patient's set as it is now. Who fails is asked no more.
+    /// Sends a patient's current set to all connected holders. A holder that fails is dropped from
+    /// this pass.
     private func handOut(_ subject: Identifier, _ work: inout Work) async throws {
         let keys = try draft.sealingKeys(work.plan, work.connections.mapValues(\.node.id))
         var held = WireHeldSet()
         var deposit = WireEscrowDeposit()
-        // It has the same name for ever, which leads back to nobody.
+        // The deposit id is stable for a patient, and does not reveal who the patient is.
         deposit.deposit = Data(
             Domain.emergencySet.digest(subject.bytes).bytes.prefix(Identifier.size))
         deposit.owner = draft.identity.member.bytes.field
@@ -300,8 +304,8 @@ package struct EmergencySetKeeper: Sendable {
             if EmergencySetKeeper.comesBack(error) {
                 work.left.insert(PatientGroup.number(of: subject))
             }
-            // The one that there is stays, and no other patient's waits for it. But one that may
-            // have what was erased goes, where nobody can ever make a newer one.
+            // Keep the existing set, and continue with other patients. But delete a set that may
+            // contain erased data if damage means that no newer set can ever be built.
             guard (error as? NodeError)?.code == .damaged,
                 work.owed.contains(where: { $0.subject == subject })
             else { return work.owed.removeAll { $0.subject == subject } }
@@ -343,7 +347,7 @@ package struct EmergencySetKeeper: Sendable {
 }
 
 extension CairnNode {
-    /// What has others keep this member's emergency sets.
+    /// The worker that deposits this member's emergency sets with other members.
     package var emergencySets: EmergencySetKeeper {
         EmergencySetKeeper(sender: sharing.sender, draft: escrowKeeper.draft)
     }

@@ -3,22 +3,23 @@ package import CairnKit
 import FoundationEssentials
 import Glibc
 
-/// Emergency sets of other members' patients: `DIR/keys/sets/MEMBER/ID.set`, which no part opens
-/// alone, `ID.part`, this node's part of what does, and for each identifier of the patient a file
-/// that names the set, and those of others who have the same one.
+/// Stores the emergency sets of other members' patients. `DIR/keys/sets/MEMBER/ID.set` is the
+/// encrypted set, which no single key share decrypts. `ID.part` is this node's key share. For each
+/// patient identifier, an index file lists the sets of all patients who have that identifier.
 extension EscrowHoldings {
     /// Sets that one identifier leads to.
     private static let sharedMax = 64
 
     private func sets(_ owner: Identifier) -> String { "\(directory.heldSets)/\(owner)" }
 
-    /// What an identifier is called, so that none stands on a disk.
+    /// Hashes a patient identifier, so that none is stored on disk in plain text.
     static func name(of identifier: String, at owner: Identifier) -> Digest {
         Domain.emergencyName.digest(owner.bytes, Array(identifier.utf8))
     }
 
-    /// Takes a patient's set in the place of the one before. Without a deposit all of the owner's
-    /// sets end, and without content this one. Of one owner one call at a time.
+    /// Stores a patient's set, replacing the previous one. A request without a deposit deletes all
+    /// of the owner's sets, and one without content deletes this set. Calls for one owner must not
+    /// overlap.
     package func take(set bytes: [UInt8], from owner: Identifier) throws {
         let held = try Wire.decode(
             WireHeldSet.self, from: bytes, what: "emergency set", limitBytes: EscrowLimit.setBytes)
@@ -57,7 +58,7 @@ extension EscrowHoldings {
         }
     }
 
-    /// Destroys all sets of a member, their parts first.
+    /// Destroys all sets of a member, starting with their key shares.
     private func endSets(in folder: String) throws {
         guard !FileSystem.isAbsent(folder) else { return }
         for name in try FileSystem.names(in: folder) where name.hasSuffix(".part") {
@@ -68,7 +69,7 @@ extension EscrowHoldings {
         FileSystem.removeTree(folder)
     }
 
-    /// Destroys a set, its part first.
+    /// Destroys a set, starting with its key share.
     private func endSet(_ id: Identifier, in folder: String) throws {
         let part = "\(folder)/\(id).part"
         let set = "\(folder)/\(id).set"
@@ -110,8 +111,8 @@ extension EscrowHoldings {
             what: "emergency set", limitBytes: EscrowLimit.setBytes)
     }
 
-    /// Sets of a member's patients who have the identifier of who is wanted, the newest first: a
-    /// family may have one number.
+    /// The sets of a member's patients who have the requested identifier, newest first. There can
+    /// be several, since a family may share one number.
     func sets(of wanted: WireWantedPatient, at owner: Identifier) throws -> [Identifier] {
         try EscrowHoldings.changing.withLock { _ in try ids(of: wanted, at: owner) }
     }
@@ -125,9 +126,9 @@ extension EscrowHoldings {
         return []
     }
 
-    /// What this node keeps of a member's patient; `nil` where that is nothing.
+    /// The set that this node holds for a member's patient; `nil` if there is none.
     ///
-    /// - Parameter one: of the sets that the identifier leads to; `nil`: the newest.
+    /// - Parameter one: which of the identifier's sets to return; `nil` for the newest.
     func set(
         of wanted: WireWantedPatient, at owner: Identifier, _ one: Identifier? = nil
     ) throws -> (held: WireHeldSet, holding: WireEscrowHolding)? {
@@ -142,8 +143,8 @@ extension EscrowHoldings {
         }
     }
 
-    /// This node's part of an emergency set, sealed to a request's key, with the set. Who asks, and
-    /// why, was looked at.
+    /// Returns an emergency set and this node's key share, encrypted to the request's key. The
+    /// caller must already have checked the requester and the reason.
     func answer(_ request: WireEscrowRequest, about wanted: WireWantedPatient) throws -> [UInt8] {
         var answer = WireEscrowAnswer()
         let owner = try Identifier(field: request.owner, of: "request")

@@ -11,7 +11,7 @@ package struct MemberFigures: Codable, Sendable {
     /// Over all months; `nil` until the whole chain is counted.
     package let transactions, recordBytes: UInt64?
 
-    /// Short enough for a page. The next call counts on.
+    /// The time limit for counting, short enough for a page load. The next call resumes the count.
     private static let countingTime = Duration.seconds(1)
 
     /// It blocks on the disk.

@@ -11,7 +11,7 @@ struct NetworkReport: Codable, Sendable {
     struct Node: Codable, Sendable {
         let node: String
         let member: String
-        /// The member's.
+        /// The member's name.
         let name: String
         let state: State
         /// Since its last status; like the status, missing if none has come since startup.

@@ -16,7 +16,7 @@ final class ResourceMeter: Sendable {
 
     /// Between two walks of the directory, at least.
     private static let walkPause = Duration.seconds(30)
-    /// A large directory is walked for one part of the time in so many.
+    /// Walking a large directory takes at most 1/`walkShare` of the time.
     private static let walkShare = 100
     /// The unit of `st_blocks`.
     private static let blockBytes: UInt64 = 512

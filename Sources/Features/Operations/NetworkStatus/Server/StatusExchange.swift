@@ -13,7 +13,7 @@ final class StatusExchange: Sendable {
     private let firstAsked = Mutex<ContinuousClock.Instant?>(nil)
 
     private static let interval = Duration.seconds(3)
-    /// A node that hangs delays the next round by so much at most, well short of the silence.
+    /// The most that a hanging node can delay the next round, well below `StatusTable.silence`.
     private static let timeout = Duration.seconds(4)
 
     init(_ context: NodeContext) {
@@ -25,7 +25,8 @@ final class StatusExchange: Sendable {
 
     var table: StatusTable { shared.withLock { $0 } }
 
-    /// This node's status. It lags by what etcd, or the ordering node when last heard, has more.
+    /// This node's status. Its lag is measured against etcd's height, or else the last height that
+    /// the ordering node reported.
     func own(_ consortium: Consortium) -> NodeStatus {
         let height = engine.head.tip.height
         let leader = engine.keys.identity.leader

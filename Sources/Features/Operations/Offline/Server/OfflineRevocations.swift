@@ -6,7 +6,7 @@ import FoundationEssentials
 ///
 /// Each takes effect here at once. Its signed transaction is kept until the ledger shows the same.
 final class OfflineRevocations: Sendable {
-    /// Only what the ledger will show.
+    /// The stored form, which contains only what the ledger will show.
     private struct Stored: Codable, Sendable {
         let number: Int
         let transaction: Data
@@ -20,7 +20,7 @@ final class OfflineRevocations: Sendable {
     }
 
     static let declaration = StoreDeclaration("revocations", .perNode)
-    /// How often it looks whether the link is back.
+    /// The interval between checks whether the link is back.
     private static let pause = Duration.milliseconds(250)
     /// How long patients' withdrawals go first, since a revoked person may have signed some.
     private static let withdrawalsMax = Duration.minutes(1)
@@ -46,7 +46,7 @@ final class OfflineRevocations: Sendable {
         }
     }
 
-    /// Those that the ledger does not have, oldest first.
+    /// The revocations that the ledger does not have yet, oldest first.
     var waiting: [ListedRevocation] {
         entries.withLock { $0 }.map { ListedRevocation($0.revocation, refusal: $0.refusal) }
     }
@@ -145,7 +145,7 @@ extension OfflineRevocations: BackgroundWorker, BlockObserver {
         }
     }
 
-    /// A refused one may have been signed again.
+    /// Rechecks after new blocks, since a refused revocation may have been signed again.
     func note(_ blocks: [ExecutedBlock]) {
         if entries.withLock({ !$0.isEmpty }) { jobs.add(0) }
     }
@@ -166,7 +166,7 @@ extension OfflineRevocations: BackgroundWorker, BlockObserver {
                 }
             }
         }
-        // A refused one stays in effect, unless nobody would be left to sign it again.
+        // A refused revocation stays in effect, unless nobody would be left to sign it again.
         if try isSettled(entry) || locksOut(entry.revocation) { try forget(entry) }
     }
 

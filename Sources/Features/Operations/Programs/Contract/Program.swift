@@ -74,7 +74,7 @@ package struct Program: Sendable {
         var host = ProgramHost(call: call, isReadOnly: readOnly)
         var fuel = Fuel.perCall - Fuel.call
         do {
-            // By bytes: to `==`, the Kelvin sign is a K.
+            // Compare bytes, since `==` on strings treats the Kelvin sign as equal to K.
             guard methods.contains(where: { $0.utf8.elementsEqual(call.method.utf8) }) else {
                 throw Refusal(.unknownMethod)
             }

@@ -151,7 +151,8 @@ package enum ProgramContract: GovernedContract {
             let entry = StateKey.programValue(name, key: key)
             let former = try state.bytes(entry) ?? []
             guard value != former else { continue }
-            // A rehearsal may read these on either side of a block. It is then repeated.
+            // Wrapping arithmetic, since a dry run may read these values from before and after a
+            // block. Such a run is then repeated.
             program.stateBytes = program.stateBytes &+ size(value) &- size(former)
             state.set(entry, bytes: value)
         }

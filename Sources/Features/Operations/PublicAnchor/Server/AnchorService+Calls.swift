@@ -1,12 +1,13 @@
 import CairnKit
 
-/// What a payer tells the payee, first before the hash is public.
+/// What a payer tells the payee about a lock. The first announcement is sent before the hash is
+/// public.
 struct Announcement: Codable, Sendable {
     let invoice: Invoice
-    /// The chain's time, in seconds, by which the lock is there.
+    /// The chain time, in seconds, by which the lock must be on the chain.
     let deadline: UInt64
     var study: Identifier?
-    /// Of a claim's payment. The salt comes just before the transaction.
+    /// The token and salt of a claim's payment. The salt is sent just before the transaction.
     var token, salt: Digest?
 }
 
@@ -18,7 +19,8 @@ extension Announcement {
     }
 }
 
-/// A call proves the member, so a payer locks money only in a contract that the payee names.
+/// A member call authenticates the member, so a payer locks money only in a contract that the payee
+/// names.
 extension AnchorService: MemberCallHandler {
     private static let contractCall = "anchor.contract"
     private static let expectCall = "anchor.expect"

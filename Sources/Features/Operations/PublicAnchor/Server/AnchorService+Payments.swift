@@ -44,8 +44,8 @@ extension AnchorService {
         return lock
     }
 
-    /// The contract does not say when a lock ended. That is final once a block in which it was seen
-    /// to have ended is final, and still on the chain.
+    /// The contract does not record when a lock ended. So the end counts as final once a block in
+    /// which it was observed is final, and still on the chain.
     private func isEndFinal(of invoice: Invoice, _ round: Round) async throws -> Bool {
         if try stores.allPayments().values.contains(where: {
             $0.invoice == invoice && [.paid, .refunded].contains($0.state)
@@ -118,7 +118,8 @@ extension AnchorService {
         return stored
     }
 
-    /// `nil` until the ledger has accepted a transaction that reveals it.
+    /// The preimage of the lock's hash; `nil` until the ledger has accepted a transaction that
+    /// reveals it.
     private func preimage(of payment: Payment, _ name: Identifier) async throws -> Digest? {
         guard var reveal = payment.reveal, case let tip = height(), reveal.height < tip else {
             return payment.preimage
@@ -149,7 +150,8 @@ extension AnchorService {
         let final = try await finalLock(payment.invoice, round)
         if final.isEnding { return nil }
         let isOver = final.state == .locked && round.final.seconds > final.expirySeconds
-        // A payer looks only before a refund: what it has released, it hands over instead.
+        // A payer looks for the preimage only before a refund: if it has released the payment, it
+        // pays out the lock instead of refunding it.
         let preimage = isIncoming || isOver ? try await preimage(of: payment, name) : nil
         let state: Payment.State =
             switch final.state {

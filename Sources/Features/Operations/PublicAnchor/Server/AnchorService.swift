@@ -29,7 +29,7 @@ final class AnchorService: PrimaryWorker {
     let collecting = Mutex(())
     let member: Identifier
     let calls: MemberCalls
-    /// Of the ledger.
+    /// The ledger's current height.
     let height: @Sendable () -> UInt64
     private let plan: AnchorPlan
     private let finality: Finality
@@ -79,7 +79,8 @@ final class AnchorService: PrimaryWorker {
     }
 
     func run(_ environment: WorkerEnvironment) async {
-        // A restored node that is behind would refund what it has paid.
+        // Wait until the node has caught up: a restored node that is behind would refund a lock
+        // that it has already released.
         while !environment.servesRecords(), (try? await Task.sleep(for: .seconds(1))) != nil {}
         repeat {
             await retries.retry("round") { if try isDue() { try await advance() } }
@@ -137,7 +138,8 @@ final class AnchorService: PrimaryWorker {
             latest: latest, final: try await client.finality(below: latest))
     }
 
-    /// The account sends nothing else before its contract exists, so that has an early nonce.
+    /// Finds the deployed contract. The account sends nothing else before the deployment, so the
+    /// contract's address derives from one of its first nonces.
     private func contract(_ round: Round) async throws -> AnchorContract? {
         let first = min(try account().firstNonces[round.chain] ?? 0, round.nonce)
         for nonce in first..<min(round.nonce, first + Self.deploymentsMax) {
@@ -189,7 +191,8 @@ final class AnchorService: PrimaryWorker {
                     "this node's log lacks the anchored checkpoint of \(size) leaves; restore a "
                         + "newer backup, or run `cairn anchor redeploy`")
             }
-            // One at a time, since only the newest anchor can be found.
+            // Wait for finality before anchoring again, since only the newest anchor can be looked
+            // up.
             guard isFinal else { return nil }
             let nextSeconds = last.seconds + plan.intervalSeconds
             settled.withLock { $0 = (clock(), size, nextSeconds) }

@@ -4,7 +4,7 @@ import Insurance
 /// Ties `cairn claim pay` and `confirm` to the locks, also on a node that now has no endpoint.
 struct ClaimLocks: ClaimEscrow {
     let stores: AnchorStores
-    /// The node owns them.
+    /// Unowned, because the node owns the services.
     unowned let services: FeatureServices
 
     var isInUse: Bool { get throws { try !stores.account.names().isEmpty } }
@@ -23,7 +23,7 @@ struct ClaimLocks: ClaimEscrow {
                     .conflict, "money for this claim is locked on the public chain",
                     hint: "wait for its refund, or release it with the reference \(invoices)")
         }
-        // An earlier attempt has revealed it.
+        // Reuse the nonce if an earlier attempt has already revealed it.
         guard let reveal = payment.reveal else { return nil }
         let service = try AnchorService.of(services)
         let deadline = try await service.requireLocked(payment.invoice)

@@ -1,17 +1,19 @@
 import CairnKit
 
-/// The primary's changes that replicas have yet to fetch, and how far each replica is.
+/// The primary's changes that replicas have yet to fetch, and each replica's position.
 ///
-/// A replica is waited for from before etcd lists it as in sync until after etcd no longer does.
+/// Writes wait for a replica from before etcd lists it as in sync until after etcd no longer does.
 /// So every node that may take over has the keys of every transaction that was ordered.
 final class ChangeFeed: Sendable {
     enum Status: Equatable {
-        /// Not waited for. It may join once it has indexed the ledger up to a height.
+        /// Writes do not wait for the replica. It may join once it has indexed the ledger up to
+        /// this height.
         case catchingUp(to: UInt64?)
-        /// Waited for; it may be listed once it has the changes before this one.
+        /// Writes wait for the replica. It may be listed as in sync once it has all changes before
+        /// this one.
         case joining(UInt64)
         case inSync
-        /// Waited for until it is taken off the list.
+        /// Writes wait for the replica until it is removed from the in-sync list.
         case leaving
     }
 
@@ -32,7 +34,7 @@ final class ChangeFeed: Sendable {
         var sizeBytes = 0
         /// The number of the next change.
         var end: UInt64 = 0
-        /// The same without heights at the end, for which nobody waits.
+        /// Like `end`, but excluding trailing height updates, which no write waits for.
         var required: UInt64 = 0
         var height: UInt64 = 0
         var replicas: [Identifier: Replica] = [:]
@@ -47,7 +49,8 @@ final class ChangeFeed: Sendable {
             replicas.filter { $0.value.isAwaited && $0.value.next < target }.map(\.key)
         }
 
-        /// Drops what all have, and the oldest beyond the limit that nobody is waited for with.
+        /// Drops the changes that all replicas have. Above the size limit, it also drops the oldest
+        /// changes that no awaited replica needs.
         mutating func trim() {
             let needed = replicas.values.map(\.next).filter { $0 >= first }.min() ?? end
             let awaited = replicas.values.filter(\.isAwaited).map(\.next).min() ?? end
@@ -59,19 +62,19 @@ final class ChangeFeed: Sendable {
     }
 
     let state = Watched(State())
-    /// Of the HTTP server, which stops first.
+    /// The lifecycle of the HTTP server, which stops first.
     let lifecycle = Mutex<GatewayLifecycle?>(nil)
 
-    /// A primary that shuts down closes its peer port. It takes no replica off the list for that,
-    /// or none could take over.
+    /// A primary that shuts down closes its peer port. It must not remove replicas from the in-sync
+    /// list because of that, or none could take over.
     private var isClosing: Bool { lifecycle.withLock { $0 }?.phase == .stopping }
 
-    /// Kept for a replica that is away: the keys of some 200,000 versions.
+    /// The most change data kept for an offline replica: the keys of some 200,000 versions.
     private static let bytesMax = 64 << 20
     private static let answerBytes = 4 << 20
     /// How long a write waits for a replica before that is taken off the list.
     private static let acknowledgement = Duration.seconds(2)
-    /// How long it waits for etcd to do so.
+    /// How long a write then waits for etcd to remove the replica from the list.
     private static let eviction = Duration.seconds(4)
     /// A replica asks at least this often.
     static let poll = Duration.milliseconds(500)

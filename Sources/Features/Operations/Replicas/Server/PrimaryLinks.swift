@@ -55,8 +55,8 @@ final class PrimaryLinks: Sendable {
         }
     }
 
-    /// By the member's own authority: a replica's ledger may not know the primary or its newest key
-    /// yet, and cannot go on without it.
+    /// Checks the peer against the member's own certificate authority. A replica's ledger may not
+    /// know the primary or its newest key yet, and cannot advance without the primary.
     private static func check(
         _ der: [UInt8], isOf node: String, _ identity: NodeIdentity, _ peers: PeerDirectory
     ) async throws {

@@ -4,11 +4,11 @@ import Etcd
 
 /// How a node finds its role when it starts.
 extension ReplicaGroup {
-    /// So long a node that was the primary waits for etcd, before it starts for reads alone.
+    /// How long a former primary waits for etcd before it starts read-only.
     private static let etcdPatience = Duration.seconds(3)
-    /// A node that starts leaves a vacancy to one that is running.
+    /// How long a starting node waits before it campaigns, so that a running replica wins.
     private static let deference = Duration.seconds(1)
-    /// A version that does not open for so long fails the start.
+    /// The start fails if a version still cannot be decrypted after this many attempts.
     private static let attemptsMax = 120
 
     /// An operator's order to take over although keys may be missing.
@@ -69,7 +69,8 @@ extension ReplicaGroup {
         }
     }
 
-    /// Returns what it waits for; `nil` once it has a role.
+    /// Makes one attempt to get a role. Returns what the node is waiting for; `nil` once it has a
+    /// role.
     private func step(
         _ election: Election, _ view: Election.View, wasReplica: Bool
     ) async throws -> String? {
@@ -132,13 +133,13 @@ extension ReplicaGroup {
         }
     }
 
-    /// Once etcd has this process's term.
+    /// Called once etcd has stored this process's term.
     func becomePrimary() throws {
         for marker in [directory.replicaMarker, takeoverOrder] { try FileSystem.remove(marker) }
         try parts.withLock { $0 }?.eraser.takeOver()
         let applied = try ledger.store.head()?.height ?? 0
         let height = standing.change { standing in
-            // The ledger knows all that was erased by then: any other missing key is damage.
+            // Once caught up, the ledger lists every erasure, so any other missing key is damage.
             if applied >= standing.followed { standing.followed = 0 }
             standing.role = .primary
             standing.hasTerm = true

@@ -12,7 +12,7 @@ extension ReplicaGroup {
     /// Whether the operator prefers refused writes to keys on one node.
     var requiresReplica: Bool { FileSystem.exists(directory.replicaRequired) }
 
-    /// At a node that was its member's only one until now.
+    /// Starts as the primary, on a node that was its member's only node until now.
     func beginAsPrimary() {
         indexer.vault.attach(self)
         guardSubmissions()
@@ -45,7 +45,8 @@ extension ReplicaGroup {
             count = feed.replicasInSync
             if count != before { log("replicas in sync: \(count)") }
         }
-        // A replica need not wait for the lease to expire. The node's own client is closing.
+        // Revoke the lease, so that a replica need not wait for it to expire. This takes a new etcd
+        // client, since the node's own is closing.
         guard let lease = standing.withLock({ $0.lease }), let client = try? EtcdClient(settings)
         else { return }
         _ = try? await withCancellationShield {
@@ -94,7 +95,8 @@ extension ReplicaGroup {
             // etcd was restored from a snapshot.
             if term.number < now.termNumber { return true }
         } else {
-            // Of an earlier time with several nodes, unless this one came from an older backup.
+            // The term dates from an earlier period with several nodes, unless this node was
+            // restored from an older backup.
             let isOver = !now.others.contains { term.inSync.contains($0.description) }
             let wasOwn = term.primary == identity.node.description
             if wasOwn, isOver, !indexer.index.lost.mayGrow { return true }
@@ -107,8 +109,9 @@ extension ReplicaGroup {
         return false
     }
 
-    /// Whether it has indexed the ledger as far as that went. A node that an emptied or restored
-    /// etcd made the primary fails on the way, at the first record whose keys it lacks.
+    /// Whether this node has indexed all that etcd had ordered at some point. A node that an
+    /// emptied or restored etcd made the primary fails before that, at the first record whose keys
+    /// it lacks.
     @discardableResult
     private func checkCaughtUp() -> Bool {
         let status = parts.withLock { $0?.consortium }?.status
@@ -128,8 +131,8 @@ extension ReplicaGroup {
         return isOwn(view) && view.term?.session == session
     }
 
-    /// Whether a transaction may rest on something in the keystore. The others are handed in by any
-    /// node and wait for no replica: a dead one must not keep itself from being retired.
+    /// Whether a transaction may depend on the keystore. Other transactions can be submitted by any
+    /// node and wait for no replica, so that a dead replica cannot block its own retirement.
     static func needsKeys(_ transaction: UnverifiedTransaction) -> Bool {
         switch Contracts.Name(rawValue: transaction.intent.contract) {
         case .access, .emergency, .members: false
@@ -167,7 +170,8 @@ extension ReplicaGroup: SubmissionGuard {
 extension ReplicaGroup: VaultMirror {
     var isReplica: Bool { !isPrimary }
 
-    /// What a replica would write, such as the end of a consent's terms, comes from the primary.
+    /// On the primary, writes keystore rows and adds them to the feed. A replica skips its own
+    /// writes, such as ending a consent's terms, and gets them from the primary.
     func intercept(_ rows: [KeyValueRow], write: () throws -> Void) throws {
         guard isPrimary else { return }
         let shared = rows.filter { !Tables.isLocal($0.key) }
@@ -183,8 +187,9 @@ extension ReplicaGroup: VaultMirror {
 
     func note(packs: [KeyValueRow]) { if isPrimary { feed.append(.packs(PackedRows(packs))) } }
 
-    /// What was unreferenced while this process held the term, at every node that may take over,
-    /// stays so: a pause after this check does no harm.
+    /// Whether unreferenced data may be deleted. Data that was unreferenced at every node that may
+    /// take over, while this process held the term, stays unreferenced. So a pause after this check
+    /// does no harm.
     func mayDelete() async -> Bool {
         guard isPrimary, checkCaughtUp(), await feed.waitForReplicas() else { return false }
         return await confirmTerm()

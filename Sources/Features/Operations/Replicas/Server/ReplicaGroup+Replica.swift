@@ -11,7 +11,7 @@ extension ReplicaGroup {
     func runAsReplica() async {
         follower.copies.forgetIndexed()
         while role == .replica, !Task.isCancelled, !standing.withLock({ $0.isStopping }) {
-            // Nothing of the former primary's is applied once this node has campaigned.
+            // No change from the former primary is applied once this node has campaigned.
             try? await race(
                 { try await self.waitForVacancy() }, { try await self.follow() },
                 { try await self.purge() }, { await self.indexCopies() })

@@ -2,14 +2,14 @@ import CairnKit
 import Erasure
 import Etcd
 
-/// This node among those of its member.
+/// This node's role among its member's nodes: primary, replica or only node.
 ///
 /// Contract:
 /// - A node is the primary from when it wrote the term in etcd until it stops. One that finds
 ///   another's term there stops, and starts again as a replica.
-/// - A replica indexes a block only after the primary has, so it never draws a key or a patient's
-///   id of its own.
-/// - A member's only node asks nobody and waits for nothing.
+/// - A replica indexes a block only after the primary has, so it never generates a key or a
+///   patient's id of its own.
+/// - A member's only node contacts no other node and waits for nothing.
 final class ReplicaGroup: Sendable {
     enum Role { case alone, primary, replica }
 
@@ -17,13 +17,13 @@ final class ReplicaGroup: Sendable {
         var role = Role.alone
         /// The member's other nodes in service.
         var others: [Identifier]
-        /// Up to here blocks are in the index.
+        /// The height up to which blocks are in the index.
         var published: UInt64
-        /// Up to here a primary has indexed them, while this node was its replica.
+        /// The height up to which a primary had indexed blocks while this node was its replica.
         var followed: UInt64 = 0
         /// The newest height that the primary is known to have answered a client at.
         var wanted: UInt64 = 0
-        /// As etcd said last.
+        /// The term that etcd last reported.
         var term: Term?
         var link: PrimaryLink?
         var isInSync = false
@@ -34,14 +34,14 @@ final class ReplicaGroup: Sendable {
         /// It started without etcd, and serves the reads that it served as the primary.
         var isOffline = false
         var hasTerm = false
-        /// Of this process's term, or at a replica of the term that it follows.
+        /// The number of this process's term, or at a replica of the term that it follows.
         var termNumber: UInt64 = 0
         /// Whether this process has indexed all that etcd had ordered at some time.
         var hasCaughtUp = false
         var lease: Int64?
         /// When a request to etcd began that showed this node's term.
         var confirmed = ContinuousClock.now
-        /// Versions that did not open.
+        /// Failed attempts to decrypt a version.
         var attempts = 0
         var isRunning = false
         var isStopping = false
@@ -150,7 +150,7 @@ final class ReplicaGroup: Sendable {
 
     func log(_ message: Logger.Message) { standing.withLock { $0.logger }?.notice(message) }
 
-    /// With the primary itself; at a replica, as etcd lists them.
+    /// How many nodes are in sync, including the primary. A replica takes this from etcd's list.
     var nodesInSync: Int {
         isPrimary ? feed.replicasInSync + 1 : standing.withLock { $0.term?.inSync.count ?? 0 }
     }

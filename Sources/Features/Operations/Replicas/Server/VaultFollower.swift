@@ -7,7 +7,7 @@ import FoundationEssentials
 /// changes since the comparison began. Every change is idempotent, so the two end up the same.
 final class VaultFollower: Sendable {
     struct Progress {
-        /// Of the primary that it follows.
+        /// The session of the primary that this replica follows.
         var session: String?
         var next: UInt64 = 0
         /// The primary has indexed the ledger up to here, and all that it changed for that is here.
@@ -18,7 +18,7 @@ final class VaultFollower: Sendable {
         var receiptsNs: Int64 = 0
     }
 
-    /// The feed does not go on from where this replica is.
+    /// The feed cannot continue from this replica's position.
     struct Outdated: Error {}
 
     let progress = Mutex(Progress())
@@ -29,7 +29,8 @@ final class VaultFollower: Sendable {
 
     /// The kind of row that notes an erasure whose keys are destroyed.
     private static let erasureKind: UInt8 = 11
-    /// What rotated keys are bound to under the storage key: no batch of audit events has it.
+    /// The number to which rotated keys are bound when encrypted under the storage key. No batch of
+    /// audit events uses it.
     static let keysNumber = UInt64.max
 
     init(_ tables: Tables, _ copies: CopyFollower, _ identity: NodeIdentity) {
@@ -38,7 +39,8 @@ final class VaultFollower: Sendable {
         self.identity = identity
     }
 
-    /// As far as it had followed before this start; `nil` while its copy is incomplete.
+    /// The height that this replica had reached before this start; `nil` while its copy is
+    /// incomplete.
     func storedHeight() throws -> UInt64? {
         guard let row = try keystore.store.get(Tables.heightKey) else {
             return identity.node == identity.firstNode ? 0 : nil

@@ -5,7 +5,7 @@ import CairnKit
 /// so that a mount that hangs cannot hold it up.
 final class HealthMetrics: BackgroundWorker {
     private struct State {
-        /// They own the node, which owns this.
+        /// Weak, because the handlers own the node, which owns this worker.
         weak var handlers: Handlers?
         var checks: [Check] = []
         var checkedAt = ContinuousClock.now

@@ -25,7 +25,7 @@ struct Account {
             hint: translatable("reinstate staff under People, or invite a patient from the chart"))
     }
 
-    /// A guardian outlives a ward, and may have others.
+    /// Checks only a patient's own account: a guardian may outlive a ward, and have other wards.
     func requireLiving() throws {
         if person?.knownRoles.contains(.patient) == true { try chart?.requireLiving() }
     }
@@ -103,7 +103,7 @@ struct AccountHandler: RouteHandler {
         try PatientChart(try await reader.read(type: "Patient", id: id))
     }
 
-    /// The people of this member whom a resource names as itself.
+    /// This member's people whose ids appear among a resource's identifiers.
     func accounts(in resource: JSONView) throws -> [PeopleDirectory.Person] {
         try resource.identifiers.compactMap(\.person).compactMap(node.people.person)
             .filter { $0.member == node.identity.member }

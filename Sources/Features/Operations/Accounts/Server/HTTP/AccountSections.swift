@@ -40,7 +40,7 @@ extension AccountsFeature: PageContributor, ChartContributor, HomeLayout {
         }
     }
 
-    /// Somebody whose account opens nothing lands on the network's page, and is told why.
+    /// A user whose account gives access to nothing lands on the network page, and is told why.
     package static func section(_ slot: PageSlot, for caller: Caller?, _ handlers: Handlers)
         -> PageSection?
     {
@@ -86,7 +86,7 @@ extension AccountHandler {
         return { $0.paragraph(text, style: "alert") }
     }
 
-    /// It follows from the ledger, so staff cannot suppress it by replacing the invitation.
+    /// Derived from the ledger, so staff cannot suppress the notice by replacing the invitation.
     fileprivate func restoredNotice() async throws -> PageSection? {
         let person = try handlers.ledgerPerson(call)
         let nowMs = clock()

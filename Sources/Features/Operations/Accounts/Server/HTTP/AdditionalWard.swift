@@ -23,7 +23,8 @@ extension AccountHandler {
         return id
     }
 
-    /// The patient's account that the form names, if any. One with a chart is somebody else's.
+    /// The patient's account that the form names, if any. An account that already has a chart
+    /// belongs to somebody else, and is refused.
     func existingPatient(_ values: FormValues) throws -> Identifier? {
         guard let text = values["account"] else { return nil }
         guard let person = try Identifier(hex: text).flatMap(node.people.person),
@@ -45,7 +46,7 @@ extension AccountHandler {
         return invitation
     }
 
-    /// Writes the link, once the invitation has its signers.
+    /// Links the chart to the account, once the invitation has its signers.
     func open(_ chart: PatientChart, to invitation: Invitation) async throws {
         try requireInvitable(chart, as: invitation.purpose)
         _ = try await AccountLink.$isWitnessed.withValue(true) {
@@ -53,7 +54,7 @@ extension AccountHandler {
         }
     }
 
-    /// Whether the caller completes those who could enrol a new guardian.
+    /// Whether the caller, alone or with the first signer, has the roles to enrol a new guardian.
     func mayConfirmWard(_ invitation: Invitation) -> Bool {
         if holds([.administrator]) { return holds([.practitioner, .nurse]) }
         guard let first = invitation.signers.first, first != call.caller?.person else {

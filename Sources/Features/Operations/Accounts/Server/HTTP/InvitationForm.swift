@@ -107,7 +107,7 @@ extension AccountHandler {
         if invitation.patient == nil {
             try services[Roster.self].change(invitation.person) { $0.invitation = nil }
         }
-        // Passkeys need a host name. Browsers send no server what follows the #.
+        // Passkeys need a host name. Browsers do not send the URL fragment to the server.
         let origin = call.origin.replacing("//127.0.0.1:", with: "//localhost:")
         return "\(origin)/invitations/\(invitation.person)#invitation=\(secret)"
     }

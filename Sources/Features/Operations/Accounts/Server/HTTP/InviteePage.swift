@@ -3,7 +3,7 @@ import Governance
 
 /// How far an invited person has got.
 struct InvitationStatus: Codable {
-    /// What they tell staff; absent until they have sent a key.
+    /// The code that the invited person tells staff; absent until they have sent a key.
     let code: String?
     let needsBirthDate: Bool
     let isActive: Bool

@@ -5,13 +5,13 @@ import S3Backend
 
 /// The folder or bucket of a continuous backup. See docs/design/vault.md.
 package struct BackupLocation: Sendable {
-    /// Without the options of a bucket.
+    /// The target without a bucket's options.
     package let name: String
-    /// With them.
+    /// The target with a bucket's options.
     let target: String
-    /// Has the ``BackupObject``s.
+    /// Stores the ``BackupObject``s.
     let log: any StorageBackend
-    /// Has packs and large pieces of files, which outlast a snapshot.
+    /// Stores packs and large pieces of files, which outlast a snapshot.
     let blobs: any StorageBackend
 
     /// Whether `name` is a path.

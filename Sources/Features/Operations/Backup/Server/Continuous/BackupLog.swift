@@ -36,7 +36,7 @@ struct BackupLog {
             uploader: writer.uploader)
     }
 
-    /// The chain, then packs, then keys: each was durable before what names it.
+    /// Ships the chain, then packs, then keys. Data is durable before anything that refers to it.
     mutating func round() async throws {
         let timeMs = node.records.clock()
         let height = node.engine.heads.height

@@ -18,7 +18,7 @@ struct BackupObject: Hashable, Sendable {
     var kind: Kind
     /// The start of the node's id.
     let node: [UInt8]
-    /// Each start, and each failure of the log, begins a new series.
+    /// Each start of the node, and each failure of the log, begins a new series.
     let series: UInt64
     /// The position in that series' log.
     var number: UInt64 = 0

@@ -8,7 +8,7 @@ package struct BackupPlan: Sendable {
     package let waits: Bool
     private let key: OfflinePublicKey?
 
-    /// A node starts even if its target hangs.
+    /// The time limit for checking the target, so that a node starts even if the target hangs.
     private static let checkTime = Duration.seconds(10)
 
     /// - Parameter keyFile: the public offline key; without it the node's own is used, or made.
@@ -23,7 +23,8 @@ package struct BackupPlan: Sendable {
             bytes: try FileWriting.read(path, bytesMax: OfflinePublicKey.fileBytesMax), path: path)
     }
 
-    /// Refuses to found a network in the place of a lost one, as a service that restarts would.
+    /// Refuses to create a new network if the data directory is empty but the target holds a
+    /// backup. An automatically restarted service would otherwise replace the lost network.
     package func requireNoBackup(ofMissing directory: DataDirectory) async throws {
         guard FileSystem.isAbsent(directory.genesis), try await listing().base != nil else {
             return

@@ -74,7 +74,7 @@ struct EntryWriter {
     static let objectBytes = 4 << 20
     /// Smaller content is cheaper within an object than as a blob.
     static let blobBytesMin = 256 << 10
-    /// What an object costs a restore besides its bytes.
+    /// The overhead of restoring one object, expressed in bytes.
     private static let objectWeight = 16 << 10
 
     let uploader: BackupUploader

@@ -8,7 +8,8 @@ package final class ContinuousBackup: BackgroundWorker {
         /// Requests for a round, and how many of them a finished one has covered.
         var wanted = 0
         var shipped = 0
-        /// The same for snapshots, which count once all that they replace is deleted.
+        /// The same counters for snapshots. One counts as done once all that it replaces is
+        /// deleted.
         var snapshotsWanted = 1
         var snapshotsDone = 0
         /// The number of the log's next object.
@@ -16,7 +17,7 @@ package final class ContinuousBackup: BackgroundWorker {
         var snapshot: (job: BackupSnapshot, ticket: Int)?
         /// The newest complete snapshot of the running series.
         var base: (end: BackupObject, weight: Int)?
-        /// The start of the last round that a restore would get, or else of the node.
+        /// When the last restorable round started; before the first one, when the node started.
         var currentAt = ContinuousClock.now
         var problem: String?
         /// The keystore's generation at the last erasure.
@@ -35,7 +36,7 @@ package final class ContinuousBackup: BackgroundWorker {
 
     /// The operator's settings.
     package let plan: BackupPlan
-    /// It owns this service.
+    /// Unowned, because the node owns this service.
     private unowned let node: CairnNode
     private let key: OfflinePublicKey
     private let retries: RetryQueue<String>

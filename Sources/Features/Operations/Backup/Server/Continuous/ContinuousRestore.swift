@@ -1,7 +1,7 @@
 import CairnKit
 import Glibc
 
-/// Makes a data directory from a continuous backup: whole, or not at all.
+/// Creates a data directory from a continuous backup, atomically.
 struct ContinuousRestore {
     /// What opens the backup.
     enum Key {
@@ -16,7 +16,8 @@ struct ContinuousRestore {
     let usesLocalStorage: Bool
 
     func run(to directory: DataDirectory) async throws -> Restore.Summary {
-        // A running node adds objects meanwhile. All up to this commit are in the second listing.
+        // A running node keeps adding objects. The second listing is sure to include all objects up
+        // to the first listing's newest commit.
         let first = try await location.listing()
         let listing = try await location.listing()
         guard let base = first.base, let last = first.newest(.commit) else {

@@ -36,7 +36,7 @@ struct FileFollower: Sendable {
         var watch = Watch()
         /// Decrypts the file, so that damage never replaces a good copy.
         var store: StoreFolder?
-        /// How much was copied, and how that ended.
+        /// How many bytes were copied, and the last of those bytes.
         var copied: (size: UInt64, tail: [UInt8])?
     }
 
@@ -102,7 +102,8 @@ struct FileFollower: Sendable {
     ) async throws {
         var file = files[path] ?? File(store: store)
         let hasChanged = try file.watch.hasChanged(place(path))
-        // The backup must not follow a directory that is being deleted.
+        // Fail if a required file is gone, so that the backup does not mirror the deletion of the
+        // data directory.
         guard mayLack || file.watch.stamp != nil else {
             throw NodeError(.damaged, "\(place(path)) is missing")
         }
@@ -143,7 +144,7 @@ struct FileFollower: Sendable {
             guard size > before.size else { return }
             start = before.size
         }
-        // A block that a power cut takes from the node would fork the ledger from the backup.
+        // Sync first: if a power cut lost a block that the backup has, the two would fork.
         if path.hasSuffix(".chain") { try input.sync() }
         repeat {
             let range = start..<min(size, start + UInt64(EntryWriter.objectBytes))

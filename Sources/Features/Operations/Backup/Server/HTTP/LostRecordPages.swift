@@ -6,7 +6,7 @@ struct LostRecordPages: RouteHandler {
     /// Who reviews a chart, and who ends the notice for the whole site.
     fileprivate static let reviewers: Set<Role> = [.practitioner, .nurse]
     fileprivate static let closers: Set<Role> = [.administrator, .privacyOfficer]
-    /// More follow as these are reviewed.
+    /// The most patients listed at once. More appear as these are reviewed.
     private static let listedMax = 100
     fileprivate static let advice =
         "Check allergies, medicines, results and consents with the patient and other sources. "

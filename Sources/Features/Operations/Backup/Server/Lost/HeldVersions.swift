@@ -8,9 +8,9 @@ struct HeldVersions: MemberCallHandler {
     struct Item: Codable, Sendable {
         let record: Identifier
         let version: UInt32
-        /// The holder says which transaction wrote it.
+        /// The transaction that wrote the version, as reported by the copy's holder.
         var transaction: Digest?
-        /// And under which Patient it is filed.
+        /// The Patient under which the holder has filed the copy.
         var patient: Identifier?
         var offset = 0
     }

@@ -18,7 +18,8 @@ package final class LostRecords: RecordLossSource, HealthSource {
         var isUncertain: Bool
     }
 
-    /// Covers the losses that were known at its time. Named by a subject, or the node for the site.
+    /// A review, which covers the losses known when it was made. Its key is a subject's id, or the
+    /// node's id for a site-wide review.
     struct Review: Codable, Sendable {
         static let declaration = StoreDeclaration("restore-reviews", .perNode)
 
@@ -32,7 +33,7 @@ package final class LostRecords: RecordLossSource, HealthSource {
         var periods: [Period]
         /// How many lost versions were sorted into `positions`.
         var count = 0
-        /// How many of them had been recovered, which tells their patients.
+        /// How many of those versions had been recovered. Recovery reveals a version's patient.
         var recovered = 0
         /// Places in the list of lost versions, by subject; `nil` where that is unknown.
         var positions: [Identifier?: [Int]] = [:]
@@ -59,7 +60,7 @@ package final class LostRecords: RecordLossSource, HealthSource {
         var all = try periods.all()
         var point = try FileSystem.readIfPresent(path, limitBytes: 1_024).map(
             RestorePoint.init(json:))
-        // An operator has marked a copy as restored, which gives no time.
+        // An operator has marked a copy of the data as restored, so the backup's time is unknown.
         if point == nil, let ms = records.index.lost.backupMs, ms == 0 || all.isEmpty {
             point = RestorePoint(timeMs: ms == 0 ? main.engine.head.tip.timeMs : ms)
         }
@@ -111,7 +112,7 @@ package final class LostRecords: RecordLossSource, HealthSource {
         }
     }
 
-    /// Whether the node shows its backup, and does not know yet what happened afterwards.
+    /// Whether the node serves the restored data and has not yet caught up with the ledger.
     package var isBehind: Bool { main.restored.isBehind }
 
     package func unreviewedLoss(ofSubject subject: Identifier) throws -> UInt64? {

@@ -49,9 +49,10 @@ struct ReturnedVersion {
         fhirID = id
     }
 
-    /// Its metadata as the custodian's; `nil` if it was superseded, or its patient is not here.
+    /// The version's metadata, as the custodian stores it; `nil` if the version was superseded, or
+    /// its patient is not here.
     ///
-    /// - Parameter names: the ids of the records that return with it.
+    /// - Parameter names: the FHIR ids of the records that are recovered with it.
     func sidecar(among names: [Identifier: String], _ records: Records) async throws -> Sidecar? {
         let current = try records.index.current(type: copy.type, fhirID: fhirID)
         guard current.map({ $0.record == copy.record && $0.version <= copy.version }) ?? true,
@@ -100,7 +101,7 @@ struct ReturnedVersion {
                 case .relative(let type, let id, _) = ReferenceTarget(text),
                 let record = Identifier(hex: id)
             else { return nil }
-            // What the author named directly is not the other member's to change.
+            // The other member must not change a reference that the author wrote directly.
             if case .relative = occurrence.target { return nil }
             return (
                 occurrence,

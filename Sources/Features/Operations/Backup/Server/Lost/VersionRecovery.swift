@@ -1,15 +1,14 @@
 import CairnKit
 import FoundationEssentials
 
-/// Takes lost versions back from the members that hold copies.
+/// Recovers lost versions from the members that hold copies.
 ///
-/// Content must open the ledger's commitment, and returns to its old place, so that its proof
-/// holds.
-/// A copy that does not return is destroyed once its write is repeated or its patient is erased,
-/// since nobody could correct it.
+/// Content must open the ledger's commitment, and is stored at its old position, so that its proof
+/// stays valid. A copy that is not recovered is destroyed once its write is repeated or its patient
+/// is erased, since nobody could correct it.
 final class VersionRecovery: PrimaryWorker, ErasureParticipant {
     private let access: AccessControl
-    /// A job is a member to ask; `nil` finds them.
+    /// Each job is a member to ask; the `nil` job finds those members.
     private let retries: RetryQueue<Identifier?>
     /// By member, its copies of records that are not here, and whether a review was open at that
     /// time.
@@ -113,7 +112,8 @@ final class VersionRecovery: PrimaryWorker, ErasureParticipant {
         retries.add(member, after: isInReview ? .seconds(2) : .minutes(1))
     }
 
-    /// A write that was sent again holds the successor of its reservation.
+    /// Whether a write was sent again. The repeat holds a reservation whose id is the hash of the
+    /// original reservation's.
     private func wasRepeated(_ transaction: UnverifiedTransaction) throws -> Bool {
         let claims = transaction.attachment.claims
         let keys = claims.filter { $0.kind == .idempotency }
@@ -145,7 +145,8 @@ final class VersionRecovery: PrimaryWorker, ErasureParticipant {
             }
             versions.append(version)
         }
-        // Until the review ends, it may be repeated under its key, which must store nothing twice.
+        // Until the review ends, the write may be repeated with its idempotency key, which must not
+        // store anything twice.
         let mayRepeat =
             !isWhole && isInReview && attachment.claims.contains { $0.kind == .idempotency }
         return versions.filter { !mayRepeat || $0.copy.version > 1 }

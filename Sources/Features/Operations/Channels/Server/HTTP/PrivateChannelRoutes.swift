@@ -94,7 +94,7 @@ struct PrivateChannel: Codable, APIDescribed {
             let member = Identifier(hex: added)
             let agreed = agreements.compactMap { Identifier($0.member) }
             let awaits = (members + [member].compactMap(\.self)).filter { !agreed.contains($0) }
-            // If the last one awaited has left the network, any member can agree once more.
+            // If the last member awaited has left the network, any member can agree once more.
             return Change(
                 action: member != nil ? .addMember : entry.isFounded ? .close : .create,
                 member: member, awaits: awaits.isEmpty ? members : awaits)

@@ -22,7 +22,7 @@ struct ChannelKeys: Sendable {
         network = context.ledgers.main.consortium.peers
     }
 
-    /// Makes a key durable, unless an earlier attempt did, and gives its digest.
+    /// Generates and durably stores a key, unless an earlier attempt did, and returns its digest.
     func draw(_ name: String) throws -> Digest {
         let key = try store.read(id(name)) ?? (0..<Self.keyBytes).map { _ in .random(in: 0...255) }
         try store.write(key, as: id(name))

@@ -1,8 +1,8 @@
 import CairnKit
 import ChannelsContract
 
-/// Runs each private channel of which `main` says that this node's member is in it. One that fails
-/// is opened again later, and stops neither the others nor `main`.
+/// Runs each private channel that this node's member belongs to, according to `main`. A channel
+/// that fails is reopened later, and stops neither the others nor `main`.
 final class ChannelRunner: BlockObserver, BackgroundWorker, ClosableService {
     private enum Job: Hashable {
         case run(String), announce(String), fetchKey(String)

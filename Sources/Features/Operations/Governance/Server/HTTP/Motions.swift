@@ -15,10 +15,10 @@ struct Motion {
 }
 
 extension VoteHandler {
-    /// As `cairn network` does by default.
+    /// How many days a proposal stays open: the default of `cairn network`.
     private static let proposalDays: UInt64 = 7
-    /// A proposal's window opens before that of the transaction that carries it, which a browser
-    /// dates a minute back.
+    /// A proposal's validity window must open before that of the transaction that carries it, which
+    /// a browser backdates by a minute.
     static let proposalLeadMs: UInt64 = 90_000
 
     /// GET and POST /votes/new/{motion}
@@ -68,7 +68,7 @@ extension VoteHandler {
         let quorums = [WireFinalityQuorum.majority, .twoThirds].filter { $0 != quorum }
         let others = try node.peers.members()
             .filter { $0.until == nil && $0.id != node.identity.member }
-        // Without approvals, a vote could not resume it.
+        // `approvals` cannot be paused, since the vote to resume it would need that contract.
         let running = contracts.filter { !$0.paused && $0.name != "approvals" }
         let choices: [Motion?] = [
             try others.isEmpty ? nil : careProviders(), newRole(beside: parameters.roles),

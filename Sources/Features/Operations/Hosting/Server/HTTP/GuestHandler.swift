@@ -2,7 +2,8 @@ import CairnKit
 import Glibc
 import NetworkStatus
 
-/// Lists, stops, starts and removes guests. What needs their keys is done on the machine alone.
+/// Lists, stops, starts and removes guests. Operations that need a guest's keys are available only
+/// locally on the host.
 struct GuestHandler: RouteHandler {
     let context: RouteContext
 
@@ -49,7 +50,8 @@ struct GuestHandler: RouteHandler {
         defer { lock.release() }
         // It may have been admitted while it stopped.
         try requireDispensable(guest, member, last.state)
-        // Under a name that is no guest's, a half-deleted folder never starts.
+        // Rename the folder to an invalid guest name first, so that a half-deleted guest never
+        // starts.
         let rest = "\(guest.path).removing-\(member)"
         guard rename(guest.path, rest) == 0 else {
             throw FileStream.failure("cannot remove", guest.path)

@@ -14,7 +14,7 @@ extension AnchorHandler {
         guard try await GenomeReader(reader).hasGenome(of: patient.row),
             let first = try node.records.index.version(record: patient.row.record, 1)
         else { throw NodeError(.notFound, "the patient has no genome") }
-        // Erasure destroys this secret, and with it the only way from a payment to her.
+        // Erasure destroys this secret, and with it the only link from a payment to the patient.
         let secret: Digest
         do { secret = try await node.records.vault.open(first.locator).secret } catch {
             throw VaultProblem.error(error)
@@ -70,7 +70,8 @@ extension AnchorHandler {
             .map { InvoiceReport(invoice: "\($0.invoice)", state: $0.state) }
     }
 
-    /// Locks an invoice once a member that takes part in the study has taken it for its own.
+    /// Locks an invoice's amount once a member that takes part in the study has confirmed that the
+    /// invoice is its own.
     func lock(_ invoice: Invoice, for study: Study) async throws -> Payment {
         try study.requireGenomes()
         return try await service.pay(invoice) { payment in

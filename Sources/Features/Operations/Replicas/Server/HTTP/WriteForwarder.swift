@@ -12,7 +12,7 @@ final class WriteForwarder: RequestForwarder, ClosableService {
 
     /// The height of the primary's index when it answered.
     private static let heightField = HTTPField.Name.own("Cairn-Primary-Height")
-    /// They describe one connection.
+    /// Hop-by-hop header fields, which are not forwarded.
     private static let hopFields: Set<String> = [
         "connection", "keep-alive", "transfer-encoding", "content-length", "expect", "host",
         "upgrade", "te", "date", "cairn-forwarded", "cairn-primary-height",
@@ -32,9 +32,10 @@ final class WriteForwarder: RequestForwarder, ClosableService {
     private static let emergencyPath = "/api/v1/emergencies"
     /// A write without credentials, forwarded without the client's address.
     private static let anonymousPath = "/api/v1/surveys/answers"
-    /// A write waits for a takeover.
+    /// How long a write waits for a takeover.
     private static let takeover = Duration.seconds(10)
-    /// A read waits for what the primary has already answered.
+    /// How long a read waits for this replica to reach the state that the primary has already
+    /// served.
     private static let lag = Duration.seconds(1)
 
     init(_ group: ReplicaGroup, _ emergencies: EmergencyPeople) {
@@ -92,7 +93,8 @@ final class WriteForwarder: RequestForwarder, ClosableService {
         return nil
     }
 
-    /// A change of a feature store need not be followed by a transaction, which would wait.
+    /// Waits for the replicas after a write that changed a feature store. A transaction would wait
+    /// for them, but such a change need not be followed by one.
     func replicating(_ call: Call, _ answer: () async throws -> Response) async throws -> Response {
         let before = group.storeChanges.load(ordering: .acquiring)
         let response = try await answer()
@@ -126,7 +128,7 @@ final class WriteForwarder: RequestForwarder, ClosableService {
         return !isSafe && !isLocal(call)
     }
 
-    /// A primary that was paused learns whether it still is one before it answers.
+    /// A primary that was paused checks that it is still the primary before it answers.
     private func waitForLease() async {
         let since = ContinuousClock.now - .seconds(Election.leaseSeconds)
         let isStale: @Sendable (borrowing ReplicaGroup.Standing) -> Bool = {
@@ -137,7 +139,7 @@ final class WriteForwarder: RequestForwarder, ClosableService {
     }
 
     /// Whether this replica has all that the primary is known to have. Without etcd, it does not
-    /// learn of break-glass access there.
+    /// learn of break-glass access at the primary.
     private func isCurrent() async -> Bool {
         let now = group.standing.withLock { $0 }
         guard now.isInSync, !now.isEtcdAway else { return false }
@@ -207,7 +209,7 @@ final class WriteForwarder: RequestForwarder, ClosableService {
                 fields.append(HTTPField(name: name, value: value))
             }
         }
-        // Whoever wrote here reads it here.
+        // Read-your-writes: a client that wrote through this replica must see the write here.
         let height = answer.header(WriteForwarder.heightField.rawName)
         if let height = height.flatMap({ UInt64($0) }) {
             let isInSync = group.standing.withLock { standing in

@@ -31,7 +31,7 @@ struct SetupPages: RouteHandler {
         }
     }
 
-    /// It comes first, because joining starts again from an empty folder.
+    /// This section comes first, because joining a network starts again from an empty folder.
     private static func joining(_ html: inout HTML) {
         html.element("details", [("id", "joining")]) { html in
             html.element("summary", "Invited to an existing network? Join it first")
