@@ -8,8 +8,9 @@ import SwiftProtobuf
 
 /// Dispenses in another network (docs/guides/abroad.md).
 ///
-/// The issuer's lock counts a quantity as dispensed and sends one message, whose arrival at an open
-/// request is the dispense. Only proof that it had no effect, or was undone, returns the quantity.
+/// The issuer's lock counts a quantity as dispensed and sends one message. The dispense takes
+/// effect when that message arrives at an open request. The quantity is restored only on proof that
+/// the message had no effect, or that the dispense was undone.
 package enum CrossBorderContract: BridgePort {
     package static let name = Contracts.Name(rawValue: "crossborder")
     package static let admitsNodes = true
@@ -50,7 +51,7 @@ package enum CrossBorderContract: BridgePort {
             fill = new
             fill.atMs = context.timeMs
             if side == .lock { try lock(fill, by: member, &state) }
-            // The pack leaves the stock only with the lock's arrival.
+            // Only a trial run: the pack leaves the stock when the lock's message arrives.
             var trial = state
             try dispense(fill.pack, id, by: member, context, &trial)
         case (.withdraw, let known?) where known.stage == .pending:

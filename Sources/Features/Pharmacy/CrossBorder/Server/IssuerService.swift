@@ -7,11 +7,12 @@ import Insurance
 import Prescriptions
 import PrescriptionsContract
 
-/// At home: answers pharmacies abroad, and keeps each MedicationDispense in step with its lock.
+/// In the issuing network: answers pharmacies abroad, and keeps each MedicationDispense in step
+/// with its lock.
 final class IssuerService: BridgeCallHandler {
     private let access: AccessControl
     private let locks: FillLedger
-    /// Locks that have changed; `nil` looks for them.
+    /// Locks that have changed; the `nil` job scans for them.
     private let queue: RetryQueue<Identifier?>
     private let turns = KeyedMutex()
 
@@ -56,7 +57,7 @@ final class IssuerService: BridgeCallHandler {
         }
         let pharmacy = try locks.name(of: call.member, in: call.network)
         let name = question.pharmacistName.map { String($0.unicodeScalars.prefix(Self.nameMax)) }
-        // The access log takes both names from it.
+        // The access log takes the pharmacy's and the pharmacist's names from this string.
         let place = pharmacy + (name.map { " | \($0)" } ?? "")
         let pharmacist = try Caller(
             person: local(question.pharmacist), member: local(call.member), roles: [.pharmacist],
@@ -143,7 +144,8 @@ final class IssuerService: BridgeCallHandler {
                 workstation: pharmacy)
             let reader = try access.reader(request, access.trail(), records)
             try await act(reader)
-            // The prescriber only lends the authority: the log names who asked.
+            // The step runs with the prescriber's authority, but the log names the pharmacist who
+            // asked.
             try await reader.trail.settle(
                 AccessRequest(
                     pharmacist.caller, purpose: .hpaymt, workstation: pharmacist.workstation))
@@ -185,7 +187,7 @@ final class IssuerService: BridgeCallHandler {
             WriteRequest(caller: author(preferring: stored.sidecar.author)))
     }
 
-    /// Gives a lock's MedicationDispense its status. The caller has the lock's turn.
+    /// Updates the status of a lock's MedicationDispense. The caller must hold that lock's mutex.
     private func synchronize(_ id: Identifier) async throws -> StoredVersion? {
         guard let fill = try locks.fill(id),
             let row = try records.index.current(type: Self.type, fhirID: Self.fhirID(id)),

@@ -12,7 +12,7 @@ extension Notice.Kind {
         headline: "A pack that your pharmacy dispensed to a visitor has been recalled"
     ) { "a pack dispensed to a visitor was recalled: cairn cross-border show \($0)" }
 
-    /// For the doctors at home: the id of the MedicationRequest.
+    /// For the doctors in the issuing network: the id of the MedicationRequest.
     static let recalledAbroad = Notice.Kind(
         "dispense-recalled-abroad",
         headline: "A pack that a patient received abroad has been recalled"
@@ -23,7 +23,7 @@ extension Notice.Kind {
 struct RecallService: PrimaryWorker, BlockObserver {
     private let access: AccessControl
     private let requests: FillLedger
-    /// Dispenses whose issuers are to be told; `nil` looks for them.
+    /// Dispenses whose issuers are to be told; the `nil` job scans for them.
     private let queue: RetryQueue<Identifier?>
 
     init(_ context: NodeContext) {
@@ -42,7 +42,7 @@ struct RecallService: PrimaryWorker, BlockObserver {
         if recalls { queue.add(nil) }
     }
 
-    /// It stores nothing: an issuer ignores a recall that it has.
+    /// The worker stores no progress, since an issuer ignores a recall that it already has.
     func run(_ environment: WorkerEnvironment) async {
         await queue.run(startingWith: [nil]) { job in
             guard let id = job else {

@@ -11,7 +11,8 @@ struct EventField: Sendable {
 
     let paths: [[String]]
     let kind: Kind
-    /// Under which the index has its values; `nil` where events are only tested.
+    /// The search parameter under which the field is indexed; `nil` if events are only filtered by
+    /// it.
     let parameter: String?
 
     /// - Parameter paths: separated by blanks, each of keys separated by dots.

@@ -16,7 +16,8 @@ struct FormularyCommand: AsyncParsableCommand {
             """, examples: "starter >formulary.txt", "validate formulary.txt",
         subcommands: [Starter.self, Validate.self, Import.self])
 
-    /// Its place in a data directory, and the formulary that it makes there.
+    /// Returns the file's name in a data directory, and the formulary that results from adding it
+    /// there.
     private static func read(_ file: String, _ files: FormularyFiles?) throws -> (
         name: String, knowledge: DrugKnowledge
     ) {

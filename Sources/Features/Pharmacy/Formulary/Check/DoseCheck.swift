@@ -12,7 +12,7 @@ struct DoseCheck {
     /// The current medicines that have the ingredient too.
     var others: [SafetyCheck.Taken] = []
 
-    /// Whose limits still bound a child for whom the formulary has none.
+    /// The adult age whose limits still apply to a child for whom the formulary has none.
     private static let adultMonths = 30.0 * 12
     /// A dose by weight is rounded to what can be measured.
     private static let rounding = 1.1

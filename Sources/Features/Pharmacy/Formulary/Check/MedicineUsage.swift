@@ -49,7 +49,7 @@ extension DrugKnowledge {
             each = Measure(each.value / strength.amount.value, unit)
         }
         if amount.isPerDay { each.value /= times }
-        // What can be measured or split.
+        // Accept only doses that can be measured, or made by splitting a tablet.
         let pieces = each.value * (each.unit == "tablet" && !product.isModifiedRelease ? 4 : 1)
         guard each.unit == "ml" ? each.value >= 0.005 : !pieces.differs(from: pieces.rounded())
         else { return nil }

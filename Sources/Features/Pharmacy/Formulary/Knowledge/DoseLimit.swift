@@ -86,8 +86,8 @@ struct DoseLimit: Sendable {
         return value().map { value in ranges.contains { $0.contains(value) } } ?? false
     }
 
-    /// Whether it is a site's, and takes the place of another line's maximum for the patients of
-    /// both.
+    /// Whether this is a site's own limit that overrides another line's maximum, for patients to
+    /// whom both apply.
     func replaces(_ maximum: Maximum, of other: DoseLimit) -> Bool {
         origin.isSites && !other.origin.isSites
             && (bands["egfr"] == nil) == (other.bands["egfr"] == nil)

@@ -56,15 +56,15 @@ enum PatientFactor: Sendable {
         Tokens(text).items.filter { !["-", ",", "s"].contains($0) }
     }
 
-    /// These deny what follows them, and the others their whole clause.
+    /// These words negate what follows them, while `disclaimers` negate their whole clause.
     private static let negations = Vocabulary.set("no not without denies")
     private static let disclaimers = DrugKnowledge.list(
         "family history, fh, in mother, in father, risk of, screening, prophylaxis, "
             + "excluded, ruled out, heat stroke, wolff"
     ).map(words)
 
-    /// Whether a problem's text has a wording that nothing denies. A word of five letters may be
-    /// misspelled as it sounds.
+    /// Whether a problem's text contains one of the wordings without a negation. A word of five
+    /// letters may be misspelled phonetically.
     static func text(_ text: String, names wordings: [[String]]) -> Bool {
         let clauses = Tokens(text).items.filter { !["-", "s"].contains($0) }.split {
             [",", ";", "and", "on"].contains($0)
@@ -133,7 +133,7 @@ struct Genotype: Sendable {
         let found = (isAffirmed && !answer.contains("*") ? text : answer).matches(
             of: /\*\d+(?:x\w+|[a-z])?/
         ).count { match in
-            // HLA alleles go on in further fields, and others in a letter.
+            // A subtype extends an HLA allele with further fields, and other alleles with a letter.
             alleles.contains {
                 $0 == match.0
                     || match.0.hasPrefix($0)

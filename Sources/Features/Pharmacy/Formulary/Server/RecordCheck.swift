@@ -10,7 +10,8 @@ package struct RecordCheck {
     private let knowledge: DrugKnowledge
     private var conditions: [StoredVersion]?
 
-    /// Of each test, since the newest may be unusable. A hold goes back to its prescription.
+    /// How many results of each test are read, since the newest may be unusable. Checking a hold
+    /// raises this, to reach back to the time of the prescription.
     private var resultsMax = 4
     /// LOINC's codes for a genotype, haplotype, variant and effect on metabolism, of any gene.
     private static let geneticCodes = ["84413-4", "84414-2", "69548-6", "53040-2", "51961-1"]
@@ -24,8 +25,8 @@ package struct RecordCheck {
         profile = try await MedicationProfile(of: patient, reader)
     }
 
-    /// A stored order's report today and, if that interrupts, by what was recorded when it was
-    /// written.
+    /// A stored order's safety report as of today. If that has a severe alert, a second report
+    /// follows, based on what was recorded when the order was written.
     package mutating func reports(on medicine: ProposedMedicine, _ order: VersionRow) async throws
         -> [SafetyReport]
     {
@@ -199,7 +200,7 @@ package struct RecordCheck {
     {
         var facts = [PatientFact]()
         var seen = Set<Identifier>()
-        // Apart, so that other tests whose names begin alike cannot crowd it out.
+        // Search by code separately, so that tests with similar names cannot crowd out this one.
         let coded = try await observations(test.codes)
         for stored in try await coded + observations([], test.names)
         where seen.insert(stored.row.record).inserted {

@@ -32,7 +32,7 @@ struct PrescriptionCommand: ParsableCommand {
         @Option(help: .init("The code of those alerts, from the refusal.", valueName: "code"))
         var alerts: String?
 
-        /// Without a code it covers nothing, so the refusal lists the alerts.
+        /// Without the alerts' code the override covers nothing, so the refusal lists the alerts.
         var value: PrescriptionAPI.Override? {
             override.map { .init(reason: $0, alerts: alerts ?? "") }
         }

@@ -3,11 +3,11 @@ import LedgerCore
 import SwiftProtobuf
 
 extension PrescriptionContract {
-    /// Carries the erasure of a patient over to the records of a pharmacy's fills.
+    /// Extends the erasure of a patient to the records of a pharmacy's fills.
     ///
-    /// The issuer's privacy officer has decided, so the erasure begins as approved. The ledger does
-    /// not know whose a record is: it checks that the cause is the issuer's, that each fill names
-    /// one record once, and that no legal hold covers it.
+    /// The issuer's privacy officer has decided, so the erasure starts as approved. The ledger does
+    /// not know a record's patient. It checks only that the original erasure is the issuer's, that
+    /// each fill names one record once, and that no legal hold covers the record.
     static func erase(
         _ command: WireEraseDispenses, _ id: Digest, _ member: Identifier, _ context: BlockContext,
         _ state: inout StateOverlay

@@ -38,7 +38,7 @@ struct ChannelPacks: Sendable {
 
     /// The window of a node's transaction, and a minute to spare.
     private static let orderingMs = Duration.minutes(3).ms
-    /// That, and time to anchor the channel.
+    /// `orderingMs`, plus time to anchor the channel.
     private static let bindingMs = Duration.minutes(5).ms
     /// Nonce, fill, deadline and tag.
     private static let bindingBytes = 12 + Identifier.size + 8 + 16
@@ -71,7 +71,8 @@ struct ChannelPacks: Sendable {
         return Binding(fill: fill, deadlineMs: deadlineMs, encrypted: box)
     }
 
-    /// The interrupted attempt at this fill that holds a pack. Throws if another fill's does.
+    /// Returns the interrupted attempt at this fill that holds the pack. Throws if another fill
+    /// holds it.
     func resume(_ check: inout PackCheck, on channel: ChannelLedger, for fill: Identifier) throws
         -> Binding?
     {
@@ -99,7 +100,7 @@ struct ChannelPacks: Sendable {
         return Binding(fill: fill, deadlineMs: deadlineMs, encrypted: box)
     }
 
-    /// Does to the channels what `bind` would, for a fill without a pack.
+    /// Submits decoys, so that a fill without a pack looks to main like `bind`.
     func bindNothing() async { await submitDecoys(isAnchored: true) { _ in true } }
 
     /// Follows the refusal or the undoing of a fill that names no pack on main.
@@ -139,7 +140,8 @@ struct ChannelPacks: Sendable {
         defer { turn.end() }
         for channel in ledgers.channels {
             guard let binding = try binding(of: pack, on: channel) else { continue }
-            // Read before the fill, which a block in between could bring.
+            // Check the deadline before reading the fill, since a block in between could add the
+            // fill.
             let isOver = blockMs > binding.deadlineMs
             if let fill = try ledger.fill(binding.fill) {
                 let memo = WireFillMemo(decrypting: fill.memo, of: binding.fill, records)
@@ -153,7 +155,8 @@ struct ChannelPacks: Sendable {
         }
     }
 
-    /// An idle ledger needs a block to show the time. This command is refused, and makes one.
+    /// Advances an idle ledger's time past the deadline, by submitting a command that is refused
+    /// but produces a block.
     private func pass(_ deadlineMs: UInt64) async throws {
         if blockMs <= deadlineMs { _ = try await ledger.submit(.undo(.init())) }
         guard blockMs <= deadlineMs else { return }

@@ -140,7 +140,7 @@ final class Issuer: Sendable {
         return terms
     }
 
-    /// The same; `nil` where the record is no valid prescription.
+    /// Like `terms(of:)`, but `nil` if the record is not a valid prescription.
     func dispensableTerms(of source: Source) throws -> WirePrescriptionTerms? {
         do { return try terms(of: source) } catch let error as NodeError
             where [.conflict, .unprocessable].contains(error.code)
@@ -169,7 +169,8 @@ final class Issuer: Sendable {
         }
         let turn = await turns.take(["\(record)"])
         defer { turn.end() }
-        // A fill that comes between can make an amendment a cancellation, and so on.
+        // Retry, since a concurrent fill can change the command that is needed, for example from an
+        // amendment to a cancellation.
         for _ in 0..<4 {
             guard let source = try await self.source(record) else { return nil }
             guard let command = try await command(for: source, issuing: issuing) else {

@@ -86,8 +86,8 @@ extension Pharmacy {
         return refusal
     }
 
-    /// Writes and shares a fill's MedicationDispense, as far as that is still to do. The caller has
-    /// the fill's turn.
+    /// Writes and shares a fill's MedicationDispense, as far as that is still to do. The caller
+    /// must hold the fill's lock.
     ///
     /// - Parameter asking: the pharmacist, while their request is still under way.
     func complete(

@@ -236,7 +236,8 @@ final class Pharmacy: Sendable {
         }
     }
 
-    /// Keeps the background worker away from a fill, and hands it over after a failure.
+    /// Runs `body` while the background worker skips the fill, and queues the fill for the worker
+    /// if `body` fails.
     private func working(on id: Identifier, _ body: () async throws -> Outcome) async throws
         -> Outcome
     {

@@ -8,7 +8,7 @@ extension Notice.Kind {
         aboutType: "MedicationDispense"
     ) { "a dispensed pack was recalled; contact the patient: /pharmacy/dispenses/\($0)" }
 
-    /// For a patient or a guardian: the same.
+    /// For a patient or a guardian: the id of the MedicationDispense.
     static let medicineRecalled = Notice.Kind(
         "medicine-recalled",
         headline: translatable("A medicine that you received has been recalled"),

@@ -196,7 +196,7 @@ extension PackChange {
         try write(token, unit, was: old, &state)
     }
 
-    /// Packs for which the member cannot speak are left alone.
+    /// Skips packs for which this member may not report an excursion.
     mutating func breakColdChain(_ excursion: WireBreakColdChain, _ state: inout StateOverlay)
         throws
     {

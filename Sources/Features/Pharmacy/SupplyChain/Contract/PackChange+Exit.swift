@@ -3,8 +3,9 @@ package import Contracts
 import LedgerCore
 import SwiftProtobuf
 
-/// The way out of a channel that has stopped. All holders leave from one anchored state, in which
-/// each pack has one holder. Nothing that the channel does afterwards counts on main.
+/// The exit from a channel that has stopped. All holders withdraw their packs from one anchored
+/// state, in which each pack has one holder. Nothing that the channel does afterwards counts on
+/// main.
 extension PackChange {
     func claimExit(_ terms: WireChannelState, _ state: inout StateOverlay) throws {
         var link = try state.packLink(terms.name)

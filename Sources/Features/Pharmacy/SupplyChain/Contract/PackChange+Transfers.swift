@@ -159,7 +159,7 @@ extension PackChange {
         try unlock(transfer.groups.flatMap(\.members), from: name, &state)
         let spoilt = [Identifier](packed: transfer.spoilt)
         try spend(spoilt.count)
-        // A channel speaks only of packs that it has had.
+        // Accept a channel's spoilage report only for packs that have been in that channel.
         try spoil(
             spoilt.filter { try channel != nil || state.pack($0)?.channels.contains(name) == true },
             &state)
@@ -183,7 +183,8 @@ extension PackChange {
                 unit.holder = sent.holder
                 unit.receivedMs = unit.statusMs
             }
-            // An exit brings former holders along, who can report late temperatures only here.
+            // An exit also transfers the former holders, who can now report late temperatures only
+            // here.
             for former in [Identifier](packed: sent.formerHolders).suffix(Self.historyMax) {
                 unit.formerHolders = remember(former.bytes, in: unit.formerHolders).field
                 unit.receivedMs = sent.receivedMs

@@ -153,7 +153,8 @@ package struct PackCheck: Sendable {
         verdict = differs ? .mismatch : PackVerdict(pack, lot, nowMs: nowMs)
     }
 
-    /// Takes the word of whoever can see `channels` on whether one of them has the pack.
+    /// Applies the answer of somebody with access to `channels` on whether one of them has the
+    /// pack.
     package mutating func confirm(_ exists: Bool) {
         if exists {
             isConfirmed = true

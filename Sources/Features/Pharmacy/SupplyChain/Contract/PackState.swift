@@ -31,15 +31,15 @@ package enum PackToken {
     package static func product(_ gtin: String) -> Identifier { hash("product", gtin) }
     /// Of a GLN of 13 digits.
     package static func location(_ gln: String) -> Identifier { hash("location", gln) }
-    /// What a command says of a lot number.
+    /// The hash of a lot number, as commands carry it.
     package static func lotHash(_ gtin: String, _ lot: String) -> Identifier {
         hash("lot-number", gtin + lot)
     }
-    /// What a command says of a serial number.
+    /// The hash of a serial number, as commands carry it.
     package static func serialHash(_ gtin: String, _ serial: String) -> Identifier {
         hash("serial", gtin + serial)
     }
-    /// What a command says of a container's URI.
+    /// The hash of a container's URI, as commands carry it.
     package static func containerHash(_ uri: String) -> Identifier { hash("container-name", uri) }
 
     /// Of a lot.
@@ -66,7 +66,8 @@ package enum PackToken {
         hash("pack", product.bytes + serialHash.bytes)
     }
 
-    /// Reads a digest's words in order, which makes an identifier of its start without failing.
+    /// Yields a digest's words in order, so that an identifier can be made from its prefix without
+    /// a throwing call.
     private struct Words: RandomNumberGenerator {
         let digest: Digest
         var offset = 0

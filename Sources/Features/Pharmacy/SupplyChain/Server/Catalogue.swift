@@ -114,7 +114,8 @@ package final class Catalogue: Sendable {
             if let entry = known.withLock({ $0[id] }) as? Entry {
                 found.append(entry)
             } else if let entry: Entry = owner == member ? try await read(id) : copy(id) {
-                // A recall at another of this member's nodes changes its own lots.
+                // Do not cache this member's own lots: a recall at another of its nodes changes
+                // them.
                 if owner != member || entry is Product { remember(entry) }
                 found.append(entry)
             } else {
@@ -161,7 +162,7 @@ package final class Catalogue: Sendable {
 
     // MARK: This member's records
 
-    /// The newest version, or the first if somebody has spoilt or deleted that.
+    /// The newest version, or the first if somebody has corrupted or deleted the newest.
     private func read<Entry: CatalogueEntry>(_ id: Identifier) async throws -> Entry? {
         guard let newest = try records.index.current(type: Entry.resourceType, fhirID: "gs1-\(id)")
         else { return nil }

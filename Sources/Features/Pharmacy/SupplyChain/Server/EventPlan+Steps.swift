@@ -55,7 +55,8 @@ extension EventPlan {
                 PackToken.serialHash(lot.gtin, try GS1.text($0, "serial number"))
             }.packed.field
             do { try add { $0.commission = packs } } catch is Refused {
-                // Once more with names, which cost as much as the step itself.
+                // Retry with serial numbers, so that the refusal can name the pack. Naming them
+                // costs as much as the step itself.
                 for serial in part {
                     name(
                         PackToken.pack(lot.gtin, serial), as: .sgtin(gtin: lot.gtin, serial: serial)
@@ -67,7 +68,7 @@ extension EventPlan {
         notes.append(lot)
     }
 
-    /// Only the owner's word recalls a lot. Holders use the disposition for their own quarantine.
+    /// Only the owner's event recalls a lot. Holders use the disposition for their own quarantine.
     mutating func recall(_ event: EPCISEvent) throws {
         let classes = event.json["quantityList"]?.elements.compactMap { $0["epcClass"]?.string }
         for case .lot(let gtin, let number) in (classes ?? []).map(EPC.init) {

@@ -34,12 +34,12 @@ struct EventPlan {
     /// Records to write before the steps are submitted.
     var notes: [any CatalogueEntry] = []
     var receivedLots: Set<Identifier> = []
-    /// What makes the ids of the current event's steps its own.
+    /// Makes the ids of the current event's steps unique to that event.
     var eventKey = ""
     /// The current event's identifiers by token, for refusals.
     private var named: [Identifier: EPC] = [:]
 
-    /// How the ids of events begin that this node makes from a request, anew for each attempt.
+    /// The id prefix of events that this node builds from a request, anew for each attempt.
     static let ownEventPrefix = "urn:cairn:packs:"
     /// CBV has no step for it.
     static let undoStep = "urn:cairn:bizstep:undo_dispensing"
@@ -93,7 +93,7 @@ struct EventPlan {
             action != "ADD" || step != "commissioning" || isAggregation || !event.readings.isEmpty
         else { return }
         let parent = event.parent.map { [$0] } ?? []
-        // What is taken out of a container goes its own way.
+        // Units taken out of a container no longer follow it.
         let subjects = action == "DELETE" && !listed.isEmpty ? listed : parent + listed
         if step == "receiving" || step == "accepting" { try receive(units(parent + listed)) }
         // A temperature that was measured up to now concerns what is in a container up to now.

@@ -29,7 +29,7 @@ final class PendingEvents: Sendable {
     }
 
     static let declaration = StoreDeclaration("pack-events")
-    /// The names of the files follow from it.
+    /// The size of a piece. The names of an event's files depend on it.
     private static let pieceBytes = 160 * 1_024
 
     fileprivate let files: FeatureStore<Piece>
@@ -73,7 +73,7 @@ final class PendingEvents: Sendable {
         }
     }
 
-    /// A file that cannot be removed is found needless at the next start.
+    /// A file that cannot be removed is recognised as obsolete at the next start.
     func drop(_ event: EPCISEvent) {
         let names = names(of: event)
         for name in names {
@@ -117,7 +117,7 @@ extension SupplyChain: PrimaryWorker {
                 try $0.overlay.value(.packStep(step)) != nil
             })
         else { return false }
-        // A repeated command that finds its event reports success.
+        // Confirm the anchor first, since a repeated command that finds its event reports success.
         if !home.ledger.isMain { try await bridge(to: home.ledger).confirm() }
         let id = String(first.attempt.prefix { $0 != " " })
         let turn = await records.turns.take([id])

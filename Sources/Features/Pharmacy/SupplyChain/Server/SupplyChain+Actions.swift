@@ -71,7 +71,8 @@ private struct ActionRun {
         }
     }
 
-    /// A checkpoint has a size, so no channel can hide how many commands it ran.
+    /// Warns on a private channel: a checkpoint has a size, so no channel can hide how many
+    /// commands it ran.
     private func dispense() async throws -> PackOutcome {
         var outcome = try await observe(units(), "dispensed", step: "dispensing", "dispensed")
         if let name = service.channelName {

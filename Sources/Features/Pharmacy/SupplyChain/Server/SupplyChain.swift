@@ -16,7 +16,7 @@ package final class SupplyChain: Sendable {
     let member: Identifier
     unowned let services: FeatureServices
     let ledgers: Ledgers
-    /// Where it trades: main, unless it comes from `on`.
+    /// The ledger that this service uses: main, unless the service was made by `on`.
     let ledger: ChannelLedger
 
     /// Leaves room for the rest of an intent.

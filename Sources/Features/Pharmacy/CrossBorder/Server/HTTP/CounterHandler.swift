@@ -7,8 +7,8 @@ import Prescriptions
 import PrescriptionsContract
 import SupplyChainContract
 
-/// Abroad: a pharmacist's requests. The node stores nothing but the ledger's entries, and asks the
-/// issuer for the rest each time.
+/// Handles a pharmacist's requests in the dispensing network. The node stores only the ledger's
+/// entries, and asks the issuer for the rest each time.
 struct CounterHandler: RouteHandler {
     let context: RouteContext
 

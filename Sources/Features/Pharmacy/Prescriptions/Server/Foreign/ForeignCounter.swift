@@ -23,7 +23,7 @@ package struct ForeignCounter: Sendable {
         _ shown: ForeignPrescription, _ token: ForeignToken, issuer: Identifier, named name: String,
         _ context: RouteContext
     ) throws {
-        // No id from there may select a record here.
+        // Ids from the other network must not select records here.
         var answer = shown.answer
         answer.patient = ""
         answer.overrides = nil
@@ -123,7 +123,7 @@ package struct ForeignCounter: Sendable {
     package func form(action: String, _ values: FormValues) async throws -> Form {
         let view = view
         let isControlled = view.isControlled(formulary)
-        // What is wrong with either was said by `approve`.
+        // `approve` has already reported any error in the product or the pack.
         let supply = try? await supply(values["product"], values["pack"].map(verify))
         let check = try await check(supply)
         var fields = [

@@ -123,7 +123,8 @@ extension PrescriptionHandler {
             fill = DispenseRecord.fill(of: dispense)
         } else {
             let token = try PrescriptionToken(text: request.token ?? "")
-            // The newest also if it is undone, so that a repeated request takes no second one.
+            // Take the newest fill even if it is undone, so that a repeated request does not undo a
+            // second one.
             fill = try pharmacy.fills(of: await pharmacy.redeem(token, as: pharmacist()).view.id)
                 .first?.id
         }

@@ -101,7 +101,8 @@ extension PrescriptionHandler {
             return values["unit"].map { names.contains($0) ? usual : $0 }
         }
 
-        /// A finished course is in no check, so it must not be dispensed either.
+        /// The validity ends with the course at the latest: safety checks ignore a finished course,
+        /// so it must not be dispensed either.
         var until: String? {
             let end = dosage.endMs(startMs: Int64(clamping: atMs)).map { FHIRTime.date($0) }
             return [values["until"], end].compactMap(\.self).min()

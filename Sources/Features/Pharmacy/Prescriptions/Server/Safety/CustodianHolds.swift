@@ -20,7 +20,7 @@ final class CustodianHolds: Sendable {
         var silentUntil = [Identifier: ContinuousClock.Instant]()
     }
 
-    /// A page waits this long, and then spares the next pages the wait.
+    /// How long a page waits for an answer. After a timeout, the next pages do not wait.
     private static let wait = Duration.seconds(2)
     private static let silence = Duration.seconds(10)
     /// Some megabytes.

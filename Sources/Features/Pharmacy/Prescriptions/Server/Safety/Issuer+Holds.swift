@@ -26,7 +26,7 @@ extension Issuer: MedicationGate {
         let active = ["active", "unknown"]
         let start = ContinuousClock.now
         for row in orders {
-            // By the index, since most of a chart's prescriptions are over.
+            // Filter by the index first, since most of a chart's prescriptions have ended.
             guard
                 try records.index.ask({ try $0.entries(row.record) }).contains(where: {
                     if case .token(_, let code) = $0.value {
@@ -43,7 +43,7 @@ extension Issuer: MedicationGate {
                 }
                 if try await isHeld(source, &checks) { held[row.record] = .held }
             } catch let error as NodeError where error.isOfOne(since: start) {
-                // Lists say themselves that a record cannot be read.
+                // Only log the error, since lists already report unreadable records.
                 FailureLog.note("checking a prescription", error)
             }
         }
@@ -63,8 +63,8 @@ extension Issuer: MedicationGate {
         return try await isHeld(source, &checks)
     }
 
-    /// Whether its author would have got a severe alert, and one is still open. What is recorded
-    /// later stops no running treatment without a clinician.
+    /// Whether the prescription's author would have got a severe alert, and one is still open. Data
+    /// recorded later never stops a running treatment without a clinician.
     ///
     /// - Parameter checks: by author, for one patient.
     private func isHeld(_ source: Source, _ checks: inout [Identifier: RecordCheck]) async throws

@@ -7,22 +7,22 @@ extension Notice.Kind {
         "allergy-conflict", isAwaited: true,
         headline: "A new allergy conflicts with a current medicine"
     ) { "a new allergy conflicts with a current medicine: cairn get \($0)" }
-    /// The same.
+    /// The `Type/id` of the medicine.
     static let medicineHeld = Notice.Kind(
         "medicine-held", isAwaited: true, headline: "A prescription is on hold for a safety alert"
     ) { "a prescription is on hold for a safety alert: cairn get \($0)" }
-    /// The same.
+    /// The `Type/id` of the medicine.
     static let medicineStopped = Notice.Kind(
         "medicine-reported-stopped", isAwaited: true,
         headline: "Another member reports a medicine as stopped"
     ) { "another member reports a medicine as stopped: cairn get \($0)" }
 }
 
-/// Tells the doctor behind one of this member's current medicines of a later allergy, or of another
-/// member's report that it was stopped.
+/// Notifies the doctor responsible for one of this member's current medicines of a later allergy,
+/// or of another member's report that the medicine was stopped.
 ///
-/// It looks when an inbox asks, so writes cost nothing. It reads as the node, and tells only those
-/// who may read all the records concerned.
+/// Notices are computed when an inbox is read, so writes cost nothing. The scan reads as the node,
+/// and notifies only those who may read all the records concerned.
 final class MedicineNotices: RecordNoticeSource {
     private struct Finding: Sendable {
         let notice: Notice
@@ -44,9 +44,9 @@ final class MedicineNotices: RecordNoticeSource {
     static let shownMs = Duration.days(30).signedMs
     /// The newest that are compared: an import may bring any number.
     private static let allergiesMax = 2_000
-    /// New prescriptions that one look checks. The next goes on.
+    /// The most new prescriptions that one scan checks. The next scan continues with the rest.
     private static let ordersMax = 20
-    /// A look is reused for so many times its duration, which bounds its share of a core.
+    /// A scan's result is reused for this multiple of its duration, which bounds its CPU share.
     private static let reuseFactor = 10
 
     private let issuer: Issuer

@@ -3,8 +3,8 @@ import Formulary
 
 /// What is handed over, compared with the prescription, and the pharmacist's reasons.
 ///
-/// The ledger must not have these words. So that a crash after the fill loses none, they are a
-/// record of their own until the MedicationDispense is written.
+/// This text must stay off the ledger. So that a crash after the fill does not lose it, it is
+/// stored as a separate record until the MedicationDispense is written.
 struct Supply: Codable, Sendable {
     /// As registered for the pack, or as the pharmacist typed it.
     var name: String?

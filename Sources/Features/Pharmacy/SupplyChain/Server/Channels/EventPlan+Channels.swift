@@ -4,8 +4,8 @@ import SupplyChainContract
 import SwiftProtobuf
 
 extension SupplyChain {
-    /// Refuses units that its ledger lacks and another of this member's has. They would else pass
-    /// for unregistered.
+    /// Refuses units that this ledger lacks but another of this member's ledgers has. Otherwise
+    /// they would be treated as unregistered.
     func requireNotElsewhere(_ unknown: [EPC]) throws {
         guard !unknown.isEmpty else { return }
         for other in [ledgers.main] + ledgers.channels where other !== ledger {

@@ -4,7 +4,7 @@ import ChannelsContract
 import SupplyChainContract
 import SwiftProtobuf
 
-/// Leaves a channel with this node's copy of it, and no other member.
+/// Exits a channel using only this node's copy of it, without help from other members.
 extension PackBridge {
     /// Claims that the channel has stopped, unless that is claimed or settled.
     ///
@@ -75,7 +75,8 @@ extension PackBridge {
         return units.map { (depth($0.token), $0) }.sorted { $0.0 < $1.0 }.map(\.1)
     }
 
-    /// Adds the bad news of this node's later blocks, which main never anchored.
+    /// Withdraws units from the anchored state. Also reports those that were spoilt, dispensed or
+    /// destroyed in this node's later blocks, which main never anchored.
     func withdraw(_ tokens: [Identifier], at height: UInt64) async throws {
         var packs = WireWithdrawPacks()
         packs.proof = try proofs.anchored(channel, tokens.map(StateKey.pack), at: height).field

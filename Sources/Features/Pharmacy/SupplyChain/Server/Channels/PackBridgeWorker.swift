@@ -49,7 +49,7 @@ struct PackBridgeWorker: ChannelWorker {
         await repeating("challenge", bridge, on: bridge.main, when: isDue, bridge.showLiveness)
     }
 
-    /// Sees a claim through, and makes one for a closed channel.
+    /// Completes a pending exit claim, and makes one for a closed channel.
     private func leave(_ bridge: PackBridge) async {
         let main = bridge.main
         func isDue() throws -> Bool {

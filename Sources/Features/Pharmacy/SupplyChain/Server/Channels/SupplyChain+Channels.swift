@@ -26,8 +26,8 @@ extension SupplyChain {
         try ledgers.names.filter { try ledgers[$0].map(bridge)?.isBehind ?? true }
     }
 
-    /// A channel's state with main's registrations, recalls and broken cold chains, which so take
-    /// effect before their transfers arrive.
+    /// A channel's state overlaid with main's registrations, recalls and broken cold chains, so
+    /// that these take effect before their transfers arrive.
     var channelOverlay: StateOverlay {
         let main = records.state
         let own = ledger.engine.state
