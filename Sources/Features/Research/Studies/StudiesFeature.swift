@@ -14,7 +14,8 @@ package enum StudiesFeature: NodeFeature, StoreOwner, BackupParticipant, Contrac
     package static let contract: any LedgerContract.Type = StudyContract.self
 
     package static let stores = [UseFiles.declaration]
-    /// Until they are migrated, and so that an old backup is restored.
+    /// The legacy folder is backed up until its files are migrated, and is restored from old
+    /// backups.
     package static let backupFolders = [
         BackupFolder(UseFiles.formerFolderName, precedesChain: true)
     ]

@@ -15,7 +15,7 @@ package enum SurveysFeature: NodeFeature, StoreOwner {
         let service = try SurveyService(context)
         let directory = context.configuration.directory
         context.services.add(service, as: (any ErasureParticipant).self)
-        // A replica has its primary's surveys instead.
+        // Only the primary closes surveys after a restore. A replica gets its primary's surveys.
         let isMarked = FileSystem.exists(marker(directory))
         if isMarked || FileSystem.exists(directory.restored), service.isPrimary {
             for survey in try service.all() { _ = try service.close(survey.id, as: .restored) }

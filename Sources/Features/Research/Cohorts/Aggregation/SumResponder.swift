@@ -13,11 +13,13 @@ final class SumResponder: MemberCallHandler {
         case used(Digest, Summand?)
     }
 
-    /// A round lasts seconds. Each study has its own, so that none pushes out another's.
+    /// The most open rounds per study, so that one study cannot evict another's. A round lasts
+    /// seconds.
     private static let roundsMax = 64
-    /// Writes reach the index in nearly the order of their times, so the newest few show any.
+    /// Writes reach the index in nearly chronological order, so the newest few versions reveal any
+    /// new write.
     private static let versionsCompared = 32
-    /// For the block that the asking node has; less than that node waits for an answer.
+    /// How long to wait for the asking node's newest block. Shorter than that node's call timeout.
     private static let blockWaitMs = 3_000
 
     private let records: Records
@@ -70,9 +72,10 @@ final class SumResponder: MemberCallHandler {
             dataVersion: version)
     }
 
-    /// It follows every write and every choice, which the ledger shows anyway. If it followed only
-    /// what a query matches, a changed answer would tell that a patient had joined the cohort.
-    /// The set of participants adds objections, which no counter shows.
+    /// A version that changes with every write and every research choice, which the ledger shows
+    /// anyway. If it covered only what a query matches, a changed answer would reveal that a
+    /// patient had joined the cohort. The set of participants is included to cover objections,
+    /// which no counter shows.
     private func dataVersion(_ study: Study) throws -> String {
         let newest = IndexHistoryQuery(
             type: nil, sinceMs: nil, limit: Self.versionsCompared, cursor: nil)

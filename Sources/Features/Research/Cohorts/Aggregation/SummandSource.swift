@@ -6,7 +6,7 @@ package import Studies
 package struct Summand: Codable, Sendable {
     /// Masked on their way, and added modulo 2^64.
     package var values: [Int64]
-    /// Are not masked. The sum has those of all members.
+    /// Labels are not masked. The sum contains the labels of all members.
     package var labels: [String]
 
     package init(values: [Int64], labels: [String] = []) {
@@ -92,7 +92,7 @@ struct SumOffer: Codable, Sendable {
     let node: String
     /// X25519.
     let key: Data
-    /// By the node, so that the researcher's node cannot put its own key in between.
+    /// The node's signature, so that the researcher's node cannot substitute its own key.
     let signature: Data
     /// Changes with any record or research choice at the member, whatever a query matches.
     let dataVersion: String

@@ -127,7 +127,7 @@ package struct Criterion: Hashable, Comparable, Codable, Sendable {
 
     /// With R4's parameters alone, so that a criterion means the same at every member.
     private static func parse(_ type: String, _ pairs: SearchQuery.Pairs) throws -> SearchQuery {
-        // It has no canonical form, by which equal questions get the same noise.
+        // `_filter` has no canonical form, which is needed to give equal questions the same noise.
         guard !pairs.contains(where: { $0.name == "_filter" }) else {
             throw NodeError(
                 .badRequest, "a criterion cannot use _filter",

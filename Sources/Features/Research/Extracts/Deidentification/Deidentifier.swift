@@ -93,12 +93,13 @@ struct Deidentifier {
         return .coding(system, code)
     }
 
-    /// Nobody can tell what the value of an observation without one is. It may be a phone number.
+    /// Without a public code, an observation's value could be anything, such as a phone number.
     private func hasPublicCode(_ concept: JSONView?) -> Bool {
         concept?.items("coding").contains { Self.coding($0) != nil } ?? false
     }
 
-    /// Only to the patient's own records, so that none tells of a record that is withheld.
+    /// Keeps only references to the patient's own usable records, so that none reveals a withheld
+    /// record.
     private func reference(_ json: JSONView) -> JSONObject? {
         switch ReferenceTarget(json["reference"]?.string ?? "") {
         case .relative(let type, let id, _), .absolute(_, let type?, let id?):

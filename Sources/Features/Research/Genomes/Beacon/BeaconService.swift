@@ -175,7 +175,8 @@ extension BeaconService: SummandSource {
                 }
             } catch let error as NodeError where [.gone, .notFound, .conflict].contains(error.code)
             {
-                // Somebody erased or overwrote a part. A failure would tell of that patient.
+                // A part of the genome was erased or overwritten. Skip it, since a failure would
+                // reveal something about that patient.
                 continue
             }
         }

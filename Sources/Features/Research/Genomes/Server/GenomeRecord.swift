@@ -15,7 +15,7 @@ struct GenomeRecord: Sendable {
     static let category = "variants"
     /// A search reads a whole block, and each block is a record. An exome has 50.
     static let blockVariantsMax = 2_000
-    /// A block ends early when long alleles fill it, and its last line comes on top.
+    /// A block ends early when long alleles fill it, and may exceed this size by its last line.
     private static let blockBytes = 256 << 10
 
     let id: String

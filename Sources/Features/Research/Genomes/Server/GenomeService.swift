@@ -48,7 +48,7 @@ struct VariantPage: Codable, Sendable {
 
 /// Stores genomes.
 final class GenomeService: Sendable {
-    /// One file at a time, which bounds the memory and stores a file that comes twice once.
+    /// Processes one file at a time, which bounds memory, and stores a duplicate upload only once.
     let turns = KeyedMutex()
 
     /// - Parameter request: its reader must be `reader`.

@@ -4,7 +4,7 @@ import CairnKit
 struct VCFFile: Sendable {
     /// Keys that are read. htslib would take an undeclared FORMAT key from INFO.
     private static let formatKeys = ["GT", "FT", "DP", "GQ"]
-    /// A message names no more samples, or records that were left out.
+    /// The most samples, or omitted records, that one message names.
     private static let namedMax = 10
     static let sampleHint = "name the patient's sample, as with --sample; no other is stored"
 

@@ -52,7 +52,7 @@ struct SecondOpinion {
             let roles = "http://terminology.hl7.org/CodeSystem/provenance-participant-type"
             return JSONObject(["type": JSONObject.concept(roles, role), "who": who])
         }
-        // The last target files it with the patient.
+        // The last target links the Provenance to the patient.
         let provenance = JSONObject([
             "target": [Self.ownURL, patient].map { JSONObject.reference($0) }, "recorded": now,
             "activity": JSONObject.concept(Self.system, code), "agent": agents,

@@ -70,7 +70,7 @@ final class PeerExchange: Sendable {
             throw NodeError(.busy, "you have sent many messages", hint: "wait a minute")
         }
         let member = try await member(of: peer, for: profile)
-        // Refuses one conversation too many before anybody is told of the message.
+        // Enforce the limit on contacts before anybody is notified of the message.
         var changed = profile
         try changed.note(peer, at: member, nowMs: 0) { _ in }
         // A subject is random and never leaves its member, so the token names nobody.
@@ -108,7 +108,7 @@ final class PeerExchange: Sendable {
                     if $0.contacts[peer]?.unreadMs == unreadMs { $0.contacts[peer]?.unreadMs = nil }
                 }
             } catch let error as NodeError where [.unavailable, .storageFull].contains(error.code) {
-                // They can be read while nothing can be written, and stay marked as new.
+                // Messages stay readable while writes fail. They then remain marked as new.
                 FailureLog.note("marking peer messages as read", error)
             }
         }
@@ -169,7 +169,7 @@ final class PeerExchange: Sendable {
         return (all, answers.count { $0 == nil })
     }
 
-    /// `nil` for any failure, whose words would name the member.
+    /// `nil` for any failure, since the error message would name the member.
     private func ask(_ member: String, _ question: Question) async -> Answer? {
         guard let id = Identifier(hex: member) else { return nil }
         guard id != access.member else {

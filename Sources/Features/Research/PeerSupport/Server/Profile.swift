@@ -1,6 +1,7 @@
 import CairnKit
 
-/// A patient's presence among those with one condition. Only their own member has it.
+/// A patient's pseudonymous profile in the peer group for one condition. Only their own member
+/// stores it.
 struct Profile: Codable, Sendable {
     /// Somebody with whom the patient has exchanged messages, or whom they blocked.
     struct Contact: Codable, Sendable {
@@ -15,7 +16,7 @@ struct Profile: Codable, Sendable {
         var unreadMs: UInt64?
     }
 
-    /// Of one profile, whose every version has them all.
+    /// The most contacts of one profile, since each of its versions stores them all.
     static let contactsMax = 500
     /// A line in a list.
     static let aboutCharactersMax = 200

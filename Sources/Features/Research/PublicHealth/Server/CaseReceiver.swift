@@ -4,7 +4,7 @@ import CairnKit
 /// report.
 final class CaseReceiver: Sendable {
     private let register: CaseRegister
-    /// Shares whose report is not in the register yet; `nil` looks for them.
+    /// Shares whose report is not in the register yet; the `nil` job scans for them.
     private let queue: RetryQueue<Digest?>
 
     /// Where Cairn 0.5.0 kept the reports themselves.

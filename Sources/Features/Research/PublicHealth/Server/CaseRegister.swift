@@ -101,7 +101,7 @@ final class CaseRegister: Sendable {
             guard try access.records.vault.contentSize(found.row.locator) <= Self.reportBytesMax
             else { throw NodeError(.damaged, "case report \(found.row.record) is too large") }
         } catch let error as VaultError {
-            // Its keys go a moment before its row.
+            // An erasure destroys the record's keys a moment before it removes the row.
             if try access.state.erasure(of: found.row.record) != nil { return nil }
             throw VaultProblem.error(error)
         }
@@ -168,7 +168,7 @@ final class CaseRegister: Sendable {
             report: filed?.report, retraction: end?.reason)
     }
 
-    /// Why and when a report went; `nil` if it should be here.
+    /// Why and when a report was removed; `nil` if it should be here.
     private func retraction(of one: Case) throws -> (reason: String, atMs: UInt64)? {
         func erased(_ record: String?) throws -> (reason: String, atMs: UInt64)? {
             try record.flatMap { Identifier(hex: $0) }.flatMap { try access.state.erasure(of: $0) }

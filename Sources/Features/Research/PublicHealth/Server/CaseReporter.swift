@@ -79,7 +79,7 @@ final class CaseReporter: Sendable {
         }
     }
 
-    /// A record that fails keeps no other back.
+    /// A record that fails does not block the others.
     ///
     /// - Parameter changed: `nil` compares everything.
     private func reconcile(_ finder: CaseFinder, changed: Set<Identifier>?) async throws {
@@ -94,7 +94,8 @@ final class CaseReporter: Sendable {
                 if let filed = try await reports.open([found]).first?.value {
                     sources.formUnion(filed.filing.sources)
                 } else {
-                    // The authority's copy goes, also while a legal hold keeps this record.
+                    // End the share, so that the authority's copy is destroyed even while a legal
+                    // hold keeps this record.
                     try await disclosures.end(topic: found.row.record, because: "source-erased")
                 }
             } catch { problem = problem ?? error }

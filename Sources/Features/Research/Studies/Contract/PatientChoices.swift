@@ -2,10 +2,10 @@ import Contracts
 package import LedgerCore
 import SwiftProtobuf
 
-/// What patients say about research, under tokens that only their own member can open.
+/// Patients' choices about research, under tokens that only their own member can link to them.
 ///
-/// The ledger knows that a patient, a guardian or staff said it. Whether a signer speaks for the
-/// patient behind a token, the member's node checks before it submits the command.
+/// The ledger knows only that a patient, a guardian or staff made a choice. The member's node
+/// checks that the signer may act for the token's patient before it submits the command.
 package enum PatientChoices {
     /// Tokens in one command: 72 KiB, well within the size of an intent.
     package static let tokensMax = 4_096

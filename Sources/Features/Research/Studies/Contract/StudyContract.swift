@@ -159,7 +159,7 @@ package enum StudyContract: LedgerContract {
         state.set(.study(id), study)
     }
 
-    /// A query that was paid for is free, for as long as the study may query at all.
+    /// Repeating a query that was paid for is free, for as long as the study may query at all.
     private static func spend(
         _ command: WireSpendBudget, _ authority: Authority, _ nowMs: UInt64,
         _ state: inout StateOverlay

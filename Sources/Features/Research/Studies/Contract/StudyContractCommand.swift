@@ -11,7 +11,7 @@ package enum StudyContractCommand: Sendable {
     case choose([Identifier], WireResearchAnswer, recorder: Identifier? = nil)
     case enrol([Identifier], WireResearchAnswer, recorder: Identifier? = nil)
 
-    /// The command as it stands in an intent.
+    /// The command, encoded for an intent.
     package var bytes: [UInt8] { Wire.encode(command) }
 
     var command: WireStudyCommand {

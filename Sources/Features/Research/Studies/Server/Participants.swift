@@ -37,7 +37,7 @@ package struct Participants: Sendable {
     }
 }
 
-/// What stands for a patient on the ledger.
+/// The token that represents a patient on the ledger.
 ///
 /// A subject is 128 random bits that never leave the patient's member, so nobody else can tell
 /// whose a token is, which study it is about, or that two tokens belong together.
@@ -79,10 +79,10 @@ struct PatientAnswer: Hashable, Sendable {
         isRecorded = entry.isRecorded
     }
 
-    /// What a patient's answers come to; `nil` where the network's policy decides.
+    /// Whether a patient's answers opt them in; `nil` where the network's policy decides.
     ///
-    /// The answer about one study wins, except that no paper form lets in a patient who signed a
-    /// refusal of all research.
+    /// The answer about one study wins, except that a paper form cannot opt in a patient who signed
+    /// a refusal of all research.
     static func resolve(general: PatientAnswer?, specific: PatientAnswer?) -> Bool? {
         guard let specific else { return general?.isIn }
         let hasRefused = general.map { !$0.isIn && !$0.isRecorded } ?? false

@@ -22,8 +22,8 @@ struct ResearchObjection: Sendable {
         self.rule = rule
     }
 
-    /// One that names research holds against every study. One for all purposes holds against the
-    /// studies of those whom it names: keeping out one doctor says nothing about research.
+    /// An objection that names research applies to every study. One for all purposes applies only
+    /// to the studies of those whom it names: excluding one doctor says nothing about research.
     func holds(against study: Study?, atMs nowMs: UInt64) -> Bool {
         guard rule.isInForce(atMs: nowMs) else { return false }
         if rule.kind == .consent || rule.provision.namesResearch { return true }

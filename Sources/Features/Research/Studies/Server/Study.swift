@@ -21,7 +21,7 @@ package struct Study: Sendable {
         researcher = try Identifier(field: entry.researcher, of: "researcher")
         sponsor = try Identifier(field: entry.sponsor, of: "sponsor")
         types = entry.terms.types
-        // What an author restricted without giving a reason is for no study.
+        // No study may use records that an author restricted without giving a reason.
         let named = Choice<Sensitivity>(codes: entry.terms.classes) ?? .none
         classes = Choice(bits: named.bits & ~Sensitivity.restricted.bit)
     }

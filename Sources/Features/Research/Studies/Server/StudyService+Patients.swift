@@ -231,7 +231,7 @@ extension StudyService: IntentValidator {
         }
     }
 
-    /// A study may use any class of data, so a guardian who is kept from one does not decide.
+    /// A study may use any sensitivity class, so a guardian who is denied one may not decide.
     package func decides(_ person: Identifier, for subject: Identifier) async throws -> Bool {
         guard let speaker = try await records.authority.speaker(person, for: subject) else {
             return false

@@ -91,7 +91,8 @@ struct UseFiles: Sendable {
 }
 
 extension WireStudyUse {
-    /// Whether it only brings patients for the use that follows. Its `query` is then its number.
+    /// Whether this entry only lists patients for the use that follows. Its `query` then holds the
+    /// part's number.
     var isPart: Bool { query.count == 8 }
 
     /// The same in pieces that fit a file, of which the last is the use itself.

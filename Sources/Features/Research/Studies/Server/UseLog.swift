@@ -5,8 +5,8 @@ import StudiesContract
 /// Which queries used which patients' data at this member.
 ///
 /// A query writes one encrypted file, with the patients who joined or left since the study's last
-/// query, and one audit event about nobody that has the file's digest. A patient's own audit events
-/// follow from the files when their access log is opened.
+/// query, and one audit event that names no patient and has the file's digest. A patient's own
+/// audit events are derived from the files when their access log is opened.
 final class UseLog: Sendable {
 
     private struct Contents {

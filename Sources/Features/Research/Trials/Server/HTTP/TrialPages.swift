@@ -14,7 +14,7 @@ extension TrialsFeature: PageContributor {
             ? [PageLink(localized("Trials"), "/trials")] : []
     }
 
-    /// It screens nobody: that waits until a clinician asks.
+    /// This section does not screen patients. Screening runs only when a clinician asks.
     package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
         async throws -> PageSection?
     {
