@@ -20,8 +20,8 @@ import Testing
         return try #require(made.json["id"] as? String, "\(made.text)")
     }
 
-    /// Every kind of read leaves its receipt; who looks at the receipts does, too.
-    @Test func readsStandInThePatientsList() async throws {
+    /// Every kind of read leaves an audit event, and so does reading the access log.
+    @Test func readsAppearInThePatientsAccessLog() async throws {
         let server = try SharedServer.server
         let own = WalletKey.generate()
         let nurse = WalletKey.generate()
@@ -71,8 +71,8 @@ import Testing
         #expect(proven.entries.count == total + 2)
     }
 
-    /// Applications ask for what came since they asked last, and name a patient in no address.
-    @Test func readsAreFoundByTimeAndByPost() async throws {
+    /// Applications poll for new events, and keep the patient's ID out of the URL.
+    @Test func auditEventsAreSearchedByDateWithPOST() async throws {
         let server = try SharedServer.server
         let own = WalletKey.generate()
         let id = try await patient(server, of: try await server.enrol(own, roles: [.patient]))
@@ -92,8 +92,8 @@ import Testing
         #expect(wrong.status == 400, "\(wrong.text)")
     }
 
-    /// Nothing is written, and the answer tells all the same that there is somebody.
-    @Test func whoIsRefusedForWhatIsThereStandsInTheList() async throws {
+    /// Nothing is written, but the response reveals that the patient exists.
+    @Test func failedPreconditionAppearsInTheAccessLog() async throws {
         let server = try SharedServer.server
         let own = WalletKey.generate()
         let nurse = WalletKey.generate()
@@ -107,8 +107,8 @@ import Testing
         #expect(seen.text.contains("\(person)"), "\(seen.text)")
     }
 
-    /// By their office nobody treats anybody.
-    @Test func whoLooksByTheirOfficeDoesSoForTheHouse() async throws {
+    /// An administrator's purpose of use is HOPERAT, never TREAT.
+    @Test func administrativeReadIsAuditedAsOperations() async throws {
         let server = try SharedServer.server
         let own = WalletKey.generate()
         let officer = WalletKey.generate()
@@ -121,8 +121,8 @@ import Testing
         #expect(seen.text.contains("HOPERAT") && !seen.text.contains("TREAT"), "\(seen.text)")
     }
 
-    /// Names, roles or departments, as the member has it.
-    @Test func patientsSeeOfReadersWhatTheMemberShows() async throws {
+    /// By name, role or department.
+    @Test func memberPolicyDecidesHowReadersAreShownToPatients() async throws {
         let server = try SharedServer.server
         let own = WalletKey.generate()
         let nurse = WalletKey.generate()
@@ -161,8 +161,8 @@ import Testing
         try await server.demand(WireAccessPolicy(), by: decider, officer)
     }
 
-    /// Where a law asks for silence, whom it is about does not hear either of who prepares it.
-    @Test func whoPreparesADutyShowsLater() async throws {
+    /// Where a statute delays notice, the patient does not see who prepares the disclosure either.
+    @Test func preparingALegalDisclosureIsCountedButWithheld() async throws {
         let server = try SharedServer.server
         let own = WalletKey.generate()
         let officer = WalletKey.generate()
@@ -186,8 +186,8 @@ import Testing
         try await server.demand(WireAccessPolicy(), by: person, officer)
     }
 
-    /// Who relabelled what, from what to what; and nothing is declassified by a slip.
-    @Test func anOfficerSaysHowSensitiveARecordIs() async throws {
+    /// The history has the author and the old and new labels. Malformed input clears no label.
+    @Test func officerSetsSensitivityLabelsWithAHistory() async throws {
         let server = try SharedServer.server
         let officer = WalletKey.generate()
         let person = try await server.enrol(officer, roles: [.privacyOfficer])
@@ -233,9 +233,8 @@ import Testing
         #expect((hers.first?["receipts"] as? [Any])?.count == 3)
     }
 
-    /// Whoever breaks the glass stands in the patient's list by that alone, and everybody sees how
-    /// often it happens.
-    @Test func aBrokenGlassShows() async throws {
+    /// A break-glass access is logged even without a read, and the network page has statistics.
+    @Test func breakGlassAppearsInTheAccessLogAndStatistics() async throws {
         let server = try SharedServer.server
         let own = WalletKey.generate()
         let nurse = WalletKey.generate()
@@ -266,7 +265,7 @@ import Testing
         #expect(network.text.contains(#"id="emergencies""#), "\(network.text)")
     }
 
-    @Test func nobodyAsksForFilesWithoutEnd() async throws {
+    @Test func releaseRequestsAreRateLimited() async throws {
         let server = try SharedServer.server
         let key = WalletKey.generate()
         _ = try await server.enrol(key, roles: [.patient])
@@ -280,8 +279,8 @@ import Testing
         #expect(statuses.dropLast().allSatisfy { $0 == 400 } && statuses.last == 429)
     }
 
-    /// Each proof carries all that was ever said of keys and members.
-    @Test func nobodyFillsProofs() async throws {
+    /// Each proof carries the whole history of keys and members, so its growth is limited.
+    @Test func membershipTransactionsAreRateLimited() async throws {
         let server = try SharedServer.server
         let key = WalletKey.generate()
         let person = try await server.enrol(key, roles: [.nurse])
@@ -302,8 +301,8 @@ import Testing
         #expect(Set(known.map(\.leaf)).count == known.count && known.count >= 65)
     }
 
-    /// Nor by stamping the same sixty-four times.
-    @Test func nobodyFillsProofsWithStamps() async throws {
+    /// Each transaction carries the same signature 64 times.
+    @Test func repeatedSignaturesCountTowardTheRateLimit() async throws {
         let server = try SharedServer.server
         let key = WalletKey.generate()
         let person = try await server.enrol(key, roles: [.nurse])
@@ -333,7 +332,7 @@ import Testing
         ).results
     }
 
-    @Test func othersSeeNothingOfIt() async throws {
+    @Test func accessLogIsHiddenFromOtherPatients() async throws {
         let server = try SharedServer.server
         let own = WalletKey.generate()
         let other = WalletKey.generate()

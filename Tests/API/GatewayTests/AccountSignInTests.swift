@@ -129,8 +129,8 @@ extension ApplicationTests {
         #expect(after.status == 401)
     }
 
-    /// Whoever thinks better of it there is not told that they took too long.
-    @Test func whoIsNotLetInThereHearsThat() async throws {
+    /// A login that is cancelled at the identity provider is not reported as a timeout.
+    @Test func accessDeniedByTheIdentityProviderIsReported() async throws {
         let server = try SharedServer.server
         let accounts =
             #"{"issuer":"https://id.example","authorize":"https://id.example/go","#

@@ -276,7 +276,7 @@ struct Invitee {
     }
 
     /// The routes and the stored link are those of 0.5.0.
-    @Test func oneAdministratorsLinkGivesAKeyThatWaits() async throws {
+    @Test func keyRegisteredByOneAdministratorHasAWaitingPeriod() async throws {
         let nurse = try await user(.nurse)
         let administrator = User(administratorOf: nurse.server)
         let change = "/people/\(nurse.person)/change"

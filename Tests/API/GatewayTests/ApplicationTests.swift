@@ -8,7 +8,7 @@ import NodeSupport
 import TestSupport
 import Testing
 
-/// Applications that a nurse lets in, and one that acts by itself, over a live socket.
+/// Applications that a nurse authorizes, and a backend service, over a live socket.
 @Suite(.serialized, .sharedServer) struct ApplicationTests {
     static let verifier = String(repeating: "v", count: 43)
     static let redirect = "https://app.example/back?from=here"
@@ -121,7 +121,7 @@ import Testing
     static let application = OAuthClient(
         id: "app", name: "Charts", redirects: [redirect], launch: nil, person: nil, keys: [])
 
-    @Test func anApplicationReadsWhatItWasLetAndNoMore() async throws {
+    @Test func applicationIsLimitedToItsGrantedScopes() async throws {
         let stage = try await Stage.make()
         try stage.register([Self.application])
         let answer = try await stage.exchange(
@@ -221,7 +221,7 @@ import Testing
     }
 
     /// Parents use applications for their children, and find no other patient.
-    @Test func aGuardianChoosesForWhom() async throws {
+    @Test func guardianIsOfferedOnlyTheirWardAtLaunch() async throws {
         let stage = try await Stage.make()
         try stage.register([Self.application])
         let guardian = WalletKey.generate()
@@ -348,8 +348,8 @@ import Testing
         #expect(try await stage.get("/fhir/Observation/\(stage.observation)", token) == 401)
     }
 
-    /// A lost device takes along what was let in with it, whatever other keys there are.
-    @Test func anApplicationIsOutWithTheKeyThatLetItIn() async throws {
+    /// Tokens authorized from a lost device end with its key, even if the person has other keys.
+    @Test func revokingAKeyRevokesTheTokensItAuthorized() async throws {
         let stage = try await Stage.make()
         try stage.register([Self.application])
         let answer = try await stage.exchange(
@@ -373,8 +373,8 @@ import Testing
         #expect(next.json["error"] as? String == "invalid_grant", "\(next.text)")
     }
 
-    /// Nobody is sent to an address that is not registered, and no token lets an application in.
-    @Test func aQuestionMustBeARegisteredApplications() async throws {
+    /// No redirect goes to an unregistered URI, and a bearer token cannot authorize an application.
+    @Test func authorizationNeedsARegisteredClientAndRedirectURI() async throws {
         let stage = try await Stage.make()
         try stage.register([Self.application])
         for change in [

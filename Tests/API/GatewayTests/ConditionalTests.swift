@@ -8,7 +8,7 @@ import Testing
             + (id.map { #","id":"\#($0)"}"# } ?? "}")
     }
 
-    @Test func anUpdateFollowsWhatMatches() async throws {
+    @Test func conditionalUpdateAndDeleteDependOnTheMatches() async throws {
         let server = try SharedServer.server
         for id in ["twin1", "twin2"] {
             _ = try await server.send("PUT", "/fhir/Patient/\(id)", json: Self.patient("t", id: id))

@@ -6,7 +6,7 @@ import Testing
     @Test(arguments: [
         ["login.js"], ["shell.js", "glass.js", "sign.js"], ["patient.js", "forms.js"],
     ])
-    func assetsAreSmallAndTheirOwn(scripts: [String]) async throws {
+    func scriptsAreSmallAndSameOrigin(scripts: [String]) async throws {
         let server = try SharedServer.server
         var bytes = 0
         var seen = Set<String>()

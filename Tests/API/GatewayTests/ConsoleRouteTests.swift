@@ -65,7 +65,7 @@ import Testing
     }
 
     /// People marry, get other numbers, and are registered twice.
-    @Test func aPageSaysWhatHoldsNow() async throws {
+    @Test func patientPageShowsCurrentNameIdentifierAndLink() async throws {
         let first = try await patient("Twice")
         let second = try await store(
             "Patient",
@@ -79,7 +79,7 @@ import Testing
         #expect(page.text.contains(#"href="/patients/\#(first)">another record"#), "\(page.text)")
     }
 
-    @Test func whoWasRegisteredTwiceFindsBoth() async throws {
+    @Test func patientRegisteredTwiceSeesBothRecords() async throws {
         let server = try SharedServer.server
         let key = WalletKey.generate()
         let person = try await server.enrol(key, roles: [.patient])
@@ -135,7 +135,7 @@ import Testing
     }
 
     /// Many systems keep medicines as records of their own.
-    @Test func prescriptionsSayWhatSomebodyTakes() async throws {
+    @Test func prescriptionsShowTheReferencedMedicationsName() async throws {
         let server = try SharedServer.server
         let patient = try await patient("Medicines")
         for name in ["Warfarin", "Digoxin"] {
@@ -154,8 +154,8 @@ import Testing
         }
     }
 
-    /// That takes seconds where there are many: nobody else has the node do it.
-    @Test func fragmentsAreCountedForWhoLooksAfterTheNode() async throws {
+    /// Counting can take seconds, so other users cannot trigger it.
+    @Test func fragmentCountsAreShownOnlyToAdministrators() async throws {
         let server = try SharedServer.server
         let nurse = WalletKey.generate()
         _ = try await server.enrol(nurse, roles: [.nurse])
@@ -168,7 +168,7 @@ import Testing
         }
     }
 
-    @Test func theTimelineKeepsDigitsAndTellsOfEveryRecord() async throws {
+    @Test func timelineListsARecordWithItsDecimalPrecision() async throws {
         let server = try SharedServer.server
         let patient = try await patient("Digits")
         _ = try await weight(of: patient)
@@ -218,7 +218,7 @@ import Testing
     }
 
     /// However a medicine is named, and also where it is taken in two doses.
-    @Test func noMedicineHidesBehindAnother() async throws {
+    @Test func medicationListKeepsDistinctPrescriptionsApart() async throws {
         let patient = try await patient("Medicines")
         for medicine in [
             #""medicationReference":{"display":"Warfarin"}"#,
@@ -258,8 +258,8 @@ import Testing
         #expect(none.status == 200 && none.text.contains("&quot;&lt;b&gt;"))
     }
 
-    /// A result of somebody else's blood is taken back by its status.
-    @Test func whatWasEnteredInErrorIsNoResult() async throws {
+    /// A result filed under the wrong patient is retracted by its status.
+    @Test func enteredInErrorResultShowsNoValue() async throws {
         let server = try SharedServer.server
         let patient = try await patient("Mistake")
         for (status, value) in [("final", "4.1"), ("entered-in-error", "7.9")] {
@@ -277,8 +277,8 @@ import Testing
         #expect(timeline.text.contains(#",null,null,"entered in error",0]"#))
     }
 
-    /// Where no receipt can be kept, nobody is found, and the glass can be broken all the same.
-    @Test func anEmergencyIsWithinReachWithoutTheJournalOfReads() async throws {
+    /// Patient search fails if no audit event can be stored, but the break-glass form is shown.
+    @Test func breakGlassIsOfferedWhenTheAccessLogIsUnavailable() async throws {
         try await TestServer.withStop(
             prepare: { directory in
                 try FileSystem.makeDirectory(directory.access, mode: 0o700)
@@ -351,8 +351,8 @@ import Testing
         #expect(timeline.text.contains(#""lane":3,"label":"Shock after contrast","#))
     }
 
-    /// Who comes back gets every block since, however many, or as many of the newest as they wish.
-    @Test func theStreamTellsBlocksAndGoesOnWhereItStopped() async throws {
+    /// A client that reconnects gets all missed blocks, or only the newest ones if it asks.
+    @Test func blockStreamResumesFromLastEventID() async throws {
         let server = try SharedServer.server
         while try server.height <= 130 { _ = try await patient("Stream") }
         let height = try server.height

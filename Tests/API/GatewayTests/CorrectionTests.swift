@@ -128,7 +128,7 @@ import Testing
         }
     }
 
-    @Test func aScoreKeepsItsSumAndACriticalResultMovesOnlyWithAWord() async throws {
+    @Test func amendedScoreMustAddUpAndCriticalMoveNeedsConfirmation() async throws {
         try await CorrectionStage.with { stage in
             let part = #"{"code":{"text":"Part"},"valueInteger":4}"#
             try await stage.put(

@@ -10,7 +10,7 @@ import RecordStore
 import TestSupport
 import Testing
 
-/// How whoever is refused somebody's records opens them in an emergency.
+/// Break-glass access for a user who was refused a patient's records.
 @Suite(.serialized, .sharedServer) struct EmergencyRouteTests {
     private static let html = [("accept", "text/html")]
     private static let form = [("content-type", "application/x-www-form-urlencoded")]
@@ -57,8 +57,8 @@ import Testing
         #expect(try await browser.send("GET", "/patients/\(patient)", Self.html).status == 200)
     }
 
-    /// Its person hears of it, and logs in and opens records all the same.
-    @Test func aCopiedPasskeyRefusesNoEmergency() async throws {
+    /// The owner is warned, but can still log in and open records.
+    @Test func clonedPasskeyStillAllowsBreakGlass() async throws {
         let server = try SharedServer.server
         let device = try SoftAuthenticator()
         let key = WalletKey.generate()

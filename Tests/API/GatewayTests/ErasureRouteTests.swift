@@ -86,9 +86,9 @@ import Testing
         #expect(absence.status == 200)
     }
 
-    /// The ledger shows everybody ids of records. What stands in the way of an erasure would say
-    /// what these are.
-    @Test func whoMayNotDecideHearsNothingOfTheRecords() async throws {
+    /// Record IDs are public on the ledger. Naming what blocks an erasure would reveal what the
+    /// records are.
+    @Test func refusedErasureRevealsNoRecordDetails() async throws {
         let server = try SharedServer.server
         let key = WalletKey.generate()
         let nurse = try await server.enrol(key, roles: [.nurse])
@@ -104,7 +104,7 @@ import Testing
         }
     }
 
-    @Test func whatIsNamedWronglyIsSaidPlainly() async throws {
+    @Test func invalidErasureScopeQueryIsRefused() async throws {
         let server = try SharedServer.server
         let id = try await patient(server)
         for (query, status) in [

@@ -9,7 +9,7 @@ import NodeSupport
 import StandardContracts
 import Testing
 
-/// Ledger, people, proofs and figures over a live socket.
+/// Ledger, people, proof and metrics routes over a live socket.
 @Suite(.serialized, .sharedServer) struct LedgerRouteTests {
     @Test func theHeadNamesItsCheckpoint() async throws {
         let server = try SharedServer.server
@@ -148,8 +148,8 @@ import Testing
         #expect(report.steps.contains { $0.name == "certificate" })
     }
 
-    /// Somebody keeps a checkpoint; later proofs show that the log goes on from it.
-    @Test func proofsGoOnFromAKeptCheckpoint() async throws {
+    /// A client saves a checkpoint; later proofs show that the log extends it.
+    @Test func proofsShowConsistencyWithAnEarlierCheckpoint() async throws {
         let server = try SharedServer.server
         let note = try await server.send("GET", "/api/v1/ledger/main/log/checkpoint").text
         let known = try Checkpoint(note: note)
@@ -202,7 +202,7 @@ import Testing
         #expect(genesis.body == server.node.identity.genesis.bytes)
     }
 
-    @Test func figuresAndLogsNameNoPatient() async throws {
+    @Test func metricsAndLogsNameNoPatient() async throws {
         let server = try SharedServer.server
         _ = try await server.send("GET", "/fhir/Patient/secret-id?name=secret-name")
         _ = try await server.send("GET", "/fhir/Patient?name=secret-name")

@@ -21,7 +21,7 @@ struct LedgerTimeTests {
     }
 
     /// Consents, objections and administrators' acts do not wait for hours.
-    @Test func whatPeopleStampCountsAllTheSame() async throws {
+    @Test func signedCommandsAreAcceptedWhileLedgerTimeIsAhead() async throws {
         try await TestServer.withStop(prepare: { try await Self.found($0) }) { server, _ in
             let address = try #require(HTTPURL(base: "http://127.0.0.1:\(server.port)"))
             let person = server.wallet.person

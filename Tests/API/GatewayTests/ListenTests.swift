@@ -2,10 +2,10 @@ import Foundation
 import HTTPKit
 import Testing
 
-/// The look at an address before a start.
+/// The check that the listen address is free before a start.
 @Suite struct ListenTests {
     /// A client that comes back while a server restarts is turned away, not kept without an answer.
-    @Test func whoeverComesMeanwhileIsTurnedAway() async throws {
+    @Test func portProbeLeavesNoClientHanging() async throws {
         // Below those that the system gives to connections.
         var port = Int.random(in: 20_000..<32_000)
         while (try? await ListenFailure.requireFree(host: "127.0.0.1", port: port)) == nil {

@@ -22,7 +22,7 @@ private final class IntrudedMailServer: ChannelInboundHandler {
 }
 
 @Suite("Mail servers", .timeLimit(.minutes(5))) struct MailServerTests {
-    @Test func whatIsSaidBeforeTLSDoesNotCountBehindIt() async throws {
+    @Test func dataInjectedBeforeSTARTTLSIsRefused() async throws {
         let listener = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {

@@ -7,7 +7,7 @@ import Testing
 
 /// Being told of what concerns one, over HTTP.
 extension AccessRouteTests {
-    @Test func aLiveStreamGoesOnWhereItEnded() async throws {
+    @Test func inboxStreamResumesFromLastEventID() async throws {
         let server = try SharedServer.server
         let own = WalletKey.generate()
         let nurse = WalletKey.generate()
@@ -40,8 +40,8 @@ extension AccessRouteTests {
         #expect(strange.status == 400)
     }
 
-    /// More blocks than one look takes in have come since.
-    @Test func whoLooksSeldomHearsOfAllThatCame() async throws {
+    /// More blocks have arrived than one scan covers.
+    @Test func inboxStreamCatchesUpOverManyBlocks() async throws {
         let server = try SharedServer.server
         let own = WalletKey.generate()
         let person = try await server.enrol(own, roles: [.patient])
@@ -59,7 +59,7 @@ extension AccessRouteTests {
         #expect(told.contains { $0.contains(#""kind":"written""#) }, "\(told)")
     }
 
-    @Test func nobodyTakesTheStreamsOfOthers() {
+    @Test func liveStreamsAreLimitedPerPerson() {
         let live = LiveStreams()
         let one = Fresh.identifier()
         var places = (0...LiveStreams.onesMax).compactMap { _ in live.enter(one) }
@@ -68,8 +68,8 @@ extension AccessRouteTests {
         #expect(live.enter(one) != nil)
     }
 
-    /// Whoever decides hears that somebody waits, and the patient that a record of theirs went.
-    @Test func erasuresAreTold() async throws {
+    /// The officer is notified of the request, and the patient of the erasure.
+    @Test func erasureNotifiesTheOfficerAndThePatient() async throws {
         let server = try SharedServer.server
         let own = WalletKey.generate()
         let officer = WalletKey.generate()
@@ -114,7 +114,7 @@ extension AccessRouteTests {
         #expect(told.contains("erased") && told.contains("erasure-decided"), "\(told)")
     }
 
-    @Test func subscriptionsAreTheirPersonsAlone() async throws {
+    @Test func subscriptionsAreAccessibleOnlyToTheirOwner() async throws {
         let server = try SharedServer.server
         let key = WalletKey.generate()
         _ = try await server.enrol(key, roles: [.patient])

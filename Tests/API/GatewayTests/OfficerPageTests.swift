@@ -76,7 +76,7 @@ import Testing
         try #require(await server.send("PUT", "/fhir/Patient/41", json: patient).status == 201)
     }
 
-    @Test func anOfficerReviewsABreakGlassAccessAndTheNoteGoesWithThePatient() async throws {
+    @Test func breakGlassReviewNoteIsErasedWithThePatient() async throws {
         try await TestServer.with { server in
             let nurse = try await User(.nurse, at: server)
             let officer = try await User(.privacyOfficer, at: server)

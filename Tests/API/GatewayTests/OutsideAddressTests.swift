@@ -9,7 +9,7 @@ import Testing
 
 @testable import ClientKit
 
-/// Notices go to addresses that people name, and so to nothing inside the operator's network.
+/// Users choose notification URLs, so these must not reach the operator's private network.
 @Suite struct OutsideAddressTests {
     private static func refusal(
         _ url: String, at addresses: [String], inside: Set<String> = []
@@ -30,7 +30,7 @@ import Testing
         "255.255.255.255", "::", "::1", "::ffff:127.0.0.1", "64:ff9b::7f00:1", "fe80::1", "fd00::1",
         "ff02::1", "2002:7f00:1::", "2001::1", "2001:db8::1",
     ])
-    func whatLiesInsideIsRefused(_ address: String) async {
+    func privateAddressesAreRefusedUnlessAllowed(_ address: String) async {
         let url = "https://receiver.example/"
         #expect(await Self.refusal(url, at: [address]) == .inside)
         // One of several is enough.
@@ -43,7 +43,7 @@ import Testing
         #expect(await Self.refusal(other, at: [address], inside: allowed) == .inside)
     }
 
-    @Test func whatLiesOutsideIsReachedByTLSAlone() async {
+    @Test func publicAddressesRequireTLS() async {
         for address in ["8.8.8.8", "172.32.0.1", "2606:4700::1111"] {
             #expect(await Self.refusal("https://receiver.example", at: [address]) == nil)
             #expect(await Self.refusal("http://receiver.example", at: [address]) == .insecure)
@@ -78,7 +78,7 @@ import Testing
         }
     }
 
-    @Test func aDocumentSaysForHowLongItCounts() async throws {
+    @Test func fetchReportsTheCacheControlMaxAge() async throws {
         let place = try NoticeReceiver(answer: "200 OK\r\ncache-control: public, max-age=60")
         let host = "127.0.0.1:\(place.port)"
         let read = try await NoticeClient(inside: [host]).get("http://\(host)/keys", limitBytes: 9)
@@ -89,8 +89,8 @@ import Testing
         }
     }
 
-    /// Whoever answers without an end would keep others from being told.
-    @Test func anAnswerHasAnEnd() async throws {
+    /// An endless response would delay other receivers' notifications.
+    @Test func endlessResponseBodyTimesOut() async throws {
         let (pieces, sink) = AsyncStream.makeStream(of: ByteBuffer.self)
         sink.yield(ByteBuffer(string: "a"))
         let answer = HTTPClientResponse(body: .stream(pieces), history: [])
@@ -100,8 +100,8 @@ import Testing
         sink.finish()
     }
 
-    /// A receiver says for how long it is worth waiting.
-    @Test func aReceiverThatDoesNotAnswerIsLeftInTime() async throws {
+    /// The timeout is set per receiver.
+    @Test func silentReceiverTimesOut() async throws {
         // It takes the connection and says nothing.
         let listener = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .bind(host: "127.0.0.1", port: 0).get()

@@ -73,7 +73,7 @@ extension AuthenticationTests {
     }
 
     /// Links and cookies are for https where the operator said so, whatever the proxy says.
-    @Test func whatWasSaidToBeSecureStaysSo() {
+    @Test func configuredHTTPSURLOverridesTheRequestScheme() {
         let node = PublicURL(said: "https://records.example.org", host: "node.lan")
         for (authority, url) in [
             ("records.example.org", "https://records.example.org"),
@@ -85,9 +85,9 @@ extension AuthenticationTests {
         }
     }
 
-    /// Applications draw their keys themselves: with new ones they get no more room in the memory
-    /// of what was used than the person who let them in has.
-    @Test func anApplicationsKeysShareThePersonsRoom() throws {
+    /// Applications generate their own keys. New keys gain no replay cache entries beyond the quota
+    /// of the person who authorized the application.
+    @Test func dpopKeysShareThePersonsReplayCacheQuota() throws {
         let server = try SharedServer.server
         let authenticator = Authenticator(
             routes: .standard, people: server.node.people, home: server.node.identity.member,
@@ -120,8 +120,8 @@ extension AuthenticationTests {
         #expect(refused?.code == .busy)
     }
 
-    /// Another member enrols as many people as it likes, and keeps nobody here from signing.
-    @Test func anotherMembersPeopleShareOnesRoom() async throws {
+    /// However many people another member enrols, local users can still sign requests.
+    @Test func anotherMembersPeopleShareOneReplayCacheQuota() async throws {
         let server = try SharedServer.server
         let keys = [WalletKey.generate(), WalletKey.generate()]
         for key in keys { _ = try await server.enrol(key, roles: [.nurse]) }

@@ -17,7 +17,7 @@ import Testing
         ("es;q=0, *", "", "en"), ("ar-XA, es", "", "ar"), ("es", "ar", "ar"), ("es", "en", "en"),
         ("hi", "xx", "hi"), (";;,q=,-", "", "en"),
     ])
-    func aChoiceComesBeforeTheBrowsersList(accepted: String, chosen: String, tag: String)
+    func languageCookieOverridesAcceptLanguage(accepted: String, chosen: String, tag: String)
         async throws
     {
         for path in ["/", "/network"] {

@@ -132,8 +132,8 @@ struct PeerTests {
         }
     }
 
-    /// Whose node sends byte by byte, or reads so, keeps no other one's waiting.
-    @Test func eachMemberHasRoomOfItsOwn() async throws {
+    /// A node that sends or reads slowly does not block other members' nodes.
+    @Test func eachMemberHasItsOwnMemoryBudget() async throws {
         var random = SystemRandomNumberGenerator()
         let members = [Identifier(using: &random), Identifier(using: &random)]
         let room = SharingMemoryBudget(capacity: 100_000)

@@ -142,7 +142,7 @@ import Testing
         #expect(receipts.text.contains("\(person)"), "\(receipts.text)")
     }
 
-    @Test func onlyAdministratorsGovernAndOnlyThemselvesWithoutAStamp() async throws {
+    @Test func nursesAndBearerTokensCannotSubmitGovernance() async throws {
         let server = try SharedServer.server
         let key = WalletKey.generate()
         let nurse = try await server.enrol(key, roles: [.nurse])
@@ -157,10 +157,10 @@ import Testing
         #expect(byToken.error.hasPrefix("forbidden"))
     }
 
-    /// Whom a policy asks, and who reviews an emergency, may hold any role here: the contract says
-    /// who may. The stamp must be their own.
+    /// The contract, not the route, decides who may approve a proposal or review a break-glass
+    /// access. The author must sign with their own key.
     @Test(arguments: [("approvals", "unknown-proposal"), ("emergency", "unknown-emergency")])
-    func someContractsTakeNoRoleButTheAuthorsOwnStamp(
+    func approvalsAndReviewsNeedASignatureButNoRole(
         _ contract: String, _ refusal: String
     ) async throws {
         let server = try SharedServer.server
@@ -192,8 +192,8 @@ import Testing
         #expect(stamped.receipt.refused == refusal)
     }
 
-    /// Somebody named a friend who should give them a new key, and who has no role here.
-    @Test func whoHoldsNoRoleStillAnswersProposals() async throws {
+    /// A recovery trustee may have no role at this member.
+    @Test func personWithoutARoleCanAnswerProposals() async throws {
         let server = try SharedServer.server
         let key = WalletKey.generate()
         let friend = try await server.enrol(key, roles: [])
@@ -207,8 +207,8 @@ import Testing
         #expect(answer.receipt.refused == "unknown-proposal", "\(answer)")
     }
 
-    /// A policy may name somebody in person, who keeps their key when their last role goes.
-    @Test func whoHoldsNoRoleAgreesToNoRelease() async throws {
+    /// A policy may name a person, who keeps their key after losing their last role.
+    @Test func personWithoutARoleCannotApproveARelease() async throws {
         let server = try SharedServer.server
         let key = WalletKey.generate()
         let former = try await server.enrol(key, roles: [])
@@ -220,8 +220,8 @@ import Testing
         #expect(answer.error.hasPrefix("forbidden"), "\(answer)")
     }
 
-    /// The ledger takes each that is well formed, from whoever it is.
-    @Test func nobodyHandsInAnEmergencyOfTheirOwn() async throws {
+    /// The ledger accepts any well-formed break-glass command, so the route must refuse it.
+    @Test func breakGlassCommandCannotBeSubmittedDirectly() async throws {
         let server = try SharedServer.server
         let key = WalletKey.generate()
         let patient = try await server.enrol(key, roles: [.patient])

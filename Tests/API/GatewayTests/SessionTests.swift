@@ -282,9 +282,8 @@ import Testing
         #expect(try await Self.use(unused, server).status == 401)
     }
 
-    /// A device is lost. Another key stays good, and what began with the device's is over, answers
-    /// that go on too.
-    @Test func aRemovedKeyEndsWhatBeganWithIt() async throws {
+    /// A device is lost. Sessions that began with the person's other key stay valid.
+    @Test func revokingAKeyEndsItsSessionsTokensAndStreams() async throws {
         let server = try SharedServer.server
         let lost = WalletKey.generate()
         let kept = WalletKey.generate()
@@ -336,8 +335,8 @@ import Testing
             try await server.send("POST", "/console/links", body: Array(own.utf8)).status == 200)
     }
 
-    /// Who leaves a page open is logged out all the same: by itself it asks for streams alone.
-    @Test func anOpenPageKeepsNoSession() async throws {
+    /// Streams do not extend a session, so a page that is left open still times out.
+    @Test func idlePageRequestsOnlyEventStreams() async throws {
         let script = try await SharedServer.server.send(
             "GET", "/assets/shell.js", as: TestServer.Credential.none)
         let parts = script.text.components(separatedBy: "/api/").dropFirst()
@@ -353,7 +352,7 @@ import Testing
         }
     }
 
-    @Test func pagesSayWhyInTheirOwnForm() async throws {
+    @Test func browsersGetErrorsAsHTML() async throws {
         let server = try SharedServer.server
         let html = [("accept", "text/html,application/xhtml+xml")]
         let stranger = try await server.send(

@@ -10,7 +10,7 @@ import NodeSupport
 import RecordStore
 import Testing
 
-/// Stopping, and what the pieces do by themselves.
+/// Graceful shutdown, memory budgets, metrics and log files.
 @Suite struct ShutdownTests {
     @Test func aRequestUnderWayIsFinishedBeforeTheServerStops() async throws {
         let body = [UInt8](repeating: 7, count: 200_000)
@@ -94,7 +94,7 @@ import Testing
         withExtendedLifetime(socket) {}
     }
 
-    @Test func whoWantsRoomWaitsInLine() async throws {
+    @Test func requestsQueueForTheMemoryBudget() async throws {
         let budget = ByteBudget(capacity: 1_000_000, waitSeconds: 600)
         do {
             let lease = try await budget.lease(400_000)
@@ -119,8 +119,8 @@ import Testing
         #expect(budget.taken == 0)
     }
 
-    /// Who holds their share and wants more keeps nobody waiting.
-    @Test func nobodyTakesTheRoomOfAllOthers() async throws {
+    /// A client that waits beyond its own quota blocks no other client.
+    @Test func oneClientCannotTakeTheWholeMemoryBudget() async throws {
         let budget = ByteBudget(capacity: 1_000_000, waitSeconds: 600)
         let (ends, end) = AsyncStream<Void>.makeStream()
         let (begins, begin) = AsyncStream<Void>.makeStream()
@@ -144,8 +144,8 @@ import Testing
         #expect(budget.taken == 0)
     }
 
-    /// While somebody sends small bodies all the time, their large one has its turn, too.
-    @Test func nobodyOvertakesThemselves() async throws {
+    /// A client's small bodies do not starve its large one.
+    @Test func oneClientsRequestsAreServedInOrder() async throws {
         let budget = ByteBudget(capacity: 1_000_000, waitSeconds: 600)
         let (ends, end) = AsyncStream<Void>.makeStream()
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -163,9 +163,8 @@ import Testing
         #expect(budget.taken == 0)
     }
 
-    /// Who asks for large answers and reads none fills their own share of the room alone, and who
-    /// reads in an emergency waits for nobody.
-    @Test func unreadAnswersKeepNobodyOut() async throws {
+    /// A client that reads no responses exhausts only its own quota. Break-glass reads never wait.
+    @Test func unreadResponsesUseOnlyTheirClientsQuota() async throws {
         let budget = ResponseMemoryPool(capacity: 16 << 20, waitSeconds: 0)
         let slow = Fresh.identifier()
         let other = Fresh.identifier()
@@ -190,7 +189,7 @@ import Testing
         #expect(budget.taken == 0)
     }
 
-    @Test func aLargeAnswerHoldsItsRoomUntilItIsRead() async throws {
+    @Test func largeResponseHoldsItsMemoryLeaseUntilRead() async throws {
         try await TestServer.with { server in
             let data = String(repeating: "A", count: 16 << 20)
             let made = try await server.send(
@@ -216,7 +215,7 @@ import Testing
         }
     }
 
-    @Test func figuresEscapeLabelsAndSumBuckets() {
+    @Test func metricsEscapeLabelsAndAccumulateBuckets() {
         let registry = PrometheusRegistry()
         registry.counter("a.b", [("x", "q\"\\\n")]).increment(by: Int64(2))
         let histogram = registry.histogram("h", bounds: [1, 2])
@@ -228,8 +227,8 @@ import Testing
         #expect(text.contains("h_sum 11\nh_count 3\n"))
     }
 
-    /// What was taken out of use is no alarm for ever.
-    @Test func aGaugeGoesWithWhatItIsAbout() {
+    /// A removed backend must not raise an alert forever.
+    @Test func gaugeOfARemovedBackendDisappears() {
         let registry = PrometheusRegistry()
         registry.gauges("there", by: "provider", [("1", 1), ("2", 0)])
         registry.gauges("there", by: "provider", [("1", 1)])
@@ -237,8 +236,8 @@ import Testing
         #expect(text.contains("there{provider=\"1\"} 1\n") && !text.contains("provider=\"2\""))
     }
 
-    /// Whoever reads stderr may be a journal that stands still, or a terminal on hold.
-    @Test func nobodyWaitsForWhoReadsTheLog() throws {
+    /// The reader of stderr may be a stalled journal or a paused terminal.
+    @Test func blockedStderrDoesNotBlockLogging() throws {
         var ends: [CInt] = [0, 0]
         try #require(pipe(&ends) == 0)
         let echo = LogEcho(to: ends[1])
@@ -269,8 +268,8 @@ import Testing
         }
     }
 
-    /// By somebody who frees space, or by a program that rotates all logs.
-    @Test func aLogThatWasTakenAwayBeginsAnew() throws {
+    /// It may be deleted to free space, or by log rotation.
+    @Test func deletedLogFileIsRecreated() throws {
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent(
             "log-\(UInt64.random(in: 0 ... .max))")
         let path = folder.path + "/cairn.log"

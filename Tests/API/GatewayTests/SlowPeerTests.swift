@@ -94,8 +94,8 @@ struct SlowPeerTests {
         try await listener.close()
     }
 
-    /// Others wait behind it, such as who else keeps this member's keys.
-    @Test func aNodeThatNeverEndsItsAnswerIsLeft() async throws {
+    /// Other calls wait behind it, such as those to the other escrow holders.
+    @Test func endlessPeerResponseTimesOut() async throws {
         try await Self.with({ SlowNode() }) { server, certificate in
             var client = try PeerClient(
                 server: server, certificate: certificate, check: { _ in })

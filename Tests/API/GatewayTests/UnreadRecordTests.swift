@@ -4,7 +4,7 @@ import LedgerCore
 @testable import RecordStore
 import Testing
 
-/// One record of a patient that does not open, and the others.
+/// A patient's records when one of them cannot be decrypted.
 @Suite(.serialized, .sharedServer) struct UnreadRecordTests {
     private func store(_ type: String, _ more: String) async throws -> String {
         let answer = try await SharedServer.server.send(
@@ -22,7 +22,7 @@ import Testing
         _ = try node.eraser.destroyKeys(.sha256(row.record.bytes), of: [version])
     }
 
-    @Test func hidesNoOther() async throws {
+    @Test func unreadableRecordIsReportedAndHidesNoOther() async throws {
         let server = try SharedServer.server
         let patient = try await store("Patient", #""name":[{"family":"Unread"}]"#)
         func allergy(_ name: String) async throws -> String {

@@ -120,7 +120,7 @@ import Testing
         ("0.0.0.0:80", "localhost", false), ("[::]:80", "localhost", false),
         ("localhost:80", "localhost", true), ("127.0.0.1:80", "127.0.0.1", true),
         ("[::1]:80", "[::1]", true), ("10.0.0.7:80", "10.0.0.7", false),
-    ]) func clientsAreSentWhereTheyFindIt(
+    ]) func wildcardListenAddressMapsToLocalhost(
         _ listen: String, _ host: String, _ isLoopback: Bool
     ) throws {
         let address = try #require(ListenAddress(listen))
@@ -155,8 +155,8 @@ import Testing
         for (error, status) in pairs { #expect(CommandFailure(error).exit == status) }
     }
 
-    /// The records are going, and a second erasure would be refused.
-    @Test func whoWaitsForACertificateLearnsHowToGetIt() {
+    /// The erasure is under way, and a second one would be refused.
+    @Test func certificateTimeoutHintsAtTheFetchCommand() {
         let id = Digest.sha256([1])
         let answer = ClientError.Answer(code: "unavailable", message: "not finished", hint: "wait")
         let late = ErasureCertificateCommand.late(
@@ -244,7 +244,7 @@ extension String {
             ])
     }
 
-    @Test func whatASearchLeavesOutIsSaid() throws {
+    @Test func truncatedSearchReportsTheTotal() throws {
         let first = """
             {"link":[{"relation":"next","url":"u"}],"total":9,"entry":[{"resource":{"id":"1"}},
             {"resource":{"id":"2"},"search":{"mode":"include"}}]}
@@ -269,7 +269,7 @@ extension String {
         #expect(ResourceLine.text(view) == "Observation/1  2020-01-02  Weight")
     }
 
-    @Test func anInstantIsTheDateAndNotTheUpload() throws {
+    @Test func resourceLineShowsEffectiveInstantNotLastUpdated() throws {
         let text = """
             {"resourceType":"Observation","id":"1","meta":{"lastUpdated":"2026-05-06T00:00:00Z"},
             "effectiveInstant":"2020-01-02T03:04:05.000Z","issued":"2021-01-01T00:00:00Z"}

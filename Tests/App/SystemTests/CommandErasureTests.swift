@@ -1,12 +1,12 @@
 import Foundation
 import Testing
 
-/// Erasing from the command line, and what is left for whoever looks afterwards.
+/// Erasure from the command line, and the evidence that it leaves.
 @Suite("cairn erase", .serialized)
 struct CommandErasureTests {
     private static let passphrase = ["CAIRN_PASSPHRASE": "a long passphrase"]
 
-    @Test func itLeavesACertificateThatHoldsWithoutTheServer() async throws {
+    @Test func erasureCertificateVerifiesOffline() async throws {
         let bench = try await ErasureBench.start("erase")
         let ids = try await bench.patients(["Okafor", "Lindqvist"])
         let path = bench.folder.path + "/okafor.cert"
@@ -48,7 +48,7 @@ struct CommandErasureTests {
     }
 
     /// The wrong patient's records would be gone for good.
-    @Test func whoeverTypesItIsAskedFirst() async throws {
+    @Test func interactiveEraseAsksForConfirmation() async throws {
         let bench = try await ErasureBench.start("erase-typed")
         let patient = "Patient/\(try await bench.patients(["Okafor"])[0])"
         let command =
@@ -69,9 +69,8 @@ struct CommandErasureTests {
         }
     }
 
-    /// A disk that was taken out cannot be asked any more. Nobody waits for it, and the certificate
-    /// names it.
-    @Test func aProviderThatWasTakenOutIsNamed() async throws {
+    /// A removed disk cannot be checked. The erasure does not wait for it.
+    @Test func certificateNamesARemovedBackendAsUndetermined() async throws {
         let bench = try await ErasureBench.start("erase-left")
         let ids = try await bench.patients(["Okafor"])
         let added = try await bench.server.run([
@@ -138,8 +137,8 @@ struct CommandErasureTests {
         #expect(verified.exit == 0, "\(verified)")
     }
 
-    /// Killed at each place of an erasure in turn; the next start goes on.
-    @Test(.soak) func anErasureThatIsCutOffIsGoneOnWith() async throws {
+    /// The node is killed at each crash point of an erasure in turn.
+    @Test(.soak) func interruptedErasureResumesAfterRestart() async throws {
         let bench = try await ErasureBench.start("erase-crash")
         let ids = try await bench.patients(["Okafor", "Lindqvist"])
         let data = bench.data

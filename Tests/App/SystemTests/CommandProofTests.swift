@@ -188,8 +188,8 @@ struct CommandProofTests {
         }
     }
 
-    /// Whoever keeps a checkpoint sees a log that does not go on from there.
-    @Test func aKeptCheckpointIsHeldAgainstTheProof() async throws {
+    /// A saved checkpoint exposes a log that does not extend it.
+    @Test func proofIsCheckedAgainstASavedCheckpoint() async throws {
         let bench = try await Bench.start("kept")
         _ = try await bench.create("Patient", Sample.patient(family: "Before"))
         let note = try await bench.client.get("/api/v1/ledger/main/log/checkpoint").text

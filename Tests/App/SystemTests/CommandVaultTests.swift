@@ -96,8 +96,8 @@ struct CommandVaultTests {
         #expect(verified.exit == 0, "\(verified)")
     }
 
-    /// What the catalogue says, the fragments say, too.
-    @Test func aLostCatalogueIsMadeAnew() async throws {
+    /// The fragments hold everything that the catalogue does.
+    @Test func lostCatalogueIsRebuiltFromFragments() async throws {
         let folder = try TempFolder("rebuild")
         let data = folder.path + "/data"
         let command = ["vault", "rebuild", "--data", data]

@@ -47,7 +47,7 @@ struct ConsentTests {
         return try #require(grantees.first?["for"]?.text)
     }
 
-    @Test(.soak) func thePatientSaysWhoReadsAtTheOtherMember() async throws {
+    @Test(.soak) func consentControlsReadsAtAnotherMember() async throws {
         let receiver = try NoticeReceiver()
         defer { receiver.stop() }
         let folder = try TempFolder("roles")

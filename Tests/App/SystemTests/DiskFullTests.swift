@@ -86,9 +86,9 @@ struct DiskFullTests {
         try await endsWell(server, writers[0])
     }
 
-    /// The index has a disk of its own, which is full: what was written stands on the ledger, is
-    /// said not to be readable yet, and is there as soon as the disk has room.
-    @Test(.soak) func anIndexWithoutRoomIsWaitedFor() async throws {
+    /// The index has its own disk, which fills up. A write is on the ledger, is reported as not yet
+    /// readable, and becomes readable once there is space.
+    @Test(.soak) func indexingResumesWhenItsFullDiskHasSpace() async throws {
         let folder = try TempFolder("full-index")
         let data = folder.path + "/data"
         #expect(try await RunningServer.start(data).stop().exit == 0)
@@ -140,9 +140,8 @@ struct DiskFullTests {
         try await endsWell(server, Writer("later", seed: 33))
     }
 
-    /// Where no receipt can be kept, nobody reads but who broke the glass: theirs wait in a second
-    /// journal, which has space of its own, and none is lost.
-    @Test func onlyAnEmergencyReadsWhereNoReceiptIsKept() async throws {
+    /// Their audit events wait in a second journal with reserved space, and none is lost.
+    @Test func onlyBreakGlassReadsSucceedWhenTheAccessLogIsFull() async throws {
         // Too small for the space that other receipts have of their own.
         let disk = try await SmallDisk(mebibytes: 60)
         let server = try await RunningServer.start(

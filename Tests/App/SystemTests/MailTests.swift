@@ -3,10 +3,10 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Mail that says that there is something, to the operator's mail server and from there on.
+/// Notification mail, sent through the operator's mail server.
 @Suite("Mail", .enabled(if: MailService.isThere, MailService.absence))
 struct MailTests {
-    @Test func itSaysNothingOfWhatHappened() async throws {
+    @Test func notificationMailRevealsNoDetails() async throws {
         let service = try await MailService.start()
         let folder = service.folder
         let node = try await service.startNode()

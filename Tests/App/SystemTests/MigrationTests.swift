@@ -28,7 +28,7 @@ struct MigrationTests {
         network = EtcdNetwork(folder: folder, etcd: etcd, members: members)
     }
 
-    @Test(.soak) func itOutlivesItsFounder() async throws {
+    @Test(.soak) func networkSurvivesTheRemovalOfItsFounder() async throws {
         try await hospital.start()
         try await clinic.start(["--leader", hospital.peerURL])
         try await network.agree()

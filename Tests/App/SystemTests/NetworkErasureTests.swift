@@ -122,7 +122,7 @@ struct NetworkErasureTests {
         try FileManager.default.moveItem(atPath: provider + ".away", toPath: provider)
     }
 
-    @Test func nobodyOpensOrGuessesWhatWasErased() async throws {
+    @Test func erasedRecordCannotBeDecryptedOrGuessed() async throws {
         let network = try await Network.pair()
         let written = try await share(network)
         let disks = [network.hospitalData, network.clinicData].map { Disk(path: $0) }

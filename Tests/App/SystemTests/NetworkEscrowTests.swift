@@ -76,9 +76,9 @@ struct NetworkEscrowTests {
         return opened
     }
 
-    /// The founder's node orders for all, and has the patient's records. It dies: there is neither
-    /// custodian nor ledger, and the glass opens by what two others keep.
-    @Test(.soak) func theGlassOpensWithoutWhoOrdersAndKeepsTheRecords() async throws {
+    /// The founder's node orders blocks and holds the patient's records. It is killed, so neither
+    /// custodian nor ledger is available, and two escrow holders serve the break-glass access.
+    @Test(.soak) func breakGlassWorksFromEscrowWhileTheCustodianIsDown() async throws {
         let network = try await Network.pair()
         let laboratory = try await network.partner("Laboratory")
         try await network.nameCareProviders("Laboratory")

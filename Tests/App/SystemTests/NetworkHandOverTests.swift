@@ -68,8 +68,8 @@ struct NetworkHandOverTests {
         #expect(holder.stdout.contains("held by person \(taker.person)"), "\(holder)")
     }
 
-    /// By the commands: the receiver at the other member hands on, before the giver hands it in.
-    @Test func peopleHandOverAndOnByAFile() async throws {
+    /// On the command line: the receiver signs a second hand-over before the sender submits both.
+    @Test func twoHandOversAreSignedThroughAFile() async throws {
         let network = try await Network.pair()
         let hospital = network.hospital
         let clinic = try network.second()
@@ -120,7 +120,7 @@ struct NetworkHandOverTests {
     }
 
     /// A proof of Tests/Vectors: over three members, and back to the first.
-    @Test(.soak) func everyHopIsToldInOrder() async throws {
+    @Test(.soak) func verifyListsHandOversInOrder() async throws {
         let vectors = CairnBinary.repository.appending(path: "Tests/Vectors/proofs")
         func verify(_ name: String) async throws -> CommandResult {
             let path = vectors.appending(path: name).path

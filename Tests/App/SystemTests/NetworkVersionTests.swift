@@ -20,7 +20,7 @@ struct NetworkVersionTests {
 
     /// A ledger that an earlier version founded: stamps are collected in a file first, and as
     /// proposals once the ledger runs them.
-    @Test func olderLedgerBeginsVersionsByBoth() async throws {
+    @Test func upgradingAnOldLedgerNeedsBothMembers() async throws {
         let network = try await Network.pair { data in
             let fixture = try await UpgradeTests.unpack("v0.3.0")
             try FileManager.default.moveItem(atPath: fixture.path + "/data", toPath: data)

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// A founder that goes on from before the other member joined, and signs that log by itself.
+/// A founder forks the log from before the other member joined, and signs the fork alone.
 @Suite("A log of the founder's own", .serialized)
 struct OwnLogTests {
     /// A proof of a new record.
@@ -13,8 +13,8 @@ struct OwnLogTests {
         #expect(made.exit == 0, "\(made)")
     }
 
-    /// By the genesis alone nobody can tell the two logs apart; by the members' keys everybody can.
-    @Test func membersKeysTellItFromTheLogThatBothKeep() async throws {
+    /// The genesis alone cannot distinguish the two logs; the members' keys can.
+    @Test func memberKeysExposeTheFoundersForkedLog() async throws {
         let folder = try TempFolder("own-log")
         let before = folder.path + "/before"
         let trust = folder.url("members.keys").path

@@ -2,7 +2,7 @@ import Foundation
 import LedgerCore
 import Testing
 
-/// Keys that people have in browsers, lose, and get back from those whom they trust.
+/// Browser keys and passkeys, and key recovery through trustees.
 @Suite("Keys of people", .serialized)
 struct PersonKeyTests {
     /// Runs `cairn wallet` and gives what it says of a wallet.
@@ -163,7 +163,7 @@ struct PersonKeyTests {
             """)
     }
 
-    @Test func aPatientStampsWithAPasskeyWhoMaySee() async throws {
+    @Test func patientSignsAConsentWithAPasskey() async throws {
         let bench = try await Bench.start(
             "passkey", arguments: ["--public-url", "https://records.example.org"])
         let wallet = "\(bench.folder.path)/patient.wallet"
@@ -230,9 +230,9 @@ struct PersonKeyTests {
         try await browser.quit()
     }
 
-    /// Whom a nurse has just named cannot give them a new key yet. An administrator does, and that
-    /// one waits; the nurse has theirs after all, and revokes it. Then they leave.
-    @Test func aKeyByOthersWaitsAndItsOwnerTakesItBack() async throws {
+    /// A newly named trustee cannot recover a nurse's key yet. An administrator registers one,
+    /// which has a waiting period; the nurse revokes it with the old key, and later leaves.
+    @Test func recoveredKeyIsDelayedAndItsOwnerCanRevokeIt() async throws {
         let network = try await Network.pair()
         let hospital = network.hospital
         let clinic = try network.second()

@@ -30,8 +30,8 @@ struct SecretsTests {
         }
     }
 
-    /// As at night: whoever wrote the script learns which option was missing.
-    @Test func withoutATerminalItIsSaidWhatHelps() async throws {
+    /// In an unattended script, the error names the missing option.
+    @Test func passphrasePromptWithoutATerminalNamesTheOption() async throws {
         let bench = try await Bench.start("secrets")
         let data = ["--data", bench.server.data]
         let copy = ["--to", bench.folder.path + "/copy", "--keys", bench.folder.path + "/keys"]
@@ -171,7 +171,7 @@ struct SecretsTests {
 
     /// SoftHSM2 in the place of hardware.
     @Test(.enabled(if: SoftToken.isWanted, "softhsm2 is not installed"))
-    func aTokenKeepsTheKeyToTheKeys() async throws {
+    func pkcs11TokenProtectsTheNodesKeys() async throws {
         let folder = try TempFolder("secrets")
         let token = try await SoftToken(folder, label: "cairn", pin: "271828")
         let data = folder.path + "/data"

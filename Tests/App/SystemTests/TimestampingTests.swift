@@ -112,7 +112,7 @@ struct TimestampingTests {
         #expect(asked.contains("application/timestamp-query"))
     }
 
-    @Test func silenceEndsWritesWhereATimestampIsRequired() async throws {
+    @Test func silentAuthorityStopsWritesIfTimestampsAreRequired() async throws {
         let stamped = try await StampedNode(required: true)
         #expect(try await stamped.write().status == 201)
         _ = try await stamped.stamped(try await stamped.leaves())
@@ -140,8 +140,8 @@ struct TimestampingTests {
         #expect(stamped.node.stderr.contains("the external timestamp is overdue"))
     }
 
-    /// A member that follows names no authority: the node that orders refuses what it hands in.
-    @Test(.soak) func silenceEndsTheWritesOfTheOtherMemberToo() async throws {
+    /// The follower has no timestamp authority; the ordering node refuses its submissions.
+    @Test(.soak) func silentAuthorityAlsoStopsAFollowersWrites() async throws {
         let served = try await ServedAuthority(required: true)
         let network = try await Network.pair(arguments: served.arguments)
         let hospital = network.hospital
@@ -180,7 +180,7 @@ struct TimestampingTests {
     }
 
     @Test(arguments: ["nonce", "error"] + (Soak.isOn ? ["imprint", "expired", "foreign"] : []))
-    func falseAnswersAreAWarningAlone(mode: String) async throws {
+    func invalidOptionalTimestampsOnlyWarn(mode: String) async throws {
         let stamped = try await StampedNode(required: false)
         try stamped.authority.set(mode)
         let size = try await stamped.leaves()
