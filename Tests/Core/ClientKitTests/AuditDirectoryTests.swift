@@ -4,9 +4,9 @@ import Testing
 
 @testable import ClientKit
 
-/// Who has a vote, for somebody who compares two states of a log.
+/// The voter set, as seen by an auditor who compares two states of a log.
 @Suite("Members in an audit") struct AuditDirectoryTests {
-    @Test func whoWasStruckByProposalHasNoVote() throws {
+    @Test func memberRemovedByProposalHasNoVote() throws {
         let ledger = try ProofLedger(memberCount: 5)
         var directory = try AuditDirectory(ledger.genesis, channel: ProofLedger.channel)
         let state = AuditReport.State(height: 0, size: 0, root: .zero, timeMs: 0, signatures: "")

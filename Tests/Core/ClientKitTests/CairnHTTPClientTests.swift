@@ -14,8 +14,8 @@ import Testing
         try await CairnHTTPClient.with(server: address, body: body)
     }
 
-    /// A proxy that sends http to https has ended nobody's access, and has no file either.
-    @Test func whatIsSentElsewhereWasNotDone() async throws {
+    /// A proxy's redirect from http to https is neither a successful delete nor a download.
+    @Test func redirectIsReportedAsAFailure() async throws {
         let proxy = try NoticeReceiver(
             answer: "301 Moved Permanently\r\nlocation: https://records.example/fhir/Binary/1")
         try await with(proxy) { client in
@@ -30,8 +30,8 @@ import Testing
         }
     }
 
-    /// Whoever shares again, because no answer came, would have to end two shares.
-    @Test func whatGotNoAnswerIsHandedInOnceMore() async throws {
+    /// A user who repeated the command instead would create two shares.
+    @Test func submissionIsRetriedOnceAfterAGatewayTimeout() async throws {
         let proxy = try NoticeReceiver(answer: "504 Gateway Timeout")
         let wallet = try Wallet(
             network: Digest.sha256([1]), person: Fresh.identifier(), member: nil, label: "x",

@@ -57,14 +57,14 @@ import Testing
         #expect(found.words.hasPrefix("two blocks of height 2: "))
     }
 
-    @Test func aBlockAfterAnotherConvicts() throws {
+    @Test func blockWithAWrongPreviousHashIsEvidence() throws {
         var next = try header(3)
         next.previous = .sha256([1])
         let found = try check(try evidence(try header(2), next))
         #expect(found.height == 2 && found.words.contains("one of height 3"))
     }
 
-    @Test func whatCanBothBeTrueDoesNot() throws {
+    @Test func consistentHeadersAreNotEvidence() throws {
         let consistent = [(2, 2), (2, 3), (2, 4), (3, 2)]
         for (one, other) in consistent {
             let pair = try evidence(try header(one), try header(other))
@@ -72,8 +72,8 @@ import Testing
         }
     }
 
-    /// Whoever contradicts themselves signs any number, also the last one there is.
-    @Test func theLargestNumbersDoNotEither() throws {
+    /// A dishonest node can sign any number, including the maximum.
+    @Test func maximumHeightAndLogSizeAreNotEvidence() throws {
         var last = try header(2)
         last.height = .max
         #expect(try refusal(try evidence(last, try header(2))) == "evidence-not-contradictory")
@@ -90,7 +90,7 @@ import Testing
         #expect(try refusal(pair) == "evidence-not-contradictory")
     }
 
-    @Test func whatIsMixedOrSignedByAnotherDoesNot() throws {
+    @Test func mixedNetworksOrSignersAreNotEvidence() throws {
         var elsewhere = try header(2)
         elsewhere.network = .sha256([1])
         #expect(
@@ -151,7 +151,7 @@ import Testing
         #expect(found.words.contains("a checkpoint of the same 3 leaves"))
     }
 
-    @Test func aCheckpointThatDoesNotContradictDoesNot() throws {
+    @Test func consistentOrInvalidCheckpointIsNotEvidence() throws {
         var log = LogTree()
         _ = log.append(ledger.blocks[...2].map(\.block.hash))
         let cases: [(Evidence, String)] = [
@@ -219,7 +219,7 @@ import Testing
     }
 
     /// Through the command itself.
-    @Test func theCommandSaysSo() async throws {
+    @Test func verifyCommandExitStatusReflectsTheEvidence() async throws {
         let folder = FileManager.default.temporaryDirectory.appending(
             path: "cairn-evidence-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)

@@ -12,8 +12,8 @@ import Testing
         try body(folder.path)
     }
 
-    /// `--out /dev/null` by root would take it from the whole machine.
-    @Test func whatIsNoFileStays() throws {
+    /// Otherwise `--out /dev/null` as root would replace the device.
+    @Test func nonRegularFileIsNotReplaced() throws {
         try inFolder { folder in
             let pipe = folder + "/pipe"
             try #require(mkfifo(pipe, 0o600) == 0)

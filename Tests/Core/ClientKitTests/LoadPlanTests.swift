@@ -64,7 +64,7 @@ import Testing
         }
     }
 
-    @Test func kindIsFoundBehindAFarType() throws {
+    @Test func bundleTypeIsDetectedAfterALongEntryArray() throws {
         let filler = String(repeating: " ", count: 10_000)
         try withFolder([
             "far.json": #"{"resourceType":"Bundle","entry":[\#(filler)],"type":"batch"}"#
@@ -74,14 +74,14 @@ import Testing
         }
     }
 
-    @Test func peekPassesValuesThatHoldTheSameNames() {
+    @Test func peekIgnoresNestedMembersWithTheSameName() {
         var peek = JSONPeek(
             Array(
                 #" {"x":{"type":"wrong","a":["}","\""]},"type" : "batch","resourceType":"Bu"#.utf8))
         #expect(peek.members(["type", "resourceType"]) == ["type": "batch"])
     }
 
-    @Test func linesAndEntriesBecomeWork() throws {
+    @Test func ndjsonLinesAndBundleEntriesBecomeWorkItems() throws {
         try withFolder([
             "a.ndjson": "{\"a\":1}\n\n{\"b\":2}",
             "b.json":
@@ -104,8 +104,8 @@ import Testing
         }
     }
 
-    /// They are sent one by one, and nobody else knows what they call each other.
-    @Test func partsOfABundleGoOnNamingEachOther() throws {
+    /// Entries are sent one by one, so the server cannot resolve their `fullUrl` references.
+    @Test func referencesBetweenBundleEntriesAreRewritten() throws {
         let patient = "urn:uuid:0c5f3b0a-0000-4000-8000-000000000001"
         let finding = "http://example.org/fhir/Observation/o"
         let letter = "http://example.org/fhir/Binary/l"
@@ -177,7 +177,7 @@ import Testing
         #expect(MediaType.of(name: name, head: Array(head.utf8)) == type)
     }
 
-    @Test func dicomIsKnownByItsMark() {
+    @Test func dicomIsDetectedByItsMagicBytes() {
         let head = [UInt8](repeating: 0, count: 128) + Array("DICM".utf8)
         #expect(MediaType.of(name: "x.jpg", head: head) == "application/dicom")
     }
@@ -231,7 +231,7 @@ import Testing
         #expect(ErrorBody.read(status: 503, Array("<html>".utf8)).code == "http-503")
     }
 
-    @Test func nobodyListeningIsUnreachable() async throws {
+    @Test func refusedConnectionThrowsAClientError() async throws {
         let address = try #require(HTTPURL(base: "http://127.0.0.1:9"))
         await #expect(throws: ClientError.self) {
             try await CairnHTTPClient.with(server: address) { client in

@@ -30,7 +30,7 @@ import Testing
         (#"{}"#, #"{"meta":{"versionId":"3","tag":[2]}}"#, false),
         // Only the resource's own id and meta.
         (#"{"contained":[{"id":"1"}]}"#, #"{"contained":[{"id":"2"}]}"#, false),
-    ]) func contentDecides(_ sent: String, _ held: String, _ isEqual: Bool) throws {
+    ]) func comparisonIgnoresServerMeta(_ sent: String, _ held: String, _ isEqual: Bool) throws {
         #expect(try compare(sent, held).isEqual == isEqual)
     }
 
@@ -48,7 +48,7 @@ import Testing
 }
 
 @Suite struct LoadDocumentTests {
-    @Test func keysTellDocumentsApart() {
+    @Test func distinctDocumentsGetDistinctKeys() {
         let file = Digest.sha256([1])
         let documents = [
             LoadDocument(title: "a", mediaType: "text/plain", patient: nil),

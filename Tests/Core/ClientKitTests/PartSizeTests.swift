@@ -2,9 +2,9 @@ import Testing
 
 @testable import ClientKit
 
-/// How much of a file goes at once.
+/// The size of the parts of a file upload.
 struct PartSizeTests {
-    @Test func partsFollowWhatTheConnectionBrings() {
+    @Test func partSizeAdaptsToThroughput() {
         var size = PartSize()
         for _ in 0..<4 { size.note(took: .seconds(1)) }
         #expect(size.bytes == PartSize.most)

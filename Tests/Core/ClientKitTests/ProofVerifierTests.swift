@@ -107,7 +107,7 @@ import struct LedgerCore.Digest
         #expect(scenario.refusal(proof) == .writeMissing, "the write is not of the named record")
     }
 
-    @Test func sealOfAnotherBlockIsRefused() throws {
+    @Test func headerLeafOfAnotherBlockIsRefused() throws {
         let scenario = try ProofScenario()
         let last = scenario.ledger.placed[scenario.ledger.placed.count - 1]
         var proof = scenario.proof
@@ -166,7 +166,7 @@ import struct LedgerCore.Digest
         ("share-over", ", expired, after block 5, "),
         ("no-such-share", ": none existed, after block 1, "),
     ])
-    func aShareIsToldAsItStood(_ name: String, _ words: String) throws {
+    func shareProofReportsItsStatusAtTheCheckpoint(_ name: String, _ words: String) throws {
         let state = try #require(try report(name, try ShareVectors.all()).state)
         #expect(state.words.hasPrefix("share ") && state.words.contains(words), "\(state.words)")
     }
@@ -182,7 +182,7 @@ import struct LedgerCore.Digest
     }
 
     /// Whoever trusts the genesis alone is told what that does not show.
-    @Test func theGenesisAloneIsSaidToBeTooLittle() throws {
+    @Test func genesisOnlyTrustWarnsOfPossibleForks() throws {
         let words = "none required: the founders could present a different log"
         let alone = try report("own-log-under-the-genesis-alone", try WitnessVectors.all())
         #expect(alone.steps.contains { $0.name == "witnesses" && $0.value == words })

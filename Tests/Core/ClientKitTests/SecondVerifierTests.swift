@@ -77,7 +77,7 @@ struct SecondVerifierTests {
 
     @Test func attributesAreJudgedAlike() throws { try agree(try VouchingVectors.all()) }
 
-    @Test func struckMembersAreJudgedAlike() throws { try agree(try StrikingVectors.all()) }
+    @Test func removedMembersAreJudgedAlike() throws { try agree(try StrikingVectors.all()) }
 
     @Test func orderingAndQuorumAreJudgedAlike() throws { try agree(try ConsensusVectors.all()) }
 

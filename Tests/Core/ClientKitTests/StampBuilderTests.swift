@@ -4,7 +4,7 @@ import Identity
 import LedgerCore
 import Testing
 
-/// The node's side of a stamp, done over from the header alone.
+/// Repeats the node's signature check, using only the request header.
 @Suite struct StampBuilderTests {
     static let nowMs: UInt64 = 1_800_000_000_000
 
@@ -54,7 +54,7 @@ import Testing
         _ = try intents(stamp, wallet, contents: [(content, true)], isBatch: false)
     }
 
-    @Test func updateNamesWhatItFollows() throws {
+    @Test func updateNamesItsPreviousVersion() throws {
         let (builder, wallet) = try Self.builder()
         let follows = StampedRequest.Follows(record: Fresh.identifier(), version: 4)
         let stamp = try builder.write(Array("{}".utf8)[...], follows: follows)

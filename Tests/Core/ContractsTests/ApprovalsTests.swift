@@ -6,7 +6,7 @@ import Testing
 @Suite struct ApprovalsTests {
     private static let grant = "auditor"
 
-    @Test func whatWaitedRunsInTheBlockOfTheLastStamp() throws {
+    @Test func proposalExecutesOnItsLastApproval() throws {
         let stage = try Stage()
         let guest = try stage.guest()
         let home = stage.home
@@ -30,7 +30,7 @@ import Testing
         #expect(decided.stamps.count == 3)
     }
 
-    @Test func withoutAPolicyTheCommandsOwnIsEnough() throws {
+    @Test func proposalWithoutAPolicyUsesTheCommandsPolicy() throws {
         let stage = try Stage()
         let own = stage.waiting(
             PeopleCommands.grant("auditor", to: stage.home.nurse.id), by: stage.home.doctor)
@@ -76,7 +76,7 @@ import Testing
                 == [home.administrator.id, home.doctor.id])
     }
 
-    @Test func memberIsAdmittedByStampsOfBothThatAreIn() throws {
+    @Test func admissionNeedsApprovalFromBothMembers() throws {
         let stage = try Stage()
         let guest = try stage.guest()
         let third = try House(3)
@@ -120,7 +120,7 @@ import Testing
             try stage.submit(stage.approve(intent, by: stage.home.doctor)) == .proposalClosed)
     }
 
-    @Test func onesNewestStampCounts() throws {
+    @Test func signersLatestVoteCounts() throws {
         let stage = try Stage()
         let home = stage.home
         let intent = stage.waiting(
@@ -218,8 +218,8 @@ import Testing
         #expect(try stage.roles(home.nurse) == (ran ? ["auditor", "nurse"] : ["nurse"]))
     }
 
-    /// Not every node knows by itself what was accepted so long ago, and all must say the same.
-    @Test func whatIsOverIsRefusedForThat() throws {
+    /// Not every node remembers old transactions, and all must give the same reason.
+    @Test func expiredIntentIsRefusedAsExpiredNotDuplicate() throws {
         let stage = try Stage()
         let administrator = stage.home.administrator
         let intent = stage.waiting(
@@ -277,7 +277,7 @@ import Testing
         #expect(try stage.proposal(byKey)?.standing == .run)
     }
 
-    @Test func deadlineOfAPartIsKeptByTheEndOfAStampsWindow() throws {
+    @Test func approvalsValidityMustEndByThePolicyDeadline() throws {
         let stage = try Stage()
         let home = stage.home
         let intent = stage.waiting(

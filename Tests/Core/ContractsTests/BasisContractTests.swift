@@ -78,8 +78,8 @@ import Testing
         #expect(try stage.submit([end], by: guest) == [.notCustodian])
     }
 
-    /// In each capacity, those who hold it open and end its kinds, and nobody else does.
-    @Test func eachCapacityTakesItsStamps() throws {
+    /// Only people who act in a capacity can open and end its kinds of legal basis.
+    @Test func eachCapacityRequiresItsOwnSigners() throws {
         let stage = try Stage()
         let home = stage.home
         let member = stage.home.member
@@ -135,8 +135,8 @@ import Testing
         try stage.accept(stage.act(.basis, BasisCommands.end(id), byNodeOf: home))
     }
 
-    /// The node knows when a guardianship is over. What patients say is not its to end.
-    @Test func aNodeEndsWhatAGuardianSaid() throws {
+    /// The node knows when a guardianship ends.
+    @Test func nodeCanEndAGuardiansConsentButNotAPatients() throws {
         let stage = try Stage()
         for (role, number, refusal) in [
             ("guardian", 110, nil), ("patient", 111, .policyNotMet),
@@ -150,7 +150,7 @@ import Testing
         }
     }
 
-    @Test func theOfficerSaysWhatTheMemberDemands() throws {
+    @Test func privacyOfficerSetsTheMembersAccessPolicy() throws {
         let stage = try Stage()
         try stage.appointOfficer()
         for days in [7, 14] as [UInt32] {

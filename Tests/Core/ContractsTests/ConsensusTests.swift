@@ -36,7 +36,7 @@ import Testing
         #expect((1...7).map(WireFinalityQuorum.twoThirds.required) == [1, 2, 3, 3, 4, 5, 5])
     }
 
-    @Test(arguments: [true, false]) func theFounderGoesOnceEtcdOrders(leaves: Bool) throws {
+    @Test(arguments: [true, false]) func founderIsRemovableOnlyOnceEtcdOrders(leaves: Bool) throws {
         let stage = try Stage()
         let home = stage.home
         let guest = try stage.guest()

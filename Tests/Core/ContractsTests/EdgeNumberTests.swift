@@ -5,15 +5,15 @@ import StandardContracts
 import TestSupport
 import Testing
 
-/// Numbers from outside at the edges of what fields hold: refused by a reason or accepted, never a
-/// trap and never a number that came round.
+/// Boundary values in untrusted numeric fields are accepted or refused with a reason, and never
+/// trap or overflow.
 @Suite struct EdgeNumberTests {
     private static let wide: [UInt64] = [
         0, 1, 2, 255, 1 << 31, (1 << 32) - 1, 1 << 32, 1 << 63, .max - 1, .max,
     ]
     private static let narrow: [UInt32] = [0, 1, 2, 1 << 31, .max - 1, .max]
 
-    @Test func versionOfARecordDoesNotComeRound() throws {
+    @Test func recordVersionDoesNotOverflow() throws {
         let stage = try Stage()
         let record = stage.draw()
         var newest = WireRecordState()
@@ -32,7 +32,7 @@ import Testing
             try stage.ledger.state(.record(record), as: WireRecordState.self)?.version == .max)
     }
 
-    @Test func administratorsDoNotComeRound() throws {
+    @Test func administratorCountDoesNotOverflow() throws {
         let stage = try Stage()
         let key = StateKey.member(stage.home.member)
         var member = try #require(try stage.ledger.state(key, as: WireMemberState.self))
@@ -119,7 +119,7 @@ import Testing
         }
     }
 
-    @Test func claimsAtTheEdges() throws {
+    @Test func reservationsAtTheEdges() throws {
         let stage = try Stage()
         for (index, expires) in Self.wide.enumerated() {
             for write in [0, 1, Int(UInt32.max)] {

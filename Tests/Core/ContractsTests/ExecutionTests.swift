@@ -245,8 +245,8 @@ import Testing
             first.outcomes.map(\.refusal)[2...] == [.stampInvalid, .stampInvalid, .stampInvalid])
     }
 
-    /// A stamp that was found not to hold is not checked again; whether its key is known is.
-    @Test func whatWasRefusedBeforehandIsTakenOver() throws {
+    /// An invalid signature is not verified again; an unknown key is looked up again.
+    @Test func preverifiedSignatureFailuresAreReused() throws {
         let stage = try Stage()
         let doctor = stage.home.doctor
         let stranger = try signingKey(999)

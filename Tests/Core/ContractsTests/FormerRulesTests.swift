@@ -4,8 +4,8 @@ import ReleasesContract
 import StandardContracts
 import Testing
 
-/// A ledger that does not run version 4 of members: its blocks go on leading to what they always
-/// led to, though the rules of most contracts are stricter since.
+/// A ledger below version 4 of the members contract keeps its old results, although most contracts
+/// have since become stricter.
 @Suite("Rules from before they became stricter") struct FormerRulesTests {
     private let stage: Stage
 
@@ -18,7 +18,7 @@ import Testing
         stage = try Stage(home: home, genesis: home.genesis(contracts: contracts))
     }
 
-    @Test func whomSomebodyNamesFirstCountsAtOnce() throws {
+    @Test func firstRecoveryPlanTakesEffectAtOnce() throws {
         let doctor = stage.home.doctor
         let nurse = stage.home.nurse
         let plan = PeopleCommands.plan(doctor.id, [nurse.id], threshold: 1, delayMs: 60_000)
@@ -38,7 +38,7 @@ import Testing
         #expect(person.nextRecoveryKeys.isEmpty)
     }
 
-    @Test func othersMayStampAnOfficersAct() throws {
+    @Test func othersMayCosignAnOfficersCommand() throws {
         let home = stage.home
         let nurse = stage.home.nurse
         let id = try stage.acceptedID(
@@ -50,7 +50,7 @@ import Testing
         try stage.accept(stage.act(.erasure, request, by: home.doctor, nurse))
     }
 
-    @Test func whoAgreedToAReleaseDoesNotAgreeByAnotherKey() throws {
+    @Test func releaseCannotBeReapprovedWithANewKey() throws {
         let asker = stage.home.administrator
         let other = try stage.enrol("administrator", 120)
         let both = ReleaseCommands.policy(
@@ -68,7 +68,7 @@ import Testing
         #expect(try stage.submit(anew) == .releaseClosed)
     }
 
-    @Test func whatWasAcceptedIsADuplicateFirst() throws {
+    @Test func duplicateIsReportedBeforeExpiry() throws {
         let administrator = stage.home.administrator
         let intent = stage.waiting(
             PeopleCommands.grant("auditor", to: stage.home.nurse.id), by: administrator,
@@ -78,7 +78,7 @@ import Testing
         #expect(try stage.submit(stage.propose(intent, by: administrator)) == .duplicate)
     }
 
-    @Test func aNodeSpeaksByAKeyThatEnded() throws {
+    @Test func nodeCommandSignedWithARetiredKeyIsAccepted() throws {
         let home = stage.home
         let second = try signingKey(900)
         try stage.accept(stage.replace { $0.stamp = try second.publicKey().wire })

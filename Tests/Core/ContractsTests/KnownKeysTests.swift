@@ -50,7 +50,7 @@ extension Stage {
 }
 
 @Suite("Keys that others know a member by") struct KnownKeysTests {
-    @Test func theStampKeyOfBeforeHandsInUntilItEnds() throws {
+    @Test func previousSigningKeyIsValidUntilRetired() throws {
         let stage = try Stage()
         let first = stage.home.nodeKey
         let second = try signingKey(900)
@@ -76,9 +76,9 @@ extension Stage {
         #expect(entry?.revoked == true)
     }
 
-    /// Keys are replaced because somebody may have stolen them, and a node hands in what others
-    /// stamped: with the old one nobody says any more how much was read there.
-    @Test func aKeyThatEndedSaysNothingInTheNodesName() throws {
+    /// A replaced key may be stolen. It must not sign access log commitments, even inside a
+    /// submission that is signed with the new key.
+    @Test func retiredKeyCannotSignNodeCommands() throws {
         let stage = try Stage()
         let first = stage.home.nodeKey
         let second = try signingKey(900)
@@ -96,8 +96,8 @@ extension Stage {
         #expect(try told(2) == .keyRevoked)
     }
 
-    /// Proofs show each transaction by itself, and its node's stamp must hold at its place.
-    @Test func whatFollowsTheEndOfItsOwnKeyIsRefused() throws {
+    /// A proof shows one transaction alone, so the node's signature must be valid at its position.
+    @Test func transactionsAfterTheirSubmissionKeyIsRetiredAreRefused() throws {
         let stage = try Stage()
         let first = stage.home.nodeKey
         let second = try signingKey(900)
@@ -111,8 +111,8 @@ extension Stage {
                 == [nil, nil, .stampInvalid, .stampInvalid])
     }
 
-    /// However many keys a node had, its entry can be read: else no node could go on.
-    @Test func replacedKeysAreSoFewThatTheirEntryIsRead() throws {
+    /// An entry that is too large to decode would halt every node.
+    @Test func keyHistoryIsBoundedSoTheNodeEntryStaysReadable() throws {
         let stage = try Stage()
         var last: WirePublicKey?
         var refusals = [RefusalReason?]()
@@ -130,7 +130,7 @@ extension Stage {
         #expect(try stage.written(under: stage.home.nodeKey) == nil)
     }
 
-    @Test func certificatesOfBeforeCountUntilTheyEnd() throws {
+    @Test func previousTLSKeysAndAuthoritiesAreValidUntilRetired() throws {
         let stage = try Stage()
         let first = try stage.nodeState().description_p.transportKey
         let second = try signingKey(901).publicKey().wire
@@ -164,7 +164,7 @@ extension Stage {
     }
 
     /// Programs before version 3 could not read such a command, wherever it stood.
-    @Test func olderVersionsRefuseItAlsoAsAProposal() throws {
+    @Test func olderVersionsRefuseKeyReplacementEvenAsAProposal() throws {
         let stage = try Stage()
         let key = try signingKey(903).publicKey().wire
         for version in UInt32(1)...2 {

@@ -36,7 +36,7 @@ import Testing
         #expect(standing(.attribute(icu), approved: [signer(4)]) == .open)
     }
 
-    @Test func noPersonFillsTwoPartsOfACount() {
+    @Test func oneApprovalCountsOnceTowardAThreshold() {
         let nurses = SignaturePolicy.outOf(2, [.role(.nurse), .role(.nurse)])
         let one = signer(3, ["nurse"])
         #expect(standing(nurses, approved: [one]) == .open)
@@ -50,14 +50,14 @@ import Testing
             standing(.and([.role(.nurse), .person(identifier(3))]), approved: [one]) == .met)
     }
 
-    /// What one signer satisfies in several ways is still one part.
+    /// A clause that one signer satisfies in several ways still counts once.
     @Test(arguments: [
         SignaturePolicy.or([.role(.nurse), .role(.practitioner)]),
         .outOf(1, [.role(.practitioner), .role(.nurse)]),
         .and([.or([.role(.practitioner), .within(60, .role(.nurse))])]),
         .within(60, .or([.role(.practitioner), .or([.role(.auditor), .role(.nurse)])])),
     ])
-    func choiceIsOnePartOfACount(_ choice: SignaturePolicy) {
+    func orClauseCountsOnceTowardAThreshold(_ choice: SignaturePolicy) {
         let two = SignaturePolicy.outOf(2, [.role(.nurse), choice])
         let nurse = signer(3, ["nurse"])
         let doctor = signer(4, ["practitioner"])
@@ -71,7 +71,7 @@ import Testing
         #expect(standing(one, refused: [nurse, signer(5, ["nurse"])]) == .refused)
     }
 
-    @Test func noPersonRefusesTwoPartsOfACount() {
+    @Test func oneRefusalCountsOnceTowardAThreshold() {
         let two = SignaturePolicy.outOf(2, [.role(.nurse), .role(.nurse), .role(.nurse)])
         let nurses = (3...5).map { signer($0, ["nurse"]) }
         #expect(standing(two, refused: [nurses[0]]) == .open)
@@ -182,7 +182,7 @@ import Testing
 
     /// The order of stamps decides nothing; more approvals never undo, more refusals never help;
     /// and what is refused is met by no approval of the same people.
-    @Test func standingsOnlyMoveOneWay() async {
+    @Test func policyEvaluationIsMonotonicAndOrderIndependent() async {
         for await item in Soak.cases(usual: 3_000, long: 600_000) {
             var draw = RandomPolicy(random: item.random)
             let policy = draw.policy()
@@ -227,7 +227,7 @@ import Testing
         #expect(two.deadlines(sinceMs: 5) == [60_005, 60_005, 90_005])
     }
 
-    @Test func whatIsOutOfReachIsNeverMet() async {
+    @Test func unreachablePolicyIsNeverMet() async {
         var lost = 0
         let cases = Soak.cases(usual: 3_000, long: 200_000)
         for await item in cases {
@@ -251,7 +251,7 @@ import Testing
     }
 
     /// An approval that is called needless changes no outcome that others can still bring about.
-    @Test func needlessStampsAreNeedless() async {
+    @Test func redundantApprovalNeverChangesTheOutcome() async {
         var needless = 0
         let cases = Soak.cases(usual: 2_000, long: 200_000, pinned: 31)
         for await item in cases {

@@ -2,7 +2,7 @@ import Contracts
 import LedgerCore
 import Testing
 
-/// What is handed over to another member is what somebody there could be let read.
+/// Another member receives only records that someone there could be permitted to read.
 @Suite("The reach of a rule")
 struct ReachTests {
     @Test func nothingIsHandedOverThatNobodyThereCouldRead() {
@@ -47,7 +47,7 @@ struct ReachTests {
         }
     }
 
-    @Test func anObjectionKeepsBackWhatItIsAbout() {
+    @Test func objectionWithholdsOnlyMatchingRecords() {
         var provision = AccessRule.Provision(.anyone)
         let treating = Choice<PurposeOfUse>([.treat, .etreat])
         #expect(AccessRule(.objection, source: .zero, provision).isToAll(for: treating))

@@ -32,7 +32,7 @@ import Testing
         try stage.accept(stage.committed(.elements, version: 2))
     }
 
-    @Test func mostWritesOfOneIntentAreOneBlock() throws {
+    @Test func intentWithTheMaximumNumberOfWritesIsAccepted() throws {
         let stage = try Stage()
         let ids = (0..<4096).map { _ in stage.draw() }
         try stage.accept(stage.records(ids.map { stage.write($0) }, by: stage.home.doctor))
@@ -97,7 +97,7 @@ import Testing
         #expect(refusals == [nil, .stampNotAllowed, .stampInvalid, nil])
     }
 
-    @Test func satisfiedWriteCreatesNothingAndItsClaimLeadsToTheWinner() throws {
+    @Test func matchedConditionalCreateReservesTheExistingRecord() throws {
         let stage = try Stage()
         let winner = stage.draw()
         let loser = stage.draw()
@@ -120,7 +120,7 @@ import Testing
         #expect(try claim(stage, leaf(2)).flatMap { Identifier($0.record) } == beside)
     }
 
-    @Test func releasedClaimIsFreeAgain() throws {
+    @Test func releasedReservationCanBeTakenAgain() throws {
         let stage = try Stage()
         let first = stage.draw()
         let second = stage.draw()
@@ -142,7 +142,7 @@ import Testing
         #expect(try self.claim(stage, leaf(1)).flatMap { Identifier($0.record) } == second)
     }
 
-    @Test func claimEndsAtItsTimeNotBefore() throws {
+    @Test func reservationExpiresExactlyOnTime() throws {
         let stage = try Stage()
         let expires = stage.ledger.tip.timeMs + 5000
         func attempt(_ timeMs: UInt64) throws -> RefusalReason? {

@@ -44,7 +44,7 @@ import Testing
             stage.records([stage.write(stage.draw())], author: owner, stamps: [(.author, key)]))
     }
 
-    @Test func trusteesGiveANewKeyThatIsGoodLater() throws {
+    @Test func recoveredKeyIsValidOnlyAfterTheDelay() throws {
         let key = try signingKey(140)
         try recover(key)
         let fromMs = try #require(try stage.keyState(key)).fromMs
@@ -86,8 +86,8 @@ import Testing
             try stage.keyState(key)?.fromMs == recover.intent.notAfterMs + Self.delayMs)
     }
 
-    /// The others who wait are still told how they stand.
-    @Test func aNewKeyForWhichNobodyIsAskedAnyMoreDoesNotWait() throws {
+    /// The status of a pending proposal can still be computed.
+    @Test func recoveryProposalClosesWhenItsPersonLeaves() throws {
         let intent = stage.waiting(
             try PeopleCommands.recover(signingKey(140), of: owner.id), by: stage.home.administrator,
             version: 3)
@@ -153,8 +153,9 @@ import Testing
         #expect(try waitsMs(person) == Self.usualMs)
     }
 
-    /// The administrator's stamp is days old when the owner refuses, and only now suffices.
-    @Test func whoRefusesAKeyDoesNotGetItAtOnce() throws {
+    /// The administrator's approval is days old, and satisfies the policy only by the time the
+    /// owner refuses.
+    @Test func ownersRefusalDoesNotExecuteAKeyProposal() throws {
         let administrator = stage.home.administrator
         let key = try signingKey(140)
         let intent = stage.waiting(
@@ -172,9 +173,9 @@ import Testing
         #expect(try stage.proposal(intent)?.standing == .pending)
     }
 
-    /// A thief of one key names others: these wait, and whom the owner named still counts. A member
-    /// speaks by any of its administrators.
-    @Test func whoTakesTheirPlaceWaits() throws {
+    /// A thief with one key could name new trustees, so the old ones stay in force meanwhile. Any
+    /// administrator of a trustee member can sign for it.
+    @Test func newTrusteesReplaceTheOldOnlyAfterTheDelay() throws {
         var plan = PeopleCommands.plan(owner.id, [], threshold: 1, delayMs: 0)
         plan.plan.members = [guest.member.bytes.field]
         let named = try stage.act(.people, plan, by: owner, version: 3)
@@ -201,8 +202,8 @@ import Testing
     /// What the owner of a stolen key does about the accomplice whom the thief named.
     enum Answer: CaseIterable { case nothing, namesAnother, namesNobody, revokes }
 
-    /// Whoever had named nobody hears of it, and has three days.
-    @Test(arguments: Answer.allCases) func whomAThiefNamesWaits(_ answer: Answer) throws {
+    /// An owner without a plan has three days to cancel one made with a stolen key.
+    @Test(arguments: Answer.allCases) func firstRecoveryPlanIsDelayed(_ answer: Answer) throws {
         let doctor = stage.home.doctor
         let accomplice = guest.nurse
         let stolen = try signingKey(140)
@@ -242,8 +243,8 @@ import Testing
         return plan
     }
 
-    /// With a stolen key ends what was planned with it, and not what counts already.
-    @Test func whomTheOwnerNamedOutlastsRevokedKeys() throws {
+    /// Revoking a stolen key cancels the pending plan that it signed, but not the active plan.
+    @Test func activeRecoveryPlanSurvivesKeyRevocation() throws {
         let stolen = try signingKey(141)
         try stage.add(stolen, to: owner)
         let plan = try plan(of: owner, [guest.administrator], by: stolen)
@@ -256,8 +257,8 @@ import Testing
         try recover(signingKey(140))
     }
 
-    /// It is as old as its last stamp: whom somebody named meanwhile is not passed over.
-    @Test func aPlanThatWaitedForStampsTakesNoPlaceAtOnce() throws {
+    /// It does not displace at once a plan that the owner made meanwhile.
+    @Test func proposedPlansDelayStartsAtItsLastApproval() throws {
         let doctor = stage.home.doctor
         let accomplice = guest.nurse
         let intent = stage.waiting(
@@ -291,7 +292,7 @@ import Testing
     }
 
     /// Keys, roles, attributes and trustees go at once; what they wrote stands.
-    @Test func whoLeavesCanDoNothingMore() throws {
+    @Test func departedPersonLosesAllAuthority() throws {
         let home = stage.home
         let doctor = stage.home.doctor
         let record = try stage.written()[0]

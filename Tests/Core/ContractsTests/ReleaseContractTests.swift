@@ -69,7 +69,7 @@ import Testing
     }
 
     /// Too late to agree, and too late to fetch.
-    @Test func itsTimesEnd() throws {
+    @Test func approvalAndDownloadWindowsExpire() throws {
         var id = try ask(by: administrators[0], lastsMs: 10_000)
         try stage.ledger.apply([], timeMs: stage.ledger.tip.timeMs + 10_001)
         #expect(try answer(id, by: administrators[1]) == .releaseExpired)
@@ -118,7 +118,7 @@ import Testing
 
     /// Whoever asked may take it back, also from another member. An approval whose key was revoked
     /// does not count, and can be made again.
-    @Test func itCanBeTakenBackAndAStolenKeyAgreesToNothing() throws {
+    @Test func requestCanBeWithdrawnAndRevokedKeysApprovalIsVoid() throws {
         let guest = try guest()
         var id = try ask(by: guest.doctor, at: guest)
         let end = try stage.act(.release, ReleaseCommands.answer(id, false), by: guest.doctor)

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 @Suite struct SealingTests {
-    @Test func aBegunSealsRootComesWithTheNextSeal() throws {
+    @Test func deferredStateRootAppearsInALaterHeader() throws {
         let stage = try Stage()
         func write(_ seal: Batch.Seal) throws -> Header {
             let record = try stage.records([stage.write(stage.draw())], by: stage.home.doctor)

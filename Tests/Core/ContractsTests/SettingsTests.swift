@@ -4,7 +4,7 @@ import StandardContracts
 import Testing
 
 struct SettingsTests {
-    @Test func onlyASoleMembersAdministratorNamesIt() throws {
+    @Test func onlyASoleMembersAdministratorCanRenameIt() throws {
         let stage = try Stage()
         let home = stage.home
         func rename(_ text: String, by person: Person) throws -> RefusalReason? {

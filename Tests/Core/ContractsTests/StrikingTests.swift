@@ -3,9 +3,9 @@ import LedgerCore
 import Testing
 
 @Suite struct StrikingTests {
-    /// The majority strikes one of three: nothing that it says counts any more, also not what it
-    /// said before about what still waits.
-    @Test func struckMemberHasNoSay() throws {
+    /// The majority removes one of three members. Its earlier signatures on pending proposals no
+    /// longer count either.
+    @Test func removedMemberCannotWriteOrVote() throws {
         let stage = try Stage()
         let home = stage.home
         let guest = try stage.guest()
@@ -35,8 +35,8 @@ import Testing
         #expect(try pause(both) == nil)
     }
 
-    /// By one administrator's stamp; whoever is left decides alone.
-    @Test func memberLeavesByItsOwnWord() throws {
+    /// One administrator's signature suffices; the remaining member then decides alone.
+    @Test func memberCanLeaveUnilaterally() throws {
         let stage = try Stage()
         let guest = try stage.guest()
         #expect(

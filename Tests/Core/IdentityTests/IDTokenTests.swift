@@ -2,7 +2,7 @@ import Identity
 import JWTKit
 import Testing
 
-/// What an application is told of a person, read by a library of others.
+/// ID tokens, verified with a third-party library.
 @Suite struct IDTokenTests {
     private struct Claims: JWTPayload {
         let sub: String
@@ -10,7 +10,7 @@ import Testing
         func verify(using _: some JWTAlgorithm) {}
     }
 
-    @Test func itHoldsByThePublishedKeyAlone() async throws {
+    @Test func tokenVerifiesOnlyWithTheIssuersJWKS() async throws {
         let signer = IDTokenSigner()
         let other = IDTokenSigner()
         let token = try signer.sign(Array(#"{"sub":"somebody"}"#.utf8))

@@ -2,7 +2,7 @@ import Foundation
 import KeyValue
 import Testing
 
-/// A range of keys in a family of its own: nobody who reads sees the difference.
+/// A key range in its own column family, which is transparent to readers.
 @Suite struct KeysApartTests {
     /// Keys from "b" up to below "d" lie apart.
     private static let range = KeyRange(from: [0x62], upTo: [0x64])
@@ -75,7 +75,7 @@ import Testing
         reader.close()
     }
 
-    @Test func aFolderWithoutThemSaysSo() throws {
+    @Test func missingColumnFamilyIsReported() throws {
         let folder = TestFolder()
         let store = try KeyValueStore.open(path: folder.path, options: options(apart: false))
         try put(["a", "b"], in: store)
@@ -92,7 +92,7 @@ import Testing
         }
     }
 
-    @Test func aBatchOfItsOwnIsRefused() throws {
+    @Test func externalOrAbortedBatchWritesNothing() throws {
         let folder = TestFolder()
         let store = try KeyValueStore.open(path: folder.path, options: options())
         var batch = WriteBatch()
@@ -108,8 +108,8 @@ import Testing
         #expect(try store.get([1]) == nil)
     }
 
-    /// What RocksDB wrote out of its memory by itself is whole over both, however much it is.
-    @Test func whatACrashLeavesIsWhole() async throws {
+    /// RocksDB's automatic flushes are atomic across both families.
+    @Test func crashLeavesBothColumnFamiliesConsistent() async throws {
         let folder = TestFolder()
         var small = options()
         small.writeBufferBytes = 64 << 10

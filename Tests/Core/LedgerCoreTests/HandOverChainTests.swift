@@ -2,7 +2,7 @@ import LedgerCore
 import TestSupport
 import Testing
 
-/// Chains of hand-overs: what holds, and the first stamp that does not.
+/// Valid chains of hand-overs, and the first invalid signature in broken ones.
 @Suite struct HandOverChainTests {
     private let intent = leaf(1)
     private let keys: [SigningKey]
@@ -64,7 +64,7 @@ import Testing
         #expect(try HandOverChain([first, offer, stamp(.accept, 1, after: offer)]).holder == id(1))
     }
 
-    @Test func whatDoesNotHoldIsNamed() throws {
+    @Test func brokenChainReportsTheFaultAndItsPosition() throws {
         let whole = try chain([0, 1, 2])
         let author = whole[0]
         let offer = whole[1]

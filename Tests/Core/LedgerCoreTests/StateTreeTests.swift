@@ -150,7 +150,7 @@ private struct Kept {
         #expect(Array(added.keys) == [PageName.versioned(PageName.root, 1)])
     }
 
-    @Test func keysThatPartLateStayApart() throws {
+    @Test func keysWithLongCommonPathPrefixesStayDistinct() throws {
         var kept = Kept()
         // Of so many keys some have paths that are alike in 30 bits: pages down to depth 7.
         let changes = (0..<100_000).map { change($0, 1) }.sorted { $0.path < $1.path }

@@ -55,7 +55,7 @@ struct ValidityTests {
     }
 
     /// Also inside of one file nothing comes before what it refers to.
-    @Test func thingsComeAsTheyHappen() throws {
+    @Test func entriesAreInChronologicalOrder() throws {
         for index in 0..<Self.population.patients {
             for record in Self.patients[index].records {
                 let first = record.uploads.flatMap(\.entries).filter { $0.version == 1 }

@@ -40,7 +40,7 @@ import Testing
     }
 
     /// A copy of all files from before opens with the keys of before, and with those of after not.
-    @Test func anOlderCopyOpensNoMore() throws {
+    @Test func oldCopyCannotBeDecryptedAfterErasure() throws {
         var random = TestSupport.SeededGenerator(announcing: #function)
         let folder = TestFolder()
         let secrets = TestFolder()
@@ -135,8 +135,8 @@ import Testing
         #expect(try again.read { try $0.texts("PRAGMA quick_check") } == ["ok"])
     }
 
-    /// The process ended after the new key was noted, and before all was written under it.
-    @Test func aChangeOfKeysThatWasCutOffIsGoneOnFrom() throws {
+    /// The process stopped after the new key was stored, but before all pages were re-encrypted.
+    @Test func interruptedKeyRotationResumes() throws {
         var random = TestSupport.SeededGenerator(announcing: #function)
         let folder = TestFolder()
         let secrets = TestFolder()
@@ -159,8 +159,8 @@ import Testing
         try last.close()
     }
 
-    /// The rewrite needs room for the log of one step.
-    @Test func withoutRoomNothingIsWrittenAnew() throws {
+    /// The rewrite needs space for one step's write-ahead log.
+    @Test func rekeyingIsRefusedWithoutDiskSpace() throws {
         var random = TestSupport.SeededGenerator(seed: 3)
         let folder = TestFolder()
         let secrets = TestFolder()
@@ -183,7 +183,7 @@ import Testing
     }
 
     /// A search without a system looks under each that is listed.
-    @Test func aSystemGoesWithItsLastToken() throws {
+    @Test func tokenSystemIsRemovedWithItsLastToken() throws {
         var random = TestSupport.SeededGenerator(seed: 2)
         let folder = TestFolder()
         let index = try Index.open(in: folder)
@@ -232,7 +232,7 @@ import Testing
         #expect(found.map(\.record) == [second.record, third.record])
     }
 
-    @Test func anEmptyIndexForgetsToo() throws {
+    @Test func erasingFromAnEmptyIndexSucceeds() throws {
         var random = TestSupport.SeededGenerator(seed: 1)
         let folder = TestFolder()
         let secrets = TestFolder()

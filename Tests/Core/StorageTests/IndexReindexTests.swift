@@ -4,7 +4,7 @@ import Testing
 @testable import SearchIndex
 
 @Suite struct IndexReindexTests {
-    @Test func whatWasWrittenSinceARowWasReadWins() throws {
+    @Test func reindexingDoesNotOverwriteConcurrentWrites() throws {
         let folder = TestFolder()
         let index = try Index.open(in: folder)
         var fixture = IndexFixture(seed: 7)

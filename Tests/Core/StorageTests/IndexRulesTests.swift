@@ -6,8 +6,8 @@ import Testing
 
 /// Rules about who may see a subject's records.
 @Suite struct IndexRulesTests {
-    /// Whoever was named is gone with the last rule, and not before.
-    @Test func nothingTellsOfASubjectWithoutRules() throws {
+    /// Each person stays in the table exactly until their rule is removed.
+    @Test func removingAllRulesLeavesNoRows() throws {
         var random = TestSupport.SeededGenerator(announcing: #function)
         let folder = TestFolder()
         let index = try Index.open(directory: folder.path, storageRootKey: Index.testKey)
@@ -30,8 +30,8 @@ import Testing
         #expect(try index.read { try $0.integer("SELECT count(*) FROM rules") } == 0)
     }
 
-    /// Each start puts all rules there: what has not changed is not written again.
-    @Test func whatIsThereIsNotWrittenAgain() throws {
+    /// Every start sets all rules again.
+    @Test func unchangedRulesAreNotRewritten() throws {
         var random = TestSupport.SeededGenerator(announcing: #function)
         let folder = TestFolder()
         let index = try Index.open(directory: folder.path, storageRootKey: Index.testKey)

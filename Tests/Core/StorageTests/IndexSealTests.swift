@@ -6,7 +6,7 @@ import SQLite
 import TestSupport
 import Testing
 
-/// What lies on the disk of an index.
+/// Encryption of the index on disk.
 @Suite struct IndexSealTests {
     private static let file = Index.fileName
     private static let pageBytes = 4_096
@@ -77,7 +77,7 @@ import Testing
     }
 
     /// Salt and nonce stand at the end of each page, and of each frame of the log.
-    @Test func noNonceStandsTwice() throws {
+    @Test func noNonceIsReused() throws {
         let folder = TestFolder()
         let index = try Index.open(in: folder)
         var fixture = IndexFixture(seed: 22)

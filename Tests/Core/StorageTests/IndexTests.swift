@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct IndexTests {
     @Test(arguments: [false, true])
-    func queriesAnswerAsAPlainLookAtAllResourcesDoes(tightPlanning: Bool) async throws {
+    func queriesMatchAFullScan(tightPlanning: Bool) async throws {
         for await item in Soak.cases(usual: 1, long: 150) {
             try compareAnswers(item, tightPlanning: tightPlanning)
         }
@@ -59,8 +59,8 @@ import Testing
         try fixture.checkRows(of: index)
     }
 
-    /// Whoever may not know of all waits for no look at all: pages end early, and lead on.
-    @Test func aPageEndsWhereItWasJudgedForLongEnough() throws {
+    /// A caller with restricted access does not wait for a full scan: short pages have a cursor.
+    @Test func pageEndsEarlyWhenAccessChecksExceedTheirTimeBudget() throws {
         let folder = TestFolder()
         var planning = IndexPlanning()
         planning.judgesFor = .zero
@@ -85,8 +85,8 @@ import Testing
         }
     }
 
-    /// To collect and sort what millions have in common would take a reader from all others.
-    @Test func whatMuchMatchesIsNotSorted() throws {
+    /// Collecting and sorting millions of matches would tie up a shared read connection.
+    @Test func unselectiveQueryAvoidsATemporarySort() throws {
         let folder = TestFolder()
         var planning = IndexPlanning()
         planning.fewRows = 3
@@ -247,7 +247,7 @@ import Testing
         }
     }
 
-    @Test func whatNamesAResourceIsFoundWhateverItsType() throws {
+    @Test func reverseReferenceLookupSpansResourceTypes() throws {
         let folder = TestFolder()
         let index = try Index.open(in: folder)
         var fixture = IndexFixture(seed: 13)

@@ -180,7 +180,7 @@ struct CommitStream {
         #expect(digests.count == 10 * (LedgerKind.allCases.count - 2) + 2, "\(item)")
     }
 
-    @Test func whatIsLoadedIsThereAndAMomentStaysAsItWas() throws {
+    @Test func bulkLoadIsReadableAndSnapshotsAreIsolated() throws {
         let folder = TestFolder()
         var stream = CommitStream(seed: 11)
         let rows = LedgerKind.allCases.filter { $0 != .head }.flatMap { kind in
@@ -243,7 +243,7 @@ struct CommitStream {
         #expect(isUntouched)
     }
 
-    @Test func whatAKillLeavesIsAsOfOneCommit() throws {
+    @Test func killLeavesTheStateOfExactlyOneCommit() throws {
         // A copy of the folder is what a kill leaves: the memory is lost, the files stay. So few
         // flushes start no compaction, which could change the folder under the copy.
         let folder = TestFolder()

@@ -5,11 +5,11 @@ import LedgerCore
 import TestSupport
 import Testing
 
-/// Old versions of the state tree's pages go once nobody asks for them, and never one that is.
+/// Old versions of state tree pages are pruned only when no retained state needs them.
 @Suite struct StatePruningTests {
     /// Commits page versions at a few places, with tombstones, and prunes on the way.
     @Test(arguments: StoreKind.allCases)
-    func whatIsKeptIsWhatTheRetainedStatesNeed(kind: StoreKind) async throws {
+    func pruningKeepsThePagesOfRetainedStates(kind: StoreKind) async throws {
         let folder = TestFolder()
         let store = try kind.make(folder)
         defer { store.close() }

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Vault
 
-/// Sealed local copies: bounded, the unused ones go first, and reads live on them.
+/// The bounded cache of encrypted packs, which evicts the least recently used.
 @Suite("Local copies", .ownThreads)
 struct CacheTests {
     /// Bytes of all files of a folder, drafts as well.
@@ -60,8 +60,8 @@ struct CacheTests {
         #expect(try second.peek(packs[19])?.size() == 10_000)
     }
 
-    /// Whatever else is written to the disk needs its space more.
-    @Test func allGoWhereTheDiskRunsOutOfSpace() throws {
+    /// Other writes to the disk take priority over the cache.
+    @Test func cacheIsEmptiedWhenTheDiskIsLow() throws {
         let folder = try TestFolder()
         var random = SeededGenerator(announcing: #function)
         let packs = (0..<4).map { _ in Identifier(using: &random) }
@@ -76,7 +76,7 @@ struct CacheTests {
         #expect(!second.holds(packs[0]))
     }
 
-    @Test func whatIsReadStaysAndWhatNobodyUsesGoes() throws {
+    @Test func leastRecentlyUsedPacksAreEvicted() throws {
         let folder = try TestFolder()
         var random = SeededGenerator(announcing: #function)
         var cache = try PackCache(directory: folder.path, sizeMaxBytes: 120_000)
@@ -102,8 +102,8 @@ struct CacheTests {
         #expect(!cache.holds(old) && cache.holds(read))
     }
 
-    /// Nothing but local copies is left, also after a start; what was merged has one.
-    @Test func readsGoOnWhileEveryProviderIsAway() async throws {
+    /// Only the cache is left, also after a restart. It includes merged packs.
+    @Test func cacheServesReadsWhileAllBackendsAreDown() async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = try Fixture.caching()
         defer { fixture.remove() }

@@ -8,7 +8,7 @@ import Testing
 
 /// Packs that hold erased versions beside others.
 @Suite("Packs without what was erased") struct CompactionTests {
-    @Test func othersGoToANewPackAndTheOldOneIsGone() async throws {
+    @Test func survivingVersionsMoveToANewPack() async throws {
         var random = SeededGenerator(announcing: #function)
         let stage = try await ErasedStage(&random)
         defer { stage.remove() }
@@ -36,7 +36,7 @@ import Testing
         #expect(try rebuilt.remains(of: [stage.versions[1].locator]) == [])
     }
 
-    @Test func aPackOfNothingElseGoesWhole() async throws {
+    @Test func fullyErasedPackIsDeleted() async throws {
         var random = SeededGenerator(announcing: #function)
         let stage = try await ErasedStage(&random, count: 1)
         defer { stage.remove() }
@@ -76,7 +76,7 @@ import Testing
     }
 
     /// Whoever looked a version up before its pack was replaced reads it all the same.
-    @Test func aReadThatBeganBeforeEndsWell() async throws {
+    @Test func inFlightReadSurvivesCompaction() async throws {
         var random = SeededGenerator(announcing: #function)
         let stage = try await ErasedStage(&random, size: 200_000)
         defer { stage.remove() }
@@ -196,8 +196,8 @@ import Testing
         try await vault.expect(versions[3])
     }
 
-    /// A provider that does not let go is waited for once and not for each pack.
-    @Test func whoDoesNotLetGoIsAskedOnce() async throws {
+    /// A failing backend is waited for once, not once per pack.
+    @Test func backendThatRefusesDeletesIsTriedOncePerPass() async throws {
         var random = SeededGenerator(announcing: #function)
         let trap = Fixture.Trap()
         var fixture = Fixture()

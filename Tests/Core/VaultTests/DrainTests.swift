@@ -4,11 +4,11 @@ import Testing
 
 @testable import Vault
 
-/// Emptying providers while others take their fragments.
+/// Draining a backend by moving its fragments to the others.
 @Suite("Draining", .ownThreads)
 struct DrainTests {
-    /// Packs come all the while; afterwards the folder is empty, and nothing needs it.
-    @Test func aProviderIsEmptiedWhileWritesGoOn() async throws {
+    /// Packs keep arriving; afterwards the folder is empty and no longer needed.
+    @Test func backendIsDrainedDuringWrites() async throws {
         var random = SeededGenerator(announcing: #function)
         var stage = try await ScrubStage(&random, packs: 12, providers: 7)
         defer { stage.remove() }
@@ -74,9 +74,8 @@ struct DrainTests {
         #expect(try stage.fixture.files("providers/1").count == 2)
     }
 
-    /// What lies outside of a new residency policy moves; so does what lies at a provider that is
-    /// not in the configuration any more.
-    @Test func aScrubMovesWhatMayNotStay() async throws {
+    /// These are backends outside a new residency policy, or no longer in the configuration.
+    @Test func scrubMovesFragmentsOffDisallowedBackends() async throws {
         var random = SeededGenerator(announcing: #function)
         var stage = try await ScrubStage(&random, providers: 8)
         defer { stage.remove() }
@@ -96,8 +95,8 @@ struct DrainTests {
         try await stage.expectWhole()
     }
 
-    /// An erasure that has noted where a pack lies finds it there.
-    @Test func whatIsBeingErasedDoesNotMove() async throws {
+    /// The erasure must find the pack where it recorded it.
+    @Test func drainSkipsPacksThatAreBeingErased() async throws {
         var random = SeededGenerator(announcing: #function)
         var stage = try await ScrubStage(&random, packs: 2, providers: 7)
         defer { stage.remove() }
@@ -216,9 +215,9 @@ struct DrainTests {
         #expect(ScrubState.read(stage.fixture.directory).drained == [])
     }
 
-    /// A fragment has moved, its old place does not let go of it, and then its pack goes: the next
-    /// start sweeps it away.
-    @Test func whatStaysBehindIsFound() async throws {
+    /// A fragment moves, deleting the old copy fails, and then its pack is erased. The next start
+    /// removes the copy.
+    @Test func sweepRemovesAFragmentLeftBehindByAMove() async throws {
         var random = SeededGenerator(announcing: #function)
         let trap = Fixture.Trap()
         var stage = try await ScrubStage(&random, packs: 1, providers: 7)

@@ -3,10 +3,10 @@ import Testing
 
 @testable import Vault
 
-/// Who is asked, and how long anybody waits: no clock, no provider.
+/// Which fragments are requested and how long callers wait, without a clock or a backend.
 @Suite("Asking for fragments")
 struct FragmentRaceTests {
-    @Test func asManyAreAskedAsAreNeeded() {
+    @Test func onlyTheNeededFragmentsAreRequested() {
         var race = FragmentRace(needed: 4, order: [2, 0, 1, 3, 5, 4])
         #expect(race.start() == [2, 0, 1, 3])
         for index in [0, 1, 2] {
@@ -17,7 +17,7 @@ struct FragmentRaceTests {
         #expect(race.isOver && race.open.isEmpty && race.failures.isEmpty)
     }
 
-    @Test func aFailureIsReplacedAtOnceAndALateOneJoined() {
+    @Test func failedRequestIsReplacedAndSlowOnesAreHedged() {
         var race = FragmentRace(needed: 2, order: [0, 1, 2, 3, 4], failures: [5: "known"])
         #expect(race.start() == [0, 1])
         #expect(race.fail(0, "broken") == [2])
@@ -32,8 +32,8 @@ struct FragmentRaceTests {
         #expect(race.failures.keys.sorted() == [0, 1, 3, 5])
     }
 
-    /// Whatever m fragments do, k others come, and nobody is asked twice.
-    @Test func anyMayFailAsLongAsEnoughDoNot() {
+    /// Whichever m fragments fail or hang, k others arrive, and none is requested twice.
+    @Test func readSurvivesAnyMFailedFragments() {
         var random = SeededGenerator(announcing: #function)
         for _ in 0..<2_000 {
             let k = Int.random(in: 1...8, using: &random)
@@ -69,7 +69,7 @@ struct FragmentRaceTests {
         }
     }
 
-    @Test func aPutWaitsForEnoughAndALittleLonger() {
+    @Test func putWaitsForAQuorumPlusAGracePeriod() {
         var patience = PutPatience(count: 6, needed: 5)
         for index in 0..<4 { patience.end(index, isDurable: true) }
         for _ in 0..<Limits.putSeconds - 1 { patience.tick() }

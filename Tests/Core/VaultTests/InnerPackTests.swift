@@ -37,9 +37,8 @@ struct InnerPackTests {
         #expect(isRight, "\(range)", sourceLocation: place)
     }
 
-    /// No copies are kept; two providers may be lost, and have
-    /// everything again soon.
-    @Test func theirFragmentsSuffice() async throws {
+    /// Nothing is cached. Two backends may lose their fragments, which are then repaired.
+    @Test func largeFileIsReadFromFragmentsWithoutTheCache() async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }
@@ -64,8 +63,8 @@ struct InnerPackTests {
         try await vault.expect(version)
     }
 
-    /// Who began to read a pack a moment before it was erased does not bring its fragments back.
-    @Test func whatGoesMeanwhileIsNotMadeAgain() async throws {
+    /// A read that began just before the erasure does not restore the fragments.
+    @Test func erasedPackIsNotRepairedByAConcurrentRead() async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }
@@ -81,8 +80,8 @@ struct InnerPackTests {
         #expect(!vault.watch.isLacking(record.pack))
     }
 
-    /// What a fragment has instead of the right bytes is not handed out, and is mended.
-    @Test func whatWasAlteredIsReadFromTheOthers() async throws {
+    /// Corrupt bytes are never returned.
+    @Test func corruptFragmentIsBypassedAndRepaired() async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }

@@ -11,11 +11,11 @@ import Threads
 @testable import Vault
 @testable import VaultSharing
 
-/// What is left of an erased version: nothing that opens it, whatever a thief kept from before.
+/// An erased version cannot be decrypted, even from disk images taken before the erasure.
 @Suite("Destroyed keys") struct KeyDestructionTests {
     /// Every file from before, with all keys that exist afterwards, gives what was not erased and
     /// not what was.
-    @Test func imagesFromBeforeWithAllKeysFromAfterDoNotOpenIt() async throws {
+    @Test func oldDiskImageWithCurrentKeysCannotDecryptErasedData() async throws {
         var random = SeededGenerator(announcing: #function)
         let stage = try await ErasedStage(&random)
         defer { stage.remove() }
@@ -50,7 +50,7 @@ import Threads
         try await whole.expect(stage.versions[1])
     }
 
-    @Test func itsKeysAndSecretsOccurInNoFile() async throws {
+    @Test func erasedKeysAndSecretsOccurInNoFile() async throws {
         var random = SeededGenerator(announcing: #function)
         let stage = try await ErasedStage(&random)
         defer { stage.remove() }
@@ -80,7 +80,7 @@ import Threads
     }
 
     /// Somebody who guesses among a few contents needs the secret.
-    @Test func itsCommitmentMatchesNoGuess() async throws {
+    @Test func erasedContentCannotBeGuessedFromItsCommitment() async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }
@@ -109,8 +109,8 @@ import Threads
         #expect(guessed(sealed[1].commitment), "what was not erased is found by the same search")
     }
 
-    /// More keys than are sealed anew in one step.
-    @Test func allOthersOfAPatientKeepTheirs() async throws {
+    /// There are more keys than one step re-encrypts.
+    @Test func patientsOtherVersionsKeepTheirKeys() async throws {
         var random = SeededGenerator(announcing: #function)
         let stage = try await ErasedStage(&random, count: 1_300, size: 10)
         defer { stage.remove() }
@@ -126,9 +126,9 @@ import Threads
 
     private struct Cut: Error {}
 
-    /// The process ends after each step in turn; whoever opens the vault next goes on.
+    /// The process stops after each step in turn, and the vault is reopened.
     @Test(arguments: Keystore.DestructionStep.allCases)
-    func aCrashAfterAnyStepIsGoneOnFrom(_ last: Keystore.DestructionStep) async throws {
+    func erasureResumesAfterACrashAtAnyStep(_ last: Keystore.DestructionStep) async throws {
         var random = SeededGenerator(announcing: #function)
         let stage = try await ErasedStage(&random)
         defer { stage.remove() }
@@ -158,8 +158,8 @@ import Threads
         #expect(generation.isAlone && !generation.generation.isChanging)
     }
 
-    /// Whoever is admitted after a renewal that failed is not lost with the keys that it gives up.
-    @Test func whatComesAfterARenewalThatFailedOpensLater() async throws {
+    /// Its keyring must not be lost when the next rotation discards the old wrapping keys.
+    @Test func keyScopeCreatedAfterAFailedRotationStaysReadable() async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }

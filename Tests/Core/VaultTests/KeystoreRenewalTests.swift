@@ -8,7 +8,7 @@ import Threads
 
 @testable import Vault
 
-/// Another storage root key for a vault that is used.
+/// Rotation of the storage root key while the vault is in use.
 @Suite struct KeystoreRenewalTests {
     private let next = SymmetricKey(size: .bits256)
 
@@ -59,9 +59,9 @@ import Threads
 
     private struct Cut: Error {}
 
-    /// The process ends after each of some steps; whoever opens the vault next goes on.
+    /// The process stops after each of several steps, and the vault is reopened.
     @Test(arguments: [1, 2, 3, 4, 26, 47, 48, 49])
-    func aCrashAfterAnyStepIsGoneOnFrom(_ last: Int) async throws {
+    func rotationResumesAfterACrash(_ last: Int) async throws {
         var random = SeededGenerator(announcing: #function)
         let stage = try await ErasedStage(&random)
         defer { stage.remove() }
@@ -84,7 +84,7 @@ import Threads
         #expect(throws: VaultError.wrongRootKey) { try open(stage.fixture, stage.fixture.root) }
     }
 
-    @Test func whoWritesAndReadsMeanwhileNoticesNothing() async throws {
+    @Test func readsAndWritesSucceedDuringRotation() async throws {
         var random = SeededGenerator(announcing: #function)
         let stage = try await ErasedStage(&random)
         defer { stage.remove() }

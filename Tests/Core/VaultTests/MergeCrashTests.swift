@@ -5,7 +5,7 @@ import Testing
 
 @testable import Vault
 
-/// Merging while processes end and everything else goes on.
+/// Merging under crashes and concurrent operations.
 @Suite("Merging through crashes", .ownThreads)
 struct MergeCrashTests {
     /// A process that is killed at any call to a provider while packs are merged and removed: all
@@ -95,8 +95,8 @@ struct MergeCrashTests {
         #expect(await inspector.inspectFragments() == [], "\(item)")
     }
 
-    /// Reads, writes and erasures go on beside merges.
-    @Test(arguments: [false, true]) func everythingGoesOnBesideMerges(journals: Bool) async throws {
+    /// Reads, writes and erasures run during merges.
+    @Test(arguments: [false, true]) func mergesRunConcurrently(journals: Bool) async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }

@@ -141,7 +141,7 @@ struct MergeTests {
 
     /// The segments of a large version never come together, nor does a pack that cannot be read
     /// hold up the others.
-    @Test func whatCannotBeJoinedStaysWhereItIs() async throws {
+    @Test func mergeSkipsLargeVersionsAndUnreadablePacks() async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }
@@ -191,7 +191,7 @@ struct MergeTests {
     }
 
     /// Versions that a backup has come back also where younger ones were merged with them.
-    @Test func whatWasMergedWithYoungerVersionsIsFoundAsWell() async throws {
+    @Test func restoreFindsVersionsMergedWithNewerOnes() async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }
@@ -213,8 +213,9 @@ struct MergeTests {
         for version in all { try await restored.expect(version) }
     }
 
-    /// Whoever restored an older backup may restore a newer one after it, before the second start.
-    @Test func whatOnlyNewerKeysOpenIsNotMergedAway() async throws {
+    /// An operator who restored an older backup may still restore a newer one before the second
+    /// start.
+    @Test func mergeAfterRestoreKeepsPacksThatNeedNewerKeys() async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }
@@ -291,8 +292,8 @@ struct MergeTests {
         }
     }
 
-    /// What a node does in the background: no more small packs than a few, however many writes.
-    @Test func packsFollowBytesAndNotWrites() async throws {
+    /// Background merging bounds the number of small packs, however many writes there are.
+    @Test func smallPacksAreMergedAtTheThreshold() async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }
@@ -346,7 +347,7 @@ struct MergeTests {
     }
 
     /// However small and slow writes are: few packs at any time, and each byte written a few times.
-    @Test func thereAreNeverManyAndLittleIsWrittenTwice() {
+    @Test func packCountAndWriteAmplificationAreBounded() {
         var random = SeededGenerator(announcing: #function)
         var packs: [MergePlan.Candidate] = []
         var come = 0

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Vault
 
-/// What a node that keeps others' fragments promises to them, and to itself.
+/// Quotas and isolation on a node that hosts other members' fragments.
 @Suite("Fragments at another member's node", .ownThreads)
 struct PeerProviderTests {
     private func fragment(
@@ -64,8 +64,8 @@ struct PeerProviderTests {
         try await provider.put(names[2], [])
     }
 
-    /// Puts and deletes of one fragment at once: the sum is what lies there.
-    @Test func theSumIsWhatLiesThere() async throws {
+    /// Puts and deletes of one fragment race; the usage equals the bytes stored.
+    @Test func usedBytesStayAccurateUnderConcurrency() async throws {
         var random = SeededGenerator(announcing: #function)
         let folder = try TestFolder()
         let member = Identifier.random()
@@ -92,7 +92,7 @@ struct PeerProviderTests {
     }
 
     /// Postings of a token index are no fragments, and count all the same.
-    @Test func postingsLieApartUnderTheSameQuota() async throws {
+    @Test func postingsAreStoredSeparatelyButShareTheQuota() async throws {
         let folder = try TestFolder()
         let host = try HostedFragments(path: "\(folder.path)/hosted", quotaBytes: 5_000)
         let provider = PeerProvider.test("7", at: host)
@@ -133,7 +133,7 @@ struct PeerProviderTests {
     }
 
     /// Bytes that are no call, or nearly one, change nothing outside of the member's folder.
-    @Test func strangeCallsAreAnswered() async throws {
+    @Test func malformedCallsGetAWellFormedReply() async throws {
         var random = SeededGenerator(announcing: #function)
         let folder = try TestFolder()
         let member = Identifier.random()

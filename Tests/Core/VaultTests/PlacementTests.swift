@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 @testable import Vault
 
-/// Which providers get a pack's fragments.
+/// Which backends get a pack's fragments.
 @Suite("Placement") struct PlacementTests {
     private static let code = ErasureCode.standard
 
@@ -33,7 +33,7 @@ import Testing
             .choose(Self.code.count, for: pack)
     }
 
-    @Test func allCarryTheSameLoadAndANewOneChangesOnlyWhatItGets() {
+    @Test func placementIsBalancedAndStableWhenABackendIsAdded() {
         var random = SeededGenerator(announcing: #function)
         let few = folders(1...7)
         let more = folders(1...8)
@@ -55,7 +55,7 @@ import Testing
     }
 
     /// Where it can be had, a machine, a service or a country may be lost.
-    @Test func noPlaceHasMoreThanMayBeLost() throws {
+    @Test func noFailureDomainHoldsMoreFragmentsThanParity() throws {
         var random = SeededGenerator(announcing: #function)
         let spread =
             try folders(1...4, "DE") + [

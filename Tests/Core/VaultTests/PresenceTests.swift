@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct PresenceTests {
     /// Whoever takes a version for lost leaves it out for good, and disks are mounted late.
-    @Test func whatIsOnADiskThatIsAwayIsNotLost() async throws {
+    @Test func unmountedDiskDoesNotCountAsDataLoss() async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }

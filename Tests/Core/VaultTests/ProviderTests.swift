@@ -9,7 +9,7 @@ import Testing
 import Threads
 @testable import Vault
 
-/// What `Provider` promises, of every provider.
+/// The contract of `StorageBackend`, checked for every implementation.
 @Suite("Every provider", .ownThreads)
 struct ProviderTests {
     private func fragment(
@@ -19,9 +19,9 @@ struct ProviderTests {
         return (Fragment.name(Fragment.digest(of: bytes[...])), bytes)
     }
 
-    /// Says which ones were tested.
+    /// Shows in the test report whether the S3 backend was covered.
     @Test(.enabled(if: S3Service.isThere, Comment(rawValue: S3Service.absence)))
-    func aRealS3ServiceIsAmongThem() throws { #expect(try S3Service.shared.get().port > 0) }
+    func realS3ServiceIsRunning() throws { #expect(try S3Service.shared.get().port > 0) }
 
     @Test(arguments: Place.here) func whatWasPutComesBack(_ place: Place) async throws {
         var random = SeededGenerator(announcing: #function)
@@ -99,7 +99,7 @@ struct ProviderTests {
     /// Whoever reads while others write finds all of a fragment or nothing. rclone over a folder
     /// writes in place and fails this; docs/operations/storage.md rules that use out.
     @Test(arguments: Place.here.filter { $0 != .rclone })
-    func nobodySeesAPart(_ place: Place) async throws {
+    func readersNeverSeeAPartialWrite(_ place: Place) async throws {
         var random = SeededGenerator(announcing: #function)
         let folder = try TestFolder()
         let provider = try place.make(in: folder)
@@ -140,9 +140,8 @@ struct ProviderTests {
         }
     }
 
-    /// A disk that hangs holds its thread, and nobody who has stopped waiting; and not every
-    /// thread.
-    @Test(.timeLimit(.minutes(5))) func aDirectoryThatHangsLetsGo() async throws {
+    /// A hung call keeps its thread, but not its cancelled caller, and cannot take every thread.
+    @Test(.timeLimit(.minutes(5))) func hungDiskDoesNotBlockCancelledCallers() async throws {
         let folder = try TestFolder()
         let provider = DirectoryProvider(name: "hung", path: folder.path)
         let name = String(repeating: "0", count: 64)

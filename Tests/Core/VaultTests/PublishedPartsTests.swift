@@ -49,7 +49,7 @@ struct PublishedPartsTests {
     ]
 
     @Test(arguments: vectors)
-    func theyComeToThePublishedSecret(_ vector: Vector) throws {
+    func sharesCombineToThePublishedSecret(_ vector: Vector) throws {
         var parts: [UInt8: [UInt8]] = [:]
         for (number, group) in vector.groups {
             parts[number] = try combine(

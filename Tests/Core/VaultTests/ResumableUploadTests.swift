@@ -53,7 +53,7 @@ struct ResumableUploadTests {
         0, 1, chunk - 1, chunk, chunk + 1, pack - chunk, pack - 1, pack, pack + 1, pack + chunk,
         pack + chunk + 1, 2 * pack,
     ])
-    func itGoesOnWhereItWasKept(_ cut: Int) async throws {
+    func uploadResumesAtTheSavedOffset(_ cut: Int) async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }
@@ -80,7 +80,7 @@ struct ResumableUploadTests {
 
     /// A part that ends with a pack leaves nothing to write a second time.
     @Test(arguments: [(pack, 0), (pack + chunk, chunk), (pack - 1, pack - 1)])
-    func aFullPackIsStoredWhereMoreFollows(cut: Int, rest: Int) async throws {
+    func fullPackIsStoredAtOnceIfMorePartsFollow(cut: Int, rest: Int) async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }
@@ -146,7 +146,7 @@ struct ResumableUploadTests {
         vault.close()
     }
 
-    @Test func whatIsProvisionalCanBeTakenBack() async throws {
+    @Test func provisionalPartCanBeRolledBack() async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }
@@ -166,7 +166,7 @@ struct ResumableUploadTests {
     }
 
     /// After a restart, however often the next part breaks off.
-    @Test func whatIsThereIsReadBackOnce() async throws {
+    @Test func storedPartsAreReadBackOnlyOnce() async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }
@@ -307,7 +307,7 @@ struct ResumableUploadTests {
         return ended.count
     }
 
-    @Test func oneThatIsGivenUpLeavesNothing() async throws {
+    @Test func abandonedUploadLeavesNothing() async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }
@@ -349,9 +349,9 @@ struct ResumableUploadTests {
         vault.close()
     }
 
-    /// Between `finish` and the ledger's word nothing is collected, whatever the time. After that
-    /// the last transaction alone decides.
-    @Test func oneThatIsWholeWaitsForTheLedger() async throws {
+    /// Nothing is collected between `finish` and the ledger's result, however long that takes.
+    /// After that only the last transaction counts.
+    @Test func finishedUploadIsKeptUntilTheLedgerDecides() async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }

@@ -5,10 +5,10 @@ import Testing
 
 @testable import Vault
 
-/// Looking over all that lies at the providers.
+/// Verification and repair of all fragments on the backends.
 @Suite("Scrubbing", .ownThreads)
 struct ScrubTests {
-    @Test func whatIsMissingRottenOrMisplacedIsFoundAndMadeGood() async throws {
+    @Test func missingCorruptAndMisplacedFragmentsAreRepaired() async throws {
         var random = SeededGenerator(announcing: #function)
         let stage = try await ScrubStage(&random)
         defer { stage.remove() }
@@ -46,9 +46,8 @@ struct ScrubTests {
         try await stage.expectWhole()
     }
 
-    /// The local copy gives back what fragments cannot; without it, that is said, and nothing is
-    /// harmed.
-    @Test func morePartsThanTheCodeAllowsAreLost() async throws {
+    /// The cached copy restores what the fragments cannot. Without one, the loss is reported.
+    @Test func lossBeyondParityIsRepairedFromCacheOrReported() async throws {
         var random = SeededGenerator(announcing: #function)
         let stage = try await ScrubStage(&random, packs: 2)
         defer { stage.remove() }
@@ -65,8 +64,8 @@ struct ScrubTests {
         #expect(damage.count == 5 && damage.allSatisfy { !$0.place.contains("\(records[1].pack)") })
     }
 
-    /// The catalogue rots as well, and then nobody knows where a pack's fragments are.
-    @Test func aPackThatCannotBeLookedAtIsNotCalledWhole() async throws {
+    /// With a corrupt catalogue entry, the locations of a pack's fragments are unknown.
+    @Test func unreadableCatalogueEntryFailsTheScrub() async throws {
         var random = SeededGenerator(announcing: #function)
         let stage = try await ScrubStage(&random)
         defer { stage.remove() }
@@ -102,8 +101,8 @@ struct ScrubTests {
 
     private final class Writing: Sendable { let isOver = Atomic(false) }
 
-    /// Puts, collections and scrubs at once: nobody is blamed for what is on its way.
-    @Test func whatIsWrittenOrCollectedIsNoFinding() async throws {
+    /// Puts, garbage collection and scrubs run at once, and no backend is blamed.
+    @Test func concurrentWritesAndCollectionCauseNoFindings() async throws {
         var random = SeededGenerator(announcing: #function)
         let stage = try await ScrubStage(&random, packs: 4)
         defer { stage.remove() }
@@ -167,7 +166,7 @@ struct ScrubTests {
         #expect(last.tally.fragments == 24 * 6 && !last.isAsked && last.beganMs == 1_000)
     }
 
-    @Test func aBrokenStateBeginsAnew() async throws {
+    @Test func corruptScrubStateRestartsTheRound() async throws {
         var random = SeededGenerator(announcing: #function)
         let stage = try await ScrubStage(&random, packs: 1)
         defer { stage.remove() }

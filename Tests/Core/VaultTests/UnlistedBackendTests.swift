@@ -37,7 +37,7 @@ struct UnlistedBackendTests {
     @Test(
         .enabled(if: S3Service.isThere, Comment(rawValue: S3Service.absence)),
         arguments: [("denied", 6), ("denied", 3), ("headers-only", 3)])
-    func bucketsThatDenyAccessStopIt(_ mode: String, _ count: Int) async throws {
+    func rebuildFailsIfBucketsDenyAccess(_ mode: String, _ count: Int) async throws {
         let folder = try TestFolder()
         let service = try S3Service.shared.get()
         var fixture = Fixture()
@@ -54,7 +54,7 @@ struct UnlistedBackendTests {
     }
 
     /// Every pack that is found is whole, but four further backends could hold another.
-    @Test func backendsThatCouldHoldAWholePackStopIt() async throws {
+    @Test func rebuildFailsIfUnlistedBackendsCouldHoldAPack() async throws {
         var fixture = Fixture()
         defer { fixture.remove() }
         _ = try await loseCatalogue(fixture)

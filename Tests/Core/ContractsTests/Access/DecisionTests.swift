@@ -4,7 +4,8 @@ import LedgerCore
 import TestSupport
 import Testing
 
-/// The decision, compared with one that was written from the page, and the page with the code.
+/// Compares the access decision with a reference implementation written from the documentation, and
+/// the documentation with the code.
 @Suite("The access decision") struct DecisionTests {
     private static func answer(_ decision: AccessDecision) -> PlainDecision.Answer {
         PlainDecision.Answer(
@@ -24,7 +25,7 @@ import Testing
 
     /// Half a million combinations for each model.
     @Test(arguments: PolicyEnvironment.Model.allCases)
-    func itIsWhatThePageSays(_ model: PolicyEnvironment.Model) {
+    func decisionMatchesTheDocumentedRules(_ model: PolicyEnvironment.Model) {
         let space = AccessSpace([model], AccessSpace.Variant.allCases)
         let differs = space.contains { question, house, rules in
             guard !DecisionTests.agree(question, house, rules) else { return false }
@@ -50,9 +51,9 @@ import Testing
         #expect((1_000..<29_000).contains(permitted))
     }
 
-    /// Who is left out of a consent as `cairn consent give --except` writes it gets nothing by
-    /// their role, whatever they say that it is for, but by another consent.
-    @Test func whoIsLeftOutIsSoWhateverFor() {
+    /// A person excluded by `cairn consent give --except` gets no access through their role,
+    /// whatever the purpose of use. Only another consent can grant it.
+    @Test func consentExceptionAppliesToEveryPurpose() {
         var consent = AccessRule(.consent, source: .zero, .init(.staff(of: AccessSpace.here)))
         consent.provision.purposes = Choice([.treat, .etreat])
         consent.provision.operations = Choice([.read])
