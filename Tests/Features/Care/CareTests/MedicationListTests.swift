@@ -9,7 +9,7 @@ import Testing
 @Suite(.features) struct MedicationListTests {
     private let chart = "/care/patients/ada"
 
-    @Test func theListIsKeptTrue() async throws {
+    @Test func medicationListStaysAccurateThroughChanges() async throws {
         try await TestNetwork.with(["Hospital", "Clinic"]) { network in
             let hospital = network[0]
             let doctor = try await hospital.enrol(.practitioner, name: "Solberg")

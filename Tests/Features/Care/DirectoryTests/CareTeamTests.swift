@@ -15,7 +15,7 @@ import NodeSupport
 import RecordStore
 import Testing
 
-/// Care teams whom patients name, what stands above patients' words, and the directory.
+/// Care teams in consents, legal duties that override objections, and the directory.
 @Suite("Care teams, duties and the directory", .features, .timeLimit(.minutes(5)))
 struct CareTeamTests {
     /// The step that lets somebody read a record for the public's health; `nil` where none does.
@@ -50,7 +50,7 @@ struct CareTeamTests {
         return page.entries.map(\.id)
     }
 
-    @Test func aTeamIsWhomItsRecordNamesAndALawStandsAboveThePatient() async throws {
+    @Test func careTeamFollowsItsRecordAndLegalDutyOverridesObjection() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
@@ -124,8 +124,8 @@ struct CareTeamTests {
         }
     }
 
-    /// Who treats a patient is a part of their records: nobody finds it out by naming it.
-    @Test func onlyWhoMayKnowOfATeamNamesIt() async throws {
+    /// A patient's care team is part of their records, so naming it must not reveal it.
+    @Test func consentCanNameOnlyACareTeamItsAuthorMayRead() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
@@ -211,7 +211,7 @@ struct CareTeamTests {
     }
 
     /// Members tell each other what their people and teams are called, and take it back.
-    @Test func othersPeopleHaveNamesAsLongAsTheirMemberSaysThem() async throws {
+    @Test func otherMembersStaffNamesAreShownOnlyWhilePublished() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let officer = try await Speaking(.privacyOfficer, at: hospital)

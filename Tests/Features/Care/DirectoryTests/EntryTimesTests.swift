@@ -8,10 +8,10 @@ import Testing
 import Vault
 import struct LedgerCore.Digest
 
-/// Since when entries of the directory say what they say.
+/// Last-modified times of directory entries.
 @Suite("Times of the directory", .features) struct EntryTimesTests {
     /// Also after a restart, and with a clock that was set back.
-    @Test func changesComeAfterEveryAnswerBeforeThem() throws {
+    @Test func changeTimesAreLaterThanEveryEarlierResponse() throws {
         let folder = try TestFolder()
         let key = SymmetricKey(size: .bits256)
         func open(atMs nowMs: UInt64, _ keys: SymmetricKey...) -> EntryTimes {

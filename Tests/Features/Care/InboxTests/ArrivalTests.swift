@@ -13,7 +13,7 @@ import Testing
 @testable import Notifications
 @testable import RecordStore
 
-/// What people hear of that came for them from another member.
+/// Notifications of records that arrive from another member.
 @Suite("Arrivals", .features, .timeLimit(.minutes(5)))
 struct ArrivalTests {
     private static func arrived(_ notices: [Notice]) -> [String] {
@@ -71,8 +71,8 @@ struct ArrivalTests {
             receipts.contains { $0.kind == "listing" && Identifier($0.person) == doctor.person })
     }
 
-    /// Once, of the report and not of its value, and no colleague does.
-    @Test func whoOrderedHearsOfTheResult() async throws {
+    /// Once, for the report and not its observation. Colleagues are not notified.
+    @Test func ordererIsNotifiedOfTheResult() async throws {
         let nodes = try await TwoNodes()
         let (hospital, laboratory) = try await nodes.parties()
         let doctor = try await Speaking(.practitioner, at: hospital)

@@ -47,8 +47,8 @@ struct EscalationTests {
         ).id
     }
 
-    /// First whoever can review it, then whoever heads the member, or else its administrators.
-    @Test func whatNobodyReviewsGoesToWhoIsAbove() async throws {
+    /// First to the reviewers, then to the member's head, or else to its administrators.
+    @Test func unreviewedBreakGlassIsEscalated() async throws {
         let folder = try TestFolder()
         let clock = HandClock()
         let test = try await TestNode(folder.path, clock: { clock.now() })
@@ -94,8 +94,8 @@ struct EscalationTests {
         try await test.stop()
     }
 
-    /// Whoever supervises the unit of who broke the glass, and no other one.
-    @Test func theSupervisorHearsBeforeWhoHeadsTheMember() async throws {
+    /// The unit is that of the person who used break-glass access.
+    @Test func escalationReachesOnlyTheUnitsOwnSupervisor() async throws {
         let folder = try TestFolder()
         let clock = HandClock()
         let test = try await TestNode(folder.path, clock: { clock.now() })
@@ -124,8 +124,8 @@ struct EscalationTests {
         try await test.stop()
     }
 
-    /// Somebody like that may not look into an inbox for weeks.
-    @Test func whoIsAboveIsWrittenToOnce() async throws {
+    /// The member's head may not open the inbox for weeks.
+    @Test func escalationIsMailedOnce() async throws {
         let folder = try TestFolder()
         let clock = HandClock()
         let test = try await TestNode(folder.path, clock: { clock.now() })

@@ -19,7 +19,7 @@ import Testing
 /// Mails about people's keys and roles.
 extension SubscriptionTests {
     /// No mail went out between the change and the restore.
-    @Test func whoChangedBeforeARestoreIsWrittenTo() async throws {
+    @Test func changeBeforeARestoreIsStillMailed() async throws {
         let folder = try TestFolder()
         let mails = Mutex([String]())
         var outside = Line().transport
@@ -59,8 +59,8 @@ extension SubscriptionTests {
         try await test.stop()
     }
 
-    /// The patient cannot ask for it then, and somebody has to review it.
-    @Test func whomAnEmergencyConcernsIsWrittenTo() async throws {
+    /// Neither has subscribed: the patient may be unable to, and the officer must review it.
+    @Test func breakGlassIsMailedToThePatientAndTheOfficer() async throws {
         let folder = try TestFolder()
         var test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)

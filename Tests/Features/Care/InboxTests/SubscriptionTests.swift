@@ -19,7 +19,7 @@ import struct LedgerCore.Digest
 @testable import NodeTestSupport
 @testable import Notifications
 
-/// What a person is told of outside of the node, over its end and beyond the loss of their key.
+/// Delivery of notifications to external receivers, across restarts and loss of access.
 @Suite("Subscriptions", .features, .timeLimit(.minutes(5)))
 struct SubscriptionTests {
     /// The way to the person's server, which can be cut.
@@ -221,8 +221,8 @@ struct SubscriptionTests {
         try await test.stop()
     }
 
-    /// There are fewer places than receivers, and all of these may hang.
-    @Test func everybodyHasATurn() async throws {
+    /// There are fewer delivery slots than receivers, and any receiver may hang.
+    @Test func everySubscriptionGetsADeliveryTurn() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let subscriptions = test.node.subscriptions
@@ -264,7 +264,7 @@ struct SubscriptionTests {
     }
 
     /// Neither record is hers afterwards, and nothing else would tell her.
-    @Test func whoLosesARecordHearsOfIt() async throws {
+    @Test func patientIsNotifiedWhenARecordIsReassigned() async throws {
         let folder = try TestFolder()
         let line = Line()
         let test = try await TestNode(folder.path, outside: line.transport)
@@ -290,7 +290,7 @@ struct SubscriptionTests {
     }
 
     /// The receiver has seen number 2 already, for something that the restored node does not know.
-    @Test func theyBeginAgainAfterARestore() async throws {
+    @Test func eventNumbersSkipAheadAfterARestore() async throws {
         let folder = try TestFolder()
         let copy = folder.path + "/copy"
         let keys = folder.path + "/keys"
@@ -351,8 +351,8 @@ struct SubscriptionTests {
         }
     }
 
-    /// What waits for a receiver is decided again when it goes out, and when it is asked for.
-    @Test func whatIsHiddenMeanwhileIsNotTold() async throws {
+    /// Access is checked again when an event is delivered and when it is queried.
+    @Test func queuedEventIsDroppedWhenAccessIsLost() async throws {
         let folder = try TestFolder()
         let line = Line()
         let test = try await TestNode(folder.path, outside: line.transport)

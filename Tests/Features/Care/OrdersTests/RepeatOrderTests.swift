@@ -29,7 +29,7 @@ import Testing
             (object as? [String: Any])?["cards"] as? [[String: Any]], "\(answer.text)")
     }
 
-    @Test func whatWasDoneOrOrderedIsShownFirst() async throws {
+    @Test func recentResultsAndOrdersWarnOfARepeat() async throws {
         try await OrderStage.with { stage in
             let site = stage.hospital
             let doctor = try await site.staff(.practitioner, "Dr. Solberg")

@@ -61,7 +61,7 @@ import Testing
         }
     }
 
-    @Test func whatIsNoFactAboutThePatientIsReported() throws {
+    @Test func unmappableEntriesAreSkippedWithAReason() throws {
         let medicine = """
             <consumable><manufacturedProduct><manufacturedMaterial><code code="1191"/>\
             </manufacturedMaterial></manufacturedProduct></consumable>

@@ -5,9 +5,9 @@ import LedgerCore
 @testable import NodeTestSupport
 import Testing
 
-/// What is over neither comes back nor looks current, and staff hear of what is left to them.
+/// Ended records are neither reactivated nor shown as current, and staff are told what to review.
 @Suite(.features) struct EndedRecordTests {
-    @Test func whatIsOverStaysOver() async throws {
+    @Test func endedRecordsAreNotReactivated() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let chart = Chart(network.members[0].administrator)
             try await chart.results()

@@ -110,7 +110,7 @@ import Testing
                 .sorted() == ["-90", "80", "90"])
     }
 
-    @Test func aChargeHasItsTotalAndAPaymentIsNone() throws {
+    @Test func chargeKeepsItsTotalAndPaymentIsNotAChargeItem() throws {
         let line = "DFT^P03; FT1|1|T1||20260301 @7=36415^Venepuncture^C4"
         try Shorthand.expect(
             line + " @6=CG @11=12.50",

@@ -6,7 +6,7 @@ import Testing
 @testable import NodeTestSupport
 
 @Suite(.features) struct RelayedObservationTests {
-    @Test func thoseOutsideAReportFollowTheirCorrections() async throws {
+    @Test func standaloneObservationsRelayTheirCorrections() async throws {
         try await Relay.with { relay in
             let carriers = [
                 "A": "ADT^A08; PV1|1|I @19=V1", "R": "ORU^R01",

@@ -10,7 +10,7 @@ import Testing
 
 /// Reading in ranges gives what reading the whole gives.
 @Suite(.features) struct StreamingTests {
-    @Test(arguments: [false, true]) func anOutlineStandsForItsFile(isCompressed: Bool) async throws
+    @Test(arguments: [false, true]) func rangeParseMatchesFullParse(isCompressed: Bool) async throws
     {
         var plain = SampleCT(study: "2.25.1", slices: 1, size: 64).file(1)
         if isCompressed { plain = try await PixelTools.run("dcmcjpeg", ["+fs", "1"], plain) }

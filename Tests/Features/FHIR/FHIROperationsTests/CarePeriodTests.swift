@@ -33,7 +33,7 @@ struct CarePeriodTests {
         ("DocumentReference", #""date":"2026","context":{"period":{"start":"2024"}}"#, true),
     ]
 
-    @Test func whatStillRunsBelongsToThePeriod() throws {
+    @Test func ongoingResourcesOverlapThePeriod() throws {
         let year = try #require(FHIRTime.range("2024"))
         let period = CarePeriod(fromMs: year.lowMs, toMs: year.highMs)
         for (type, members, expected) in Self.cases {

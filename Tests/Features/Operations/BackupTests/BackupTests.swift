@@ -15,7 +15,7 @@ import Testing
 import Vault
 @testable import VaultSharing
 
-/// What a backup does not pass over in silence, and what a node knows after a restore.
+/// Failures that a backup must report, and a node's state after a restore.
 @Suite("Backups that are whole", .features, .timeLimit(.minutes(5)))
 struct BackupTests {
     private static let passphrase = "a long passphrase"
@@ -60,7 +60,7 @@ struct BackupTests {
     }
 
     /// A disk may have lost the end of what it had.
-    @Test func whatWasCutShortInItIsCopiedAgain() async throws {
+    @Test func truncatedBackupObjectsAreCopiedAgain() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node")
         let id = try await write(node, "Kept")
@@ -82,7 +82,7 @@ struct BackupTests {
         try await restored.stop()
     }
 
-    @Test func whatCannotBeCopiedEndsItAndLeavesTheEarlierOne() async throws {
+    @Test func copyFailureAbortsAndKeepsThePreviousBackup() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node")
         let first = try await write(node, "First")
@@ -136,7 +136,7 @@ struct BackupTests {
     }
 
     /// At a large member the keys are read for an hour, and a share always ends meanwhile.
-    @Test func keysThatChangeWhileTheyAreReadDoNotEndIt() async throws {
+    @Test func keyRotationDuringABackupDoesNotAbortIt() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node")
         _ = try await write(node, "Kept")
@@ -158,8 +158,8 @@ struct BackupTests {
         try await node.stop()
     }
 
-    /// Somebody may think that the node's own file is asked for.
-    @Test func theKeysTakeThePlaceOfNothingElse() async throws {
+    /// An operator may pass the node's own key file by mistake.
+    @Test func keyBackupNeverOverwritesAnotherFile() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node")
         let own = URL(filePath: node.directory.nodeKeys)
@@ -175,9 +175,8 @@ struct BackupTests {
         try await node.stop()
     }
 
-    /// What lies on other disks may be younger than the keys that came back, and belong to a newer
-    /// backup: the first start leaves it there.
-    @Test func aRestoredNodeLeavesWhatIsYoungerThanItsKeys() async throws {
+    /// Fragments on other disks may belong to a newer backup, so the first start keeps them.
+    @Test func restoredNodeKeepsFragmentsNewerThanItsBackup() async throws {
         let folder = try TestFolder()
         let data = folder.path + "/node"
         let disks = folder.path + "/disks"
@@ -200,8 +199,8 @@ struct BackupTests {
         #expect(Set(after).isSuperset(of: before))
     }
 
-    /// An empty folder makes room. A link stays, as does a disk that is mounted.
-    @Test func whereNoFolderCanGoIsToldAtOnce() async throws {
+    /// An empty folder is replaced. A symbolic link or a mount point cannot be.
+    @Test func restoreAcceptsAnEmptyFolderButNotASymlink() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node")
         try backup(node, folder)
@@ -266,8 +265,8 @@ struct BackupTests {
         }
     }
 
-    /// What a backup left that was cut off has keys that may have been destroyed since.
-    @Test func keysOfABackupThatWasCutOffGoWithTheNext() async throws {
+    /// An interrupted backup's key file may hold keys that have been destroyed since.
+    @Test func nextBackupRemovesPartialKeyFiles() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node")
         let left = folder.path + "/keys.\(String(repeating: "0a", count: 16)).partial"
@@ -326,8 +325,8 @@ struct BackupTests {
         try await restored.stop()
     }
 
-    /// The nodes of a member that left are turned away, and never say how far they are.
-    @Test func itDoesNotWaitForAMemberThatLeft() async throws {
+    /// A departed member's nodes are refused, and never report their height.
+    @Test func restoredNodeDoesNotWaitForADepartedMember() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let directory = DataDirectory(nodes.folder.path)
@@ -343,8 +342,8 @@ struct BackupTests {
         try await nodes.stop()
     }
 
-    /// They wait while the node does not start, which may be why it is restored.
-    @Test func receiptsThatWaitForTheNodeAreInIt() async throws {
+    /// They stay spooled while the node cannot start, which may be why it is restored.
+    @Test func backupIncludesSpooledAuditEvents() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node")
         let beside = node.directory.accessBeside
@@ -357,9 +356,8 @@ struct BackupTests {
         #expect(try FileSystem.names(in: restored.accessBeside) == ["1"])
     }
 
-    /// `providers.json` may name the folders from the root on, and the command the node's own
-    /// another way.
-    @Test func fragmentsAreInItHoweverTheirFolderIsNamed() async throws {
+    /// `providers.json` and the command line may spell the path of the node's folder differently.
+    @Test func backupIncludesFragmentsHoweverTheirPathIsSpelled() async throws {
         let folder = try TestFolder()
         let data = folder.path + "/node"
         let providers = (1...6).map {

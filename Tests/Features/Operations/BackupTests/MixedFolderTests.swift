@@ -39,7 +39,7 @@ struct MixedFolderTests {
         #expect(refused?.message.contains("replaced with older copies") == true)
     }
 
-    @Test func missingKeyringsAreNotMadeAnew() async throws {
+    @Test func missingKeyringsStopTheStartAndAreNotRecreated() async throws {
         let folder = try TestFolder()
         let path = folder.path + "/node"
         let node = try await TestNode(path)

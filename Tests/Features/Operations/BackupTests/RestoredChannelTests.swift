@@ -23,7 +23,7 @@ import Testing
 struct RestoredChannelTests {
     private static let marker = Array("a price that only the members know".utf8)
 
-    @Test func itOrdersOnlyFromTheNewestBlock() async throws {
+    @Test func restoredOrdererResumesOnlyFromTheNewestBlock() async throws {
         try await TestNetwork.with(["Hospital", "Clinic"]) { network in
             let hospital = network[0]
             let clinic = network[1]

@@ -13,11 +13,11 @@ import RecordStore
 import Synchronization
 import Testing
 
-/// A member's node comes back from a backup that is older than its last writes: the others hold the
-/// ledger, and nobody those records.
+/// A follower is restored from a backup older than its last writes. The other members have the
+/// ledger, but nobody has those records.
 @Suite("A restored node that follows", .features, .timeLimit(.minutes(5)))
 struct RestoredFollowerTests {
-    @Test func itGoesOnWithoutWhatWasWrittenSince() async throws {
+    @Test func restoredFollowerRunsWithoutRecordsNewerThanItsBackup() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         func patient(_ name: String) async throws -> String {
@@ -85,8 +85,8 @@ struct RestoredFollowerTests {
         #expect(report.findings.count { $0.reason.contains("is lost") } == 2)
     }
 
-    /// A snapshot of a machine says nothing of itself, and neither does a copy that runs as well.
-    @Test func aFolderThatWasPutBackSaysHowItGoesOn() async throws {
+    /// Neither a machine snapshot nor a second running copy is marked as restored.
+    @Test func rolledBackFolderStopsTheNodeWithARecoveryHint() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         try await nodes.stopSecond()
@@ -119,7 +119,7 @@ struct RestoredFollowerTests {
     }
 
     /// Also where the backup was out of reach when something was erased: the ledger knows of it.
-    @Test func whatWasErasedSinceDoesNotComeBack() async throws {
+    @Test func restoreDoesNotReviveErasedRecords() async throws {
         let nodes = try await TwoNodes()
         let clinic = try await nodes.parties().second
         let patient = try await clinic.create("Patient")

@@ -13,7 +13,7 @@ import LedgerRuntime
 import Testing
 @testable import Vault
 
-/// What three members keep of a fourth one's patients, for the day on which its node is away.
+/// Emergency sets that three members hold for a fourth, for use while its node is down.
 @Suite("Emergency sets", .features, .timeLimit(.minutes(5)))
 struct EmergencySetTests {
     private static func patient(_ number: String, at stage: EscrowStage) async throws -> String {
@@ -33,7 +33,7 @@ struct EmergencySetTests {
         }
     }
 
-    @Test func setsFollowTheRecordsAndGoWithThem() async throws {
+    @Test func emergencySetsTrackUpdatesAndErasures() async throws {
         let stage = try await EscrowStage()
         let kept = try await Self.patient("4711", at: stage)
         let erased = try await Self.patient("4712", at: stage)
@@ -138,7 +138,7 @@ struct EmergencySetTests {
     }
 
     /// Neither other patients nor the rest of the same one wait for what is damaged.
-    @Test func noSetWaitsForWhatIsLost() async throws {
+    @Test func lostRecordsDoNotBlockEmergencySets() async throws {
         let stage = try await EscrowStage()
         let records = stage.owner.records
         let keystore = stage.owner.vault.keystore
@@ -178,8 +178,8 @@ struct EmergencySetTests {
         try await stage.stop()
     }
 
-    /// As long as one is waited for, all sets are made again and again.
-    @Test func nobodyWaitsForAPatientWhoIsLost() async throws {
+    /// While one set is outstanding, all sets would be rebuilt repeatedly.
+    @Test func lostPatientRecordDoesNotStallTheRound() async throws {
         let stage = try await EscrowStage()
         // Disks without anything would count as away.
         _ = try await Self.patient("4712", at: stage)
@@ -202,8 +202,9 @@ struct EmergencySetTests {
         try await keeper.bringAbout(stage.connect, &away)
     }
 
-    /// At a large hospital they take hours, in which it is started anew, and patients change.
-    @Test func firstSetsGoOnAfterAStartAndChangesGoBefore() async throws {
+    /// At a large hospital the initial build takes hours, during which the node restarts and
+    /// records change.
+    @Test func initialBuildResumesAfterRestartAndChangesComeFirst() async throws {
         let stage = try await EscrowStage()
         await stage.stopKeeping()
         let records = stage.owner.records
@@ -239,8 +240,8 @@ struct EmergencySetTests {
         try await stage.stop()
     }
 
-    /// Disks that are away for a moment cost nobody their set, and no other patient waits for them.
-    @Test func whatIsOutOfReachFollows() async throws {
+    /// A brief disk outage only delays the affected sets, and blocks no other patient's.
+    @Test func setIsBuiltOnceItsDisksAreBack() async throws {
         let stage = try await EscrowStage()
         await stage.stopKeeping()
         let records = stage.owner.records

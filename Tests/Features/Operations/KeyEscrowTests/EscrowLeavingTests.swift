@@ -10,8 +10,8 @@ import Testing
 /// Members that keep another one's keys leave the network over the years.
 @Suite("Holders that leave", .features, .timeLimit(.minutes(5)))
 struct EscrowLeavingTests {
-    /// It counts as one that gives nothing back, and does not keep the escrow from ending.
-    @Test func whoeverLeftHoldsNothingUp() async throws {
+    /// It counts as a holder that returns no share.
+    @Test func departedHolderDoesNotBlockEndingTheEscrow() async throws {
         let stage = try await EscrowStage()
         try await stage.set()
         stage.goesAway(2)
@@ -27,8 +27,8 @@ struct EscrowLeavingTests {
         try await stage.stop()
     }
 
-    /// It may keep its parts of patients' emergency sets: they open nothing with another one's.
-    @Test func emergencySetsAreSealedAnewForThoseWhoStay() {
+    /// The departed holder may keep its shares, which are useless with the new ones.
+    @Test func emergencySetsAreReencryptedForRemainingHolders() {
         var plan = WireEscrowPlan()
         var state = WireSetsState()
         plan.threshold = 2

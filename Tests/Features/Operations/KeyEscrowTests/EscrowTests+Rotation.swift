@@ -47,8 +47,8 @@ extension EscrowTests {
         try await stage.stop()
     }
 
-    /// A holder with another key has its part under that one alone.
-    @Test func aHoldersPartGoesUnderItsNewKey() async throws {
+    /// After a rotation, only the holder's new key decrypts its share.
+    @Test func holdersShareIsReencryptedToItsNewKey() async throws {
         let stage = try await EscrowStage()
         try await stage.set()
         let holder = stage.holder(0)

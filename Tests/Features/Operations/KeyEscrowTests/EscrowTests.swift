@@ -16,7 +16,7 @@ import Vault
 @testable import VaultSharing
 import struct LedgerCore.Digest
 
-/// A member's keys with three others: who gets them back, and what never comes back with them.
+/// A member's keys in escrow with three others: who can recover them, and what stays erased.
 @Suite("Escrow", .features, .timeLimit(.minutes(5)))
 struct EscrowTests {
     /// Makes a backup on a thread of its own: it waits for the node without suspending.
@@ -35,7 +35,7 @@ struct EscrowTests {
         }
     }
 
-    @Test func twoOfThreeGiveAllBackButWhatWasErased() async throws {
+    @Test func twoOfThreeHoldersRecoverAllButErasedRecords() async throws {
         let stage = try await EscrowStage()
         let kept = try await stage.patient("Kept")
         let erased = try await stage.patient("Erased")
@@ -97,8 +97,8 @@ struct EscrowTests {
         #expect(report.isSound, "\(report.findings)")
     }
 
-    /// One that alters its part, or says something else than the others, is named; the others do.
-    @Test func whoAltersAPartIsNamed() async throws {
+    /// So is one that contradicts the others. The remaining holders suffice.
+    @Test func holderThatAltersItsShareIsIdentified() async throws {
         let stage = try await EscrowStage()
         _ = try await stage.patient("Kept")
         try await stage.set()
@@ -131,8 +131,8 @@ struct EscrowTests {
         try await stage.stop()
     }
 
-    /// A part goes to the key that stands on the ledger, and for what was kept at that time.
-    @Test func whatWasLetGoOnceOpensNothingNewer() async throws {
+    /// A share is released only to the key named on the ledger, and only for deposits made before.
+    @Test func shareReleaseCoversOneKeyAndNoLaterDeposit() async throws {
         let stage = try await EscrowStage()
         try await stage.set()
         let plan = try #require(try stage.files.plan())
@@ -203,8 +203,8 @@ struct EscrowTests {
         try await stage.stop()
     }
 
-    /// While too few answer, what all have stays: however often keys would be handed out.
-    @Test func partsThatOpenNothingTakeNoOldersPlace() async throws {
+    /// While too few holders respond, the last complete deposit stays, however often keys change.
+    @Test func depositsBelowTheThresholdDoNotEvictOlderOnes() async throws {
         let stage = try await EscrowStage()
         try await stage.set()
         let first = try stage.deposits(0)
@@ -226,7 +226,7 @@ struct EscrowTests {
     }
 
     /// One holder cannot make up keys, though it names as many parts as it likes.
-    @Test func oneHolderMakesNothingUp() throws {
+    @Test func oneHolderCannotForgeAThresholdOfShares() throws {
         var random = SystemRandomNumberGenerator()
         var plan = WireEscrowPlan()
         plan.owner = Identifier(using: &random).bytes.field

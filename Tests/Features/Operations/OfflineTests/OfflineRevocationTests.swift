@@ -25,7 +25,7 @@ struct OfflineRevocationTests {
         #expect(error?.reason.contains(words) == true, "\(error?.reason ?? "")")
     }
 
-    @Test func endsHereAtOnceAndOnTheLedgerLater() async throws {
+    @Test func revocationAppliesLocallyAtOnceAndOnTheLedgerLater() async throws {
         try await OfflineSite.with { site in
             let clinic = site.clinic
             let doctor = site.doctor

@@ -15,7 +15,7 @@ struct OfflineWithdrawalTests {
         ConsentContractCommand.end(id, reason: "withdrawn").bytes
     }
 
-    @Test func endsHereAtOnceAndOnTheLedgerLater() async throws {
+    @Test func withdrawalAppliesLocallyAtOnceAndOnTheLedgerLater() async throws {
         try await OfflineSite.with { site in
             let clinic = site.clinic
             let ada = site.ada

@@ -24,7 +24,7 @@ struct SevereRuleTests {
         """
 
     @Test(arguments: [SafetyAlert.Kind.interaction, .allergy])
-    func eachInterruptsInBothDirections(kind: SafetyAlert.Kind) throws {
+    func severeRulesAlertInBothDirections(kind: SafetyAlert.Kind) throws {
         let knowledge = try DrugKnowledge.starter()
         let isAllergy = kind == .allergy
         var random = SystemRandomNumberGenerator()

@@ -57,7 +57,7 @@ import Testing
         }
     }
 
-    @Test func dispensesAndAnswersFollow() async throws {
+    @Test func derivedRecordsShareLabelsAndErasure() async throws {
         try await PrescriptionStage.with(["Pharmacy"]) { stage in
             let hospital = stage.net[0]
             let officer = try await stage.net[0].enrol(.privacyOfficer)

@@ -8,7 +8,7 @@ import Testing
     private let own = #","patient":{"reference":"Patient/41"}"#
     private let path = "/fhir/DetectedIssue"
 
-    @Test(arguments: [true, false]) func anIssueFollowsWhatItQuotes(isByName: Bool) async throws {
+    @Test(arguments: [true, false]) func issueInheritsRestrictions(isByName: Bool) async throws {
         try await TestNetwork.with(["Hospital", "Clinic"]) { net in
             let patient = try await net[0].enrolPatient("41")
             let local = try await net[0].enrol(.practitioner)

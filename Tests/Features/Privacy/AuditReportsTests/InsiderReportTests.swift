@@ -14,7 +14,7 @@ import RecordStore
 @testable import SampleData
 import Testing
 
-/// Who reads too much among those who read for their work.
+/// Detection of staff who read records without a work reason.
 @Suite("Insider report", .features, .timeLimit(.minutes(5))) struct InsiderReportTests {
     /// Visits say who treats whom; records say who lives where and works here.
     @Test func snoopersAreFoundAndOthersAreNot() async throws {
@@ -37,7 +37,7 @@ import Testing
     }
 
     /// A patient comes next week, and a nurse prepares for that.
-    @Test func whoPreparesAVisitIsNotNamed() async throws {
+    @Test func readBeforeAPlannedVisitIsNotFlagged() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
@@ -89,7 +89,7 @@ import Testing
     }
 
     /// A patient stayed away from one nurse's appointment, and another one took over from a third.
-    @Test func whoWasToTreatSomebodyIsNotNamed() async throws {
+    @Test func formerlyAssignedStaffAreNotFlagged() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
@@ -129,7 +129,7 @@ import Testing
 
     /// One nurse left the care team years ago, another one's visit is as old, and a third one is in
     /// the team.
-    @Test func whoChangesAnOldRecordExcusesNobody() async throws {
+    @Test func editingAnOldRecordDoesNotJustifyReads() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
@@ -208,7 +208,7 @@ import Testing
     }
 
     /// Reception finds hundreds in lists each day, and some wards have no visits that name anybody.
-    @Test func nobodyHidesBehindManyOthers() {
+    @Test func snoopingIsFlaggedDespiteHighVolume() {
         var random = SystemRandomNumberGenerator()
         var report = InsiderReport()
         var number: UInt64 = 0
@@ -239,7 +239,7 @@ import Testing
     }
 
     /// The patient let all staff read, and one nurse by name.
-    @Test func aConsentForAllStaffExplainsNobody() async throws {
+    @Test func consentForAllStaffDoesNotJustifyReads() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
@@ -267,7 +267,7 @@ import Testing
     }
 
     /// Others agreed that this nurse gets a file.
-    @Test func aReleaseExplainsWhoTookItAlong() async throws {
+    @Test func approvedReleaseJustifiesTheExport() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)

@@ -8,7 +8,7 @@ import NodeSupport
 import Testing
 import struct LedgerCore.Digest
 
-/// What is noted of emergencies while disks fill up.
+/// The break-glass journal while disks fill up.
 @Suite("Journal of emergencies", .features) struct EmergencyJournalTests {
     private let root = SymmetricKey(size: .bits256)
 
@@ -34,7 +34,7 @@ import struct LedgerCore.Digest
         }.event.number
     }
 
-    @Test func onlyTheLossOfBothRefuses() async throws {
+    @Test func writesAreRefusedOnlyWhenBothDisksAreFull() async throws {
         let disks = [SimulatedDisk(), SimulatedDisk()]
         let journal = try open(disks)
         #expect(try await write(journal) == 1)
@@ -67,7 +67,7 @@ import struct LedgerCore.Digest
         #expect(disk.content("/0/reserve")?.count == whole)
     }
 
-    @Test func nobodyReadsWhoWasWantedWithoutTheKey() async throws {
+    @Test func journalEncryptsPatientIdentifiers() async throws {
         let disk = SimulatedDisk()
         _ = try await write(try open([disk]))
         let names = try disk.list("/0/log")

@@ -10,7 +10,7 @@ import Testing
 /// Emergencies at a node whose disk is nearly full.
 @Suite("Emergencies without space", .features, .timeLimit(.minutes(5)))
 struct EmergencySpaceTests {
-    @Test func anotherMembersRecordsOpenWhereNothingIsWrittenAnyMore() async throws {
+    @Test func breakGlassAtAnotherMemberWorksOnAFullDisk() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient", #","identifier":[{"value":"4721"}]"#)

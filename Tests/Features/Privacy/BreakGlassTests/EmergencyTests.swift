@@ -78,7 +78,7 @@ struct EmergencyTests {
         } catch let error as NodeError { return error.code }
     }
 
-    @Test func anotherMembersRecordsOpenForWhoBrokeTheGlassAloneAndForADay() async throws {
+    @Test func remoteBreakGlassOpensRecordsToOnePersonForADay() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient", Self.named("4711"))
@@ -148,7 +148,7 @@ struct EmergencyTests {
     }
 
     /// By ids that the ledger shows, another member could open the records of all who have one.
-    @Test func nobodyIsWantedByTheirIdOnTheLedger() async throws {
+    @Test func ledgerIDsCannotSelectABreakGlassPatient() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let ada = try await Speaking(.patient, at: hospital)
@@ -166,7 +166,7 @@ struct EmergencyTests {
     }
 
     /// Also where another member's patient has the same number, and changed later.
-    @Test func onesOwnPatientComesFirstWhereNobodyElseWasAsked() async throws {
+    @Test func localBreakGlassListsTheLocalPatientFirst() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let own = try await clinic.create("Patient", Self.named("4716"))
@@ -179,7 +179,7 @@ struct EmergencyTests {
     }
 
     /// Also where the patient was registered here just now, and has scans there.
-    @Test func whatWasAskedForComesFirst() async throws {
+    @Test func remoteBreakGlassSendsTheRequestedPatientFirst() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient", Self.named("4715"))
@@ -221,8 +221,8 @@ struct EmergencyTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// However much goes there from here: the other member gives at once, not after ten seconds.
-    @Test func nobodyWaitsForWhatGoesTheOtherWay() async throws {
+    /// Outgoing records do not delay the incoming ones, however many there are.
+    @Test func outgoingSharesPauseDuringBreakGlass() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         _ = try await hospital.create("Patient", Self.named("4720"))
@@ -243,8 +243,8 @@ struct EmergencyTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// A Medication is about no patient, and does not come along.
-    @Test func prescriptionsSayThereWhatSomebodyTakes() async throws {
+    /// A Medication belongs to no patient, and is not sent with the prescription.
+    @Test func breakGlassCopiesOfPrescriptionsNameTheMedication() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient", Self.named("4717"))
@@ -261,8 +261,8 @@ struct EmergencyTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// What lies before it goes anywhere, and in an emergency what comes after it, too.
-    @Test func nobodyWaitsForARecordThatIsLost() async throws {
+    /// Earlier records are sent under any share; under break-glass, later ones are too.
+    @Test func lostRecordDoesNotBlockBreakGlass() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient", Self.named("4719"))
@@ -306,8 +306,8 @@ struct EmergencyTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// On a card it stands in groups, and nobody looks for capitals in the night.
-    @Test func whoIsWantedIsFoundAsPeopleTypeIt() async throws {
+    /// Cards print identifiers in groups, and staff in a hurry ignore case.
+    @Test func identifierLookupToleratesCaseAndSpaces() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient", Self.named("AB4718"))

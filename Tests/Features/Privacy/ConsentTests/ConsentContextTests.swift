@@ -38,7 +38,7 @@ struct ConsentContextTests {
 
     /// The episode's data are for the auditor, and the doctor's for no nurse: whatever was written
     /// later, and also once somebody deletes what they were known by.
-    @Test func theyHoldForWhatComesLater() async throws {
+    @Test func contextRulesApplyToLaterRecords() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
@@ -107,8 +107,8 @@ struct ConsentContextTests {
         try await test.stop()
     }
 
-    /// A laboratory names a visit by its number. What has one that nobody knows may be of any.
-    @Test func aVisitGoesByItsNumberToo() async throws {
+    /// A laboratory references a visit by its number. An unknown number could be any visit.
+    @Test func encounterRuleAlsoMatchesByIdentifier() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)

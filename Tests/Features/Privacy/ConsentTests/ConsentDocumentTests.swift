@@ -49,7 +49,7 @@ struct ConsentDocumentTests {
     }
 
     /// What each option of PCF can say: basic, intermediate, advanced.
-    @Test func whatPCFSaysIsUnderstood() throws {
+    @Test func pcfProvisionsAreParsedAndRoundTrip() throws {
         let period = #""dataPeriod": {"start": "2025-01", "end": "2025-03"}"#
         let record =
             #""data": [{"meaning": "instance", "reference": {"reference": "Observation/7"}}]"#
@@ -138,15 +138,15 @@ struct ConsentDocumentTests {
         }
     }
 
-    /// Without it, the consent would be to everything.
+    /// Ignoring it would widen the consent to all records.
     @Test(arguments: ["encounter/1", "1", "Observation/1", " Encounter/1"])
-    func whatIsNoVisitAndNobodyIsRefused(_ name: String) {
+    func invalidContextReferenceIsRefused(_ name: String) {
         let json = ConsentDocument.json(Self.draft { $0.contexts = [name] }, subject: "Patient/41")
         #expect(throws: NodeError.self) { try Self.read(String(decoding: json, as: UTF8.self)) }
     }
 
-    /// What is in force has all that PCF asks for, and nothing that it rules out.
-    @Test func aStampedConsentIsOneOfPCF() throws {
+    /// An active consent has every element that PCF requires, and none that it forbids.
+    @Test func signedConsentConformsToPCF() throws {
         var basis = WireBasisState()
         basis.custodian = [UInt8](repeating: 1, count: 16).field
         basis.opener = [UInt8](repeating: 2, count: 16).field
@@ -169,7 +169,7 @@ struct ConsentDocumentTests {
         }
     }
 
-    /// A `dataPeriod` goes by what data say of themselves, not by when they were loaded.
+    /// Not the time at which the record was loaded.
     @Test(arguments: [
         ("Observation", #""effectivePeriod":{"start":"1995-05-01","end":"2001"}"#),
         ("Condition", #""onsetDateTime":"1995-05-01","recordedDate":"1995-06-01""#),
@@ -177,7 +177,7 @@ struct ConsentDocumentTests {
         ("MedicationRequest", #""authoredOn":"1995-05-01""#),
         ("ServiceRequest", #""occurrencePeriod":{"end":"1995-05-01"}"#),
     ])
-    func dataAreOfTheTimeThatTheyName(_ type: String, _ time: String) throws {
+    func dataPeriodUsesTheClinicalDate(_ type: String, _ time: String) throws {
         let id = try #require(Identifier(hex: String(repeating: "5a", count: 16)))
         let sidecar = Sidecar(
             record: id, version: 1, type: type, fhirID: "1", lastUpdatedMs: 1_767_225_600_000,
@@ -304,7 +304,7 @@ struct ConsentDocumentTests {
         #""scope": {"coding": [{"code": "adr"}]}"#,
         #""policyRule": {"coding": [{"code": "OPTOUT"}]}"#,
     ])
-    func aConsentThatIsNoneIsRefused(_ element: String) {
+    func inactiveOrUnsupportedConsentIsRefused(_ element: String) {
         #expect(throws: NodeError.self) {
             try Self.read(
                 #"{"resourceType": "Consent", "patient": {"reference": "Patient/1"}, "#
@@ -312,8 +312,8 @@ struct ConsentDocumentTests {
         }
     }
 
-    /// No moment is taken for "open", which 0 stands for.
-    @Test func theFirstMomentOf1970IsOneToo() throws {
+    /// The stored value 0 means "unbounded", so no real instant may map to it.
+    @Test func unixEpochIsNotTakenForAnOpenBound() throws {
         func read(_ element: String) throws -> ConsentDraft {
             try Self.read(
                 #"{"resourceType": "Consent", "patient": {"reference": "Patient/1"}, "#

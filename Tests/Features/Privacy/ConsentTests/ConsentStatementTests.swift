@@ -18,7 +18,7 @@ struct ConsentStatementTests {
         ).draft
     }
 
-    @Test func theyComeBackWhereTheStampDoesNotSayOtherwise() throws {
+    @Test func statedElementsRoundTripUnlessTheSignatureOverridesThem() throws {
         let draft = try Self.read(
             #"""
             "dateTime": "2026-03-02", "performer": [{"reference": "RelatedPerson/7"}],
@@ -54,7 +54,7 @@ struct ConsentStatementTests {
     }
 
     /// They are given back as they came, and go to other members.
-    @Test func whatFHIRDoesNotKnowIsRefused() {
+    @Test func invalidOrOversizedElementsAreRefused() {
         let long = String(repeating: "x", count: 4_096)
         for statement in [
             #""dateTime": "soon""#, #""performer": [{"x": 1}]"#, #""policy": []"#,

@@ -17,8 +17,8 @@ import Testing
 import struct LedgerCore.Digest
 
 extension ConsentTests {
-    /// A guardian is one by law and for a time, and what they say ends with that.
-    @Test func aGuardianSpeaksForAsLongAsTheRecordSays() async throws {
+    /// A guardianship has a legal basis and a period, both in the RelatedPerson.
+    @Test func guardiansConsentEndsWithTheGuardianship() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)

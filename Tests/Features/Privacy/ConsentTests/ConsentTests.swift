@@ -102,7 +102,7 @@ struct ConsentTests {
     }
 
     /// From the patient's stamp to the last copy.
-    @Test func aConsentReachesWhomItNamesAndEndsWithThePatientsWord() async throws {
+    @Test func consentGrantsNamedReadersAccessUntilWithdrawn() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let ada = try await Speaking(.patient, at: hospital)

@@ -11,7 +11,7 @@ import LedgerRuntime
 @testable import Sharing
 import Testing
 
-/// What a patient forbids another member, where that is a part of what it has.
+/// An objection that covers only some of the records that another member holds.
 @Suite("Objections to a part", .features, .timeLimit(.minutes(5)))
 struct ForbiddenPartTests {
     private static func add(
@@ -24,7 +24,7 @@ struct ForbiddenPartTests {
         return "Condition/\(condition)"
     }
 
-    @Test func theRestGoesOn() async throws {
+    @Test func partialObjectionLeavesOtherRecordsShared() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let ada = try await Speaking(.patient, at: hospital)

@@ -60,7 +60,7 @@ struct GuardianScopeTests {
             + #"[{"system":"http://snomed.info/sct","code":"\#(code)"}]}"#
     }
 
-    @Test func aPartOfTheRecordsIsNoneOfTheirs() async throws {
+    @Test func excludedRecordsAreHiddenFromTheGuardian() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
@@ -80,8 +80,8 @@ struct GuardianScopeTests {
         try await test.stop()
     }
 
-    /// Whoever works here finds what their role lets them find, but for this.
-    @Test func norIsThatPartTheirsAsStaff() async throws {
+    /// Their staff role shows them everything else as usual.
+    @Test func exclusionAlsoAppliesToAGuardianOnStaff() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
@@ -98,8 +98,9 @@ struct GuardianScopeTests {
         try await test.stop()
     }
 
-    /// Whoever gets new keys may lack the role for a while, and the node may start just then.
-    @Test func whatSheSaidStaysWhileSheLacksTheRole() async throws {
+    /// A guardian who gets new keys may lack the role for a while, and the node may start just
+    /// then.
+    @Test func guardiansConsentSurvivesATemporaryLossOfTheRole() async throws {
         let folder = try TestFolder()
         var test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)

@@ -19,7 +19,7 @@ import Vault
 @testable import VaultSharing
 import struct LedgerCore.Digest
 
-/// What a patient says once another member has copies of their records.
+/// Consents and objections made after another member has received copies.
 @Suite("Words after copies", .features, .timeLimit(.minutes(5)))
 struct LaterConsentTests {
     static func give(_ draft: ConsentDraft, _ patient: Speaking) async throws -> Digest {
@@ -111,7 +111,7 @@ struct LaterConsentTests {
         ).share.isEmpty
     }
 
-    @Test func itCountsForWhatIsThereAlready() async throws {
+    @Test func laterConsentChangesApplyToExistingCopies() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let ada = try await Speaking(.patient, at: hospital)
@@ -179,9 +179,9 @@ struct LaterConsentTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// What staff share is for all there, also of what came for some alone; and no more than they
-    /// share.
-    @Test func whatStaffShareCountsForWhatAConsentBrought() async throws {
+    /// A share by staff opens its records to all staff there, including copies that a consent
+    /// opened to only some. It opens no other records.
+    @Test func staffShareWidensAccessToCopiesFromAConsent() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let ada = try await Speaking(.patient, at: hospital)
@@ -202,9 +202,9 @@ struct LaterConsentTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// However much is on its way of others; also one that begins later, once its time has come.
+    /// However many other records are queued. A future objection is sent once it takes effect.
     @Test(arguments: [false, true])
-    func anObjectionIsToldFirst(beginsLater: Bool) async throws {
+    func objectionIsSentBeforeOtherBatches(beginsLater: Bool) async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let ada = try await Speaking(.patient, at: hospital)
@@ -250,7 +250,7 @@ struct LaterConsentTests {
 
     /// The node that keeps the records comes back from an older backup, and reaches the other
     /// member before it has any newer block.
-    @Test func whatRestsGoesOnRestingAfterARestore() async throws {
+    @Test func withheldCopiesStayWithheldAfterARestore() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let ada = try await Speaking(.patient, at: clinic)
@@ -289,9 +289,9 @@ struct LaterConsentTests {
         try await nodes.stop()
     }
 
-    /// A node that comes from an older backup may stop before it has noted the blocks since then.
-    /// Its next start finds what patients said in them.
-    @Test func aStartFindsWhatWasSaidSinceTheBackup() async throws {
+    /// A node restored from an older backup may stop before it has processed the newer blocks. Its
+    /// next start finds the consents in them.
+    @Test func startDetectsConsentTermsLostSinceTheBackup() async throws {
         let folder = try TestFolder()
         var test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
@@ -313,9 +313,9 @@ struct LaterConsentTests {
         try await test.stop()
     }
 
-    /// A node that is cut off just then, and for days, hears of it late. Whoever prepares something
-    /// else meanwhile does not have it forgotten.
-    @Test func whatWasSaidBeforeANodeWasCutOffHolds() async throws {
+    /// The node learns of the block days later. Preparing another consent meanwhile does not
+    /// discard the objection's terms.
+    @Test func objectionSurvivesALongNetworkPartition() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let ada = try await Speaking(.patient, at: clinic)
@@ -345,8 +345,8 @@ struct LaterConsentTests {
         try await nodes.stop()
     }
 
-    /// The ledger takes an emergency whatever terms it names, also those of what somebody said.
-    @Test func noEmergencyGoesByWhatAPatientSaid() async throws {
+    /// The ledger accepts a break-glass command with any terms digest, including a consent's.
+    @Test func breakGlassCannotReuseAConsentsTerms() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let ada = try await Speaking(.patient, at: hospital)

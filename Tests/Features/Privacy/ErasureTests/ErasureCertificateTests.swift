@@ -34,7 +34,7 @@ struct ErasureCertificateTests {
         } catch { return "\(error)" }
     }
 
-    @Test func itHoldsOfflineAndAnythingAlteredDoesNot() async throws {
+    @Test func certificateVerifiesOfflineAndTamperingIsRefused() async throws {
         try await ErasureStage.with { stage in
             let (_, observations) = try await stage.patient()
             let (id, bytes) = try await stage.erase(.record("Observation/\(observations[0])"))
@@ -73,7 +73,7 @@ struct ErasureCertificateTests {
         }
     }
 
-    @Test func holdersAnswerAnewAndForEachAnewNonce() async throws {
+    @Test func holdersAttestationIsBoundToItsNonce() async throws {
         try await ErasureStage.with { stage in
             let (_, observations) = try await stage.patient()
             let (id, bytes) = try await stage.erase(.record("Observation/\(observations[0])"))
@@ -92,8 +92,8 @@ struct ErasureCertificateTests {
         }
     }
 
-    /// Patients see in their receipts who had something of theirs erased, and nowhere else.
-    @Test func nothingIsErasedWithoutAReceipt() async throws {
+    /// The access log is the only place where patients see who had their records erased.
+    @Test func erasureIsRefusedIfItCannotBeAudited() async throws {
         try await ErasureStage.with { stage in
             let (_, observations) = try await stage.patient()
             let hospital = try SharingParty(stage.node.node, stage.node.caller)
@@ -112,8 +112,8 @@ struct ErasureCertificateTests {
         }
     }
 
-    /// A provider that does not answer may have anything: the node signs nothing about it.
-    @Test func whatAProviderDoesNotTellIsNotKnown() async throws {
+    /// A backend that does not respond may still hold data, so the node signs nothing.
+    @Test func unreachableBackendPreventsAttestation() async throws {
         let folder = try TestFolder()
         let stage = try await ErasureStage(folder.path + "/data")
         let (_, observations) = try await stage.patient()
@@ -195,7 +195,7 @@ struct ErasureCertificateTests {
     }
 
     /// What was asked for and not approved has no certificate.
-    @Test func withoutADecisionThereIsNone() async throws {
+    @Test func unapprovedErasureHasNoCertificate() async throws {
         try await ErasureStage.with { stage in
             let (_, observations) = try await stage.patient()
             let scope = try await stage.records.erasure.scope(

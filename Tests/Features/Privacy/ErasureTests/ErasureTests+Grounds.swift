@@ -44,7 +44,7 @@ extension ErasureTests {
         }
     }
 
-    @Test func theScheduleStopsGroundsThatWaitForIt() async throws {
+    @Test func retentionScheduleBlocksExpiryButNotAnOrder() async throws {
         try await ErasureStage.with { stage in
             let (_, observations) = try await stage.patient()
             var rule = WireRetentionRule()
@@ -62,9 +62,8 @@ extension ErasureTests {
         }
     }
 
-    /// The schedule does not keep what patients wrote about themselves, and whose it is gets
-    /// looked up.
-    @Test func whatPatientsWroteGoesAtOnceAndNothingElse() async throws {
+    /// The retention schedule does not apply to what patients wrote, and authorship is verified.
+    @Test func patientAuthoredGroundCoversOnlyPatientsOwnWrites() async throws {
         try await ErasureStage.with { stage in
             let person = stage.authoring.wallet.person
             let role = try stage.authoring.people {

@@ -19,7 +19,7 @@ import struct LedgerCore.Digest
 /// What a node answers once records were erased, and what keeps it from erasing them.
 @Suite("Erasure", .features, .timeLimit(.minutes(5)))
 struct ErasureTests {
-    @Test func afterwardsEveryAnswerSaysSoAndNothingElseChanges() async throws {
+    @Test func erasedRecordIsGoneEverywhereAndOthersAreUnchanged() async throws {
         try await ErasureStage.with { stage in
             let (patient, observations) = try await stage.patient()
             let other = try await stage.patient()
@@ -65,7 +65,7 @@ struct ErasureTests {
         }
     }
 
-    @Test func aPatientGoesWithAllThatIsSaidOfThem() async throws {
+    @Test func erasingAPatientErasesAllTheirRecords() async throws {
         try await ErasureStage.with { stage in
             let (patient, observations) = try await stage.patient()
             let other = try await stage.patient()
@@ -173,8 +173,8 @@ struct ErasureTests {
         }
     }
 
-    /// Days lie between asking and deciding, in which mistakes are mended and results come.
-    @Test func whatMeansSomethingElseByNowIsNotApproved() async throws {
+    /// Days pass between request and decision, in which records are corrected and results arrive.
+    @Test func approvalIsRefusedIfTheScopeChangedSinceTheRequest() async throws {
         try await ErasureStage.with { stage in
             func ask(_ ids: [String]) async throws -> Digest {
                 let records = try ids.map { try #require(Identifier(hex: $0)) }
@@ -222,8 +222,9 @@ struct ErasureTests {
         }
     }
 
-    /// A deleted record lets go of the condition under which it was made, and another one has it.
-    @Test func whatAnotherRecordHoldsByNowStays() async throws {
+    /// Deleting a record releases its conditional-create reservation, which another record then
+    /// takes.
+    @Test func erasureKeepsAReservationThatAnotherRecordTookOver() async throws {
         try await ErasureStage.with { stage in
             let body = #"{"resourceType":"Patient","identifier":[{"system":"s","value":"1"}]}"#
             func register() async throws -> String {
@@ -289,8 +290,8 @@ struct ErasureTests {
         try await third.node.stop()
     }
 
-    /// Its words were in the search index, and in files that were written since.
-    @Test func noFileHoldsWhatItSaid() async throws {
+    /// The text was in the search index, and in files that were written since.
+    @Test func noFileContainsErasedPlaintext() async throws {
         let folder = try TestFolder()
         let stage = try await ErasureStage(folder.path + "/data")
         let id = try await stage.create("Patient", #","name":[{"family":"Xochiquetzal-77"}]"#)
@@ -306,8 +307,8 @@ struct ErasureTests {
         #expect(found == [])
     }
 
-    /// It lies there for years, and whoever signed it brings it again.
-    @Test func aDamagedReceiptHoldsNothingUp() async throws {
+    /// A receipt is stored for years, and its signer can send it again.
+    @Test func damagedErasureReceiptIsFetchedAgain() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await clinic.create("Patient")

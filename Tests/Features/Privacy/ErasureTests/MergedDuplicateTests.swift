@@ -12,7 +12,7 @@ import Testing
             + #""link":[{"type":"replaced-by","other":{"reference":"Patient/\#(survivor)"}}]"#
     }
 
-    @Test func theyGoWithTheSurvivorUnlessHeldAndNeverTakeIt() async throws {
+    @Test func duplicatesAreErasedWithTheSurvivorUnlessHeldButNotViceVersa() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let hospital = network[0]
             let officer = try await hospital.enrol(.privacyOfficer)

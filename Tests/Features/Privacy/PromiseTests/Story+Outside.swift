@@ -101,7 +101,7 @@ extension Story {
             }.map { $0.components(separatedBy: "/")[1] })
     }
 
-    @Test func whateverConnectsOutwardsAsksTheRegister() throws {
+    @Test func featuresWithOutboundConnectionsCheckAccess() throws {
         let connecting = try features(with: [
             "ClientBootstrap", ".outside?", "MailServer", "HTTPClient.shared", "Glibc.connect(",
             "BridgeCalls",
@@ -115,7 +115,7 @@ extension Story {
             ]) == [])
     }
 
-    @Test func whateverNamesASourceIsKnownToLineage() throws {
+    @Test func featuresThatDeriveRecordsAreKnownToLineage() throws {
         let written = [
             "Care": ["MedicationStatement"],
             "Models": ["Observation"],

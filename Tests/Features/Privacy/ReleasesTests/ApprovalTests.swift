@@ -183,7 +183,7 @@ struct ApprovalTests {
         }
     }
 
-    @Test func whatWaitsOutlivesARestart() async throws {
+    @Test func pendingProposalSurvivesARestart() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         let (hospital, clinic) = try Self.actors(nodes)

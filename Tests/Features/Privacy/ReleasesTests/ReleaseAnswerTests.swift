@@ -28,7 +28,7 @@ struct ReleaseAnswerTests {
     }
 
     /// Each hears once that they are asked, and is asked again where their key was removed.
-    @Test func nobodyIsToldOfOthersAnswersAndARemovedKeyAgreesToNothing() async throws {
+    @Test func approverIsNotifiedOnceAndAskedAgainAfterKeyRevocation() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
@@ -55,9 +55,9 @@ struct ReleaseAnswerTests {
         try await test.stop()
     }
 
-    /// Whose last answer got no reply sends it again, and the ledger knows it. Whose file did not
-    /// go out, because the ledger was silent, fetches it again, once.
-    @Test func whatGotNoReplyIsSentAgain() async throws {
+    /// The ledger recognizes a repeated answer. A download that failed because the ledger did not
+    /// respond can be repeated once.
+    @Test func answerAndDownloadCanBeRetriedAfterALostReply() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)

@@ -225,8 +225,8 @@ struct ReleaseTests {
         }
     }
 
-    /// What somebody says on the ledger, others look through.
-    @Test func nobodyAsksOnTheLedgerWithoutEnd() async throws {
+    /// Other nodes have to process every command on the ledger.
+    @Test func releaseCommandsAreRateLimited() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let ada = try await Speaking(.patient, at: try SharingParty(test.node, test.caller))
@@ -241,9 +241,8 @@ struct ReleaseTests {
         try await test.stop()
     }
 
-    /// The ledger takes as many questions as anybody puts there, under terms that are none, or that
-    /// were asked under before.
-    @Test func questionsThatNobodyPreparedBotherNobody() async throws {
+    /// The ledger accepts any number of requests, also with unknown or reused terms.
+    @Test func unpreparedReleaseRequestsAreHiddenFromApprovers() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
@@ -263,8 +262,8 @@ struct ReleaseTests {
         try await test.stop()
     }
 
-    /// All have agreed, and nobody fetched it in time: that takes all of them again.
-    @Test func oneAloneDoesNotOpenItAnew() async throws {
+    /// An approved file was not fetched in time, so all approvals are needed again.
+    @Test func lateApprovalDoesNotReopenAnExpiredRelease() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
@@ -308,7 +307,7 @@ struct ReleaseTests {
     }
 
     /// All have agreed, and then the member of who asked leaves.
-    @Test func nobodyOfAMemberThatLeftGetsAFile() async throws {
+    @Test func releaseIsRefusedAfterTheRequestersMemberLeaves() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let state = hospital.node.engine.state

@@ -130,7 +130,7 @@ struct OrderTests {
 
     /// Reports go with their results, and what names a document with that; nothing that is more
     /// sensitive than the order, or another patient's.
-    @Test func whatAnOrderAttachesGoesAlong() async throws {
+    @Test func orderSharesItsAttachedRecords() async throws {
         let nodes = try await TwoNodes()
         let (hospital, laboratory) = try await nodes.parties()
         try await hospital.put(
@@ -217,8 +217,8 @@ struct OrderTests {
         try await nodes.stop()
     }
 
-    /// What is written counts, also where the clock ran ahead before.
-    @Test func whoWasNamedByMistakeIsNotTheirsAnyMore() async throws {
+    /// The correction applies even if the clock ran ahead before.
+    @Test func correctingAnOrdersPatientUnsharesTheWrongOne() async throws {
         let nodes = try await TwoNodes()
         let (hospital, laboratory) = try await nodes.parties()
         try await hospital.put(

@@ -41,7 +41,7 @@ struct PatientOrderTests {
         return weights
     }
 
-    @Test func aRecordBeforeItsPatientIsTheirs() async throws {
+    @Test func recordWrittenBeforeItsPatientIsLinkedToThem() async throws {
         let folder = try TestFolder()
         var node = try await TestNode(folder.path)
         for kg in [60, 61] {
@@ -63,8 +63,8 @@ struct PatientOrderTests {
         #expect(try await DataVerifier(node.directory).run().findings == [])
     }
 
-    /// An earlier version took a Task to be about nobody; an index that is built anew knows better.
-    @Test func whatWasNobodysIsTheirsByNow() async throws {
+    /// An earlier release stored a Task without its patient.
+    @Test func indexRebuildAssignsOldRecordsToTheirPatient() async throws {
         let folder = try TestFolder()
         var node = try await TestNode(folder.path)
         _ = try await node.node.records.update(
@@ -94,8 +94,8 @@ struct PatientOrderTests {
         #expect(try await DataVerifier(node.directory).run().findings == [])
     }
 
-    /// Patient and records side by side, in an order that nobody knows.
-    @Test func filesSideBySide() async throws {
+    /// Patients and their records are written concurrently, in random order.
+    @Test func concurrentWritesLinkRecordsToTheirPatients() async throws {
         var random = SeededGenerator(announcing: #function)
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)

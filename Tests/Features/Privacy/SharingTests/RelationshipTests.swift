@@ -21,7 +21,7 @@ import Vault
 @testable import VaultSharing
 import struct LedgerCore.Digest
 
-/// Whom records name who treat a patient at another member.
+/// Care relationships: access for the staff at another member whom a patient's records name.
 @Suite("Relationships with other members", .features, .timeLimit(.minutes(5)))
 struct RelationshipTests {
     private static let hourMs: Int64 = 3_600_000
@@ -33,9 +33,9 @@ struct RelationshipTests {
         #","status":"final","code":\#(code),"subject":{"reference":"Patient/\#(patient)"}"#
     }
 
-    /// Many visits open one, what one was about by mistake ends it, and what a person ended stays
-    /// so until another visit.
-    @Test func whomAVisitNamesReadsTheHistoryAndNobodyElse() async throws {
+    /// Several visits open one relationship, and correcting a mistaken visit ends it. One that a
+    /// person ended stays ended until the next visit.
+    @Test func onlyEncounterParticipantsReadTheHistory() async throws {
         let stage = try await RelationshipStage()
         let hospital = stage.hospital
         let clinic = stage.clinic
@@ -88,7 +88,7 @@ struct RelationshipTests {
         #expect(try await stage.nodes.stopAndVerify() == [])
     }
 
-    @Test func itEndsSomeDaysAfterTheLastVisit() async throws {
+    @Test func relationshipExpiresAfterTheLastVisit() async throws {
         let stage = try await RelationshipStage()
         let hospital = stage.hospital
         let clocks = stage.nodes.clocks
@@ -154,9 +154,9 @@ struct RelationshipTests {
         #expect(try await stage.nodes.stopAndVerify() == [])
     }
 
-    /// A node that came from an older backup lacks the terms of what was opened later. Whoever has
-    /// that would keep it for good, whatever the patient says.
-    @Test func whatNobodyKnowsAnyMoreEnds() async throws {
+    /// A node restored from an older backup lacks the terms of later relationships. The other
+    /// member would otherwise keep access forever, whatever the patient says.
+    @Test func relationshipWithLostTermsIsEndedAndReopened() async throws {
         var stage = try await RelationshipStage(hospitalFollows: true)
         try await stage.hospital.put("Patient", "41")
         let finding = try await stage.hospital.create("Observation", Self.finding("41"))
@@ -179,7 +179,7 @@ struct RelationshipTests {
         try await stage.nodes.stop()
     }
 
-    @Test func itEndsThoughThePatientsOwnRecordWasErased() async throws {
+    @Test func relationshipEndsEvenIfThePatientResourceWasErased() async throws {
         let stage = try await RelationshipStage()
         let patient = try await stage.hospital.put("Patient", "41")
         try await stage.visit("a", of: "41")
@@ -328,9 +328,9 @@ struct RelationshipTests {
         try await stage.nodes.stop()
     }
 
-    /// There the patient permits it, or staff share it.
+    /// Under those models, sharing needs a consent or a share by staff.
     @Test(arguments: [PolicyEnvironment.Model.optIn, .optOut])
-    func inOtherNetworksNothingOpensByItself(_ model: PolicyEnvironment.Model) async throws {
+    func otherSharingModelsOpenNoRelationship(_ model: PolicyEnvironment.Model) async throws {
         let stage = try await RelationshipStage(sharing: model)
         try await stage.hospital.put("Patient", "41")
         try await stage.visit("a", of: "41")

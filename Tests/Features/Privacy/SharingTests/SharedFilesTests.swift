@@ -59,8 +59,8 @@ struct SharedFilesTests {
         throw TwoNodes.Late(what: "\(content) in \(file)")
     }
 
-    /// Whoever reads a record reads the files that it names, also a patient whom it is about.
-    @Test func anothersRecordNamesNoFileOfOnesOwn() async throws {
+    /// Access to a record includes the files that it references, also for its patient.
+    @Test func sharedCopyCannotReferenceALocalFile() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let file = try await Self.write([1, 2, 3], at: clinic)
@@ -143,8 +143,8 @@ struct SharedFilesTests {
         try await nodes.stop()
     }
 
-    /// Each node may reach the other, and so the same comes from both sides.
-    @Test func whatComesTwiceTakesNothingElsesPlace() async throws {
+    /// Either node may connect to the other, so a batch can arrive twice.
+    @Test func duplicateBatchesLoseNoFile() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")
@@ -176,9 +176,8 @@ struct SharedFilesTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// Nobody looks for news of a patient of whom nothing was written. That a record is about
-    /// another one is news of both.
-    @Test func whatWasFiledWronglyIsTakenBack() async throws {
+    /// Only patients with new writes are scanned, so a move must count as a write for both.
+    @Test func recordMovedToAnotherPatientIsWithdrawnFromTheShare() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         for id in ["mistaken", "meant"] { try await hospital.put("Patient", id) }
@@ -246,8 +245,8 @@ struct SharedFilesTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// Whoever writes a next version of a copy is refused, and stops no node by counting on.
-    @Test func noCopyIsFromTheEndOfTime() async throws {
+    /// Otherwise an attempted update of the copy could overflow the time and stop the node.
+    @Test func copysLastUpdatedIsClampedToTheMaximumTime() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")
@@ -311,9 +310,8 @@ struct SharedFilesTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// What wrote a record goes along, and may have written thousands of others: many of these are
-    /// more than a node takes at once.
-    @Test func whatWroteRecordsCountsForTheSizeOfABatch() async throws {
+    /// Each record is sent with its transaction, which may cover thousands of other writes.
+    @Test func transactionsCountTowardTheBatchSizeLimit() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")

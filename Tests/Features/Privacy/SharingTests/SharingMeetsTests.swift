@@ -129,8 +129,8 @@ struct SharingMeetsTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// Terms that nobody stamps are forgotten after a day, and what the ledger names stays.
-    @Test func termsThatNobodyStampsAreForgotten() async throws {
+    /// Terms that the ledger references are kept.
+    @Test func unsignedShareTermsExpireAfterADay() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")
@@ -150,8 +150,8 @@ struct SharingMeetsTests {
         try await nodes.stop()
     }
 
-    /// A receipt names records: whose they are gets it, and nobody else.
-    @Test func receiptsGoToTheirCustodianAlone() async throws {
+    /// A receipt lists records, so only the member that owns them gets it.
+    @Test func erasureReceiptsGoOnlyToTheCustodian() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")
@@ -223,8 +223,8 @@ struct SharingMeetsTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// Too few of its fragments are left, and nobody brings them back.
-    @Test func whatIsLostKeepsNothingBackThatFollows() async throws {
+    /// Too few of its fragments are left to rebuild it.
+    @Test func lostRecordDoesNotBlockLaterOnes() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")
@@ -239,7 +239,7 @@ struct SharingMeetsTests {
 
     /// What a member shares of other patients stays as it is when one share ends, and does not come
     /// again.
-    @Test func theEndOfAShareBringsNoOtherPatientAgain() async throws {
+    @Test func endingAShareDoesNotResendOtherShares() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         var shares: [Digest] = []
@@ -267,9 +267,9 @@ struct SharingMeetsTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// What is on its way when a share ends goes on from an earlier place. What went with that one
-    /// comes all the same.
-    @Test func whatIsOnItsWayPassesNothingOver() async throws {
+    /// The batch continues from a position before the purge. The purged copies are still sent again
+    /// under the remaining share.
+    @Test func inFlightBatchSkipsNothingWhenAnOverlappingShareEnds() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")
@@ -304,9 +304,8 @@ struct SharingMeetsTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// Who treats a patient here, no other member says, though its Practitioner claims to be one of
-    /// the staff and an Encounter of this member names it.
-    @Test func noCopySaysWhoWorksHere() async throws {
+    /// Even if the copy claims to be a local staff member and a local Encounter references it.
+    @Test func copiedPractitionerCreatesNoCareRelationship() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")
@@ -334,8 +333,8 @@ struct SharingMeetsTests {
         try await nodes.stop()
     }
 
-    /// A member from which nothing can be taken gets what it is given.
-    @Test func whatFailsOneWayGoesTheOther() async throws {
+    /// Records are still pushed to a member from which pulling fails.
+    @Test func sharesFlowWhenOnlyOneDirectionWorks() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         nodes.link.isRefusing = true
@@ -347,7 +346,7 @@ struct SharingMeetsTests {
 
     /// Between the end of a share and its purge nobody finds a copy, and no proof gives its content
     /// away.
-    @Test func whatIsOverIsNotThereBeforeItIsPurged() async throws {
+    @Test func endedSharesCopiesAreHiddenBeforeThePurge() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")

@@ -7,7 +7,7 @@ import NodeSupport
 import RecordStore
 import Testing
 
-/// What a network asks for before staff share a patient's records with another member.
+/// The preconditions that each sharing model sets for a share by staff.
 @Suite("The network's sharing model", .features, .timeLimit(.minutes(5)))
 struct SharingModelTests {
     private static let shared: [PolicyEnvironment.Model: [String]] = [
@@ -15,7 +15,7 @@ struct SharingModelTests {
     ]
 
     @Test(arguments: PolicyEnvironment.Model.allCases)
-    func itSaysWhoseRecordsStaffShare(_ model: PolicyEnvironment.Model) async throws {
+    func sharingModelLimitsWhatStaffMayShare(_ model: PolicyEnvironment.Model) async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path, configure: { $0.founding.sharing = model })
         let hospital = try SharingParty(test.node, test.caller)

@@ -64,8 +64,8 @@ extension SharingTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// Nobody needs to end what a member had that leaves.
-    @Test func whatALeavingMemberHadIsOver() async throws {
+    /// They need not be ended one by one.
+    @Test func sharesEndWhenTheirRecipientLeaves() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient", Self.name)

@@ -155,7 +155,7 @@ struct SharingTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    @Test func copiesCannotBeChangedAndStandForNothingOfOnesOwn() async throws {
+    @Test func copiesAreReadOnlyAndNotTreatedAsLocalRecords() async throws {
         let nodes = try await TwoNodes(sharing: .relationship)
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient", Self.name)
@@ -251,7 +251,7 @@ struct SharingTests {
     }
 
     /// A letter that named the wrong scan is put right.
-    @Test func nobodyReadsAFileThatNoSharedRecordNames() async throws {
+    @Test func copiedFileIsHiddenOnceNoSharedRecordReferencesIt() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")

@@ -20,7 +20,7 @@ import Testing
             + #"{"system":"urn:cairn:member","value":"\#(member.id)"}}}]"#
     }
 
-    @Test func onlyCareProvidersBreakTheGlassAndAStolenKeyGrantsNothing() async throws {
+    @Test func breakGlassIsForCareProvidersAndStolenKeysConsentIsVoid() async throws {
         try await TestNetwork.with(["Clinic", "Insurer"]) { net in
             let patient = try await net[0].enrolPatient("41", identifiers: #",{"value":"4711"}"#)
             try await net[0].put("Condition", "c", subject + #","code":{"text":"Gout"}"#)
@@ -57,7 +57,7 @@ import Testing
         }
     }
 
-    @Test func aLinkTakesTwoAndSheIsTold() async throws {
+    @Test func linkingAnAccountIsRestrictedAndNotifiesThePatient() async throws {
         try await TestNetwork.with(["Clinic"]) { net in
             let patient = try await net[0].enrolPatient("41")
             let stranger = try await net[0].enrol(.patient)

@@ -24,7 +24,7 @@ import Testing
 
 import struct LedgerCore.Digest
 
-/// Reads of copies, as the member that keeps the records hears of them.
+/// Audit events for reads of copies, as forwarded to the custodian.
 @Suite("Reads that are told", .features, .timeLimit(.minutes(5)))
 struct ToldReadTests {
     /// Somebody there opens the patient.
@@ -113,7 +113,7 @@ struct ToldReadTests {
         #expect(told.contains("\(share)") && !told.contains("\(duty)"))
     }
 
-    @Test func aMemberTellsManyAtOnceAndThenOneASecond() {
+    @Test func rateLimitAllowsABurstThenOnePerSecondPerMember() {
         var random = SystemRandomNumberGenerator()
         let members = [Identifier(using: &random), Identifier(using: &random)]
         let now = ContinuousClock.now
@@ -137,7 +137,7 @@ struct ToldReadTests {
     }
 
     /// A patient who asks again and again does not fill the disk.
-    @Test func patientsLeaveManyAtOnceAndThenOneASecond() async throws {
+    @Test func patientsAuditEventsAreRateLimited() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         func read(_ count: Int, as role: Role) async throws {
@@ -162,9 +162,8 @@ struct ToldReadTests {
         try await test.stop()
     }
 
-    /// Who was away for long is told of every read. They are looked through on a thread apart, and
-    /// whatever else the node does goes on.
-    @Test func longLooksHoldNothingUp() async throws {
+    /// A patient who was away for long is notified of every read. The scan runs on its own thread.
+    @Test func longNotificationScansDoNotBlockWrites() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
@@ -205,8 +204,8 @@ struct ToldReadTests {
         try await test.stop()
     }
 
-    /// However much another member says of a patient, what was read here is found.
-    @Test func anotherMemberBuriesNoRead() async throws {
+    /// Local reads are found however many events another member forwards.
+    @Test func forwardedAuditEventsDoNotCrowdOutLocalOnes() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path, configure: { $0.accessCommitMs = nil })
         let node = test.node
@@ -249,8 +248,8 @@ struct ToldReadTests {
         try await test.stop()
     }
 
-    /// Somebody at another member asks in vain until there is no room, and then takes a file.
-    @Test func refusalsTakeNoRoomOfWhatWasGiven() async throws {
+    /// A user at another member fills the quota with refused requests, and then exports a file.
+    @Test func refusalsDoNotUseTheQuotaForSuccessfulReads() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path, configure: { $0.accessCommitMs = nil })
         let log = test.node.access.log
@@ -276,8 +275,8 @@ struct ToldReadTests {
         try await test.stop()
     }
 
-    /// As when an emergency set was opened, and this node came back too late to hand anything over.
-    @Test func whatWasReadElsewhereInAnEmergencyIsWrittenAbout() async throws {
+    /// As when an emergency set was opened while this node was down.
+    @Test func forwardedBreakGlassReadQueuesAMail() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")
