@@ -167,7 +167,7 @@ struct RuleSelfTests {
         #expect(Documents.explained(in: "| dependency |\n| --- |\n| jwt-kit | x |") == ["jwt-kit"])
     }
 
-    @Test func whatTheFuzzersPackageLacksIsSeen() {
+    @Test func missingFuzzPackageDependenciesAreSeen() {
         let package = FuzzPackage(
             """
             let crypto: Target.Dependency = .product(name: "Crypto", package: "swift-crypto")

@@ -40,7 +40,7 @@ struct AcceptedTransactionTests {
         var reader: LedgerReader { node.node.reader }
     }
 
-    @Test func isWhatTheWholeBlockSays() async throws {
+    @Test func singleTransactionReadMatchesTheFullBlock() async throws {
         let stage = try await Stage()
         for id in stage.accepted {
             let whole = try #require(try stage.reader.transaction(id))
@@ -57,8 +57,8 @@ struct AcceptedTransactionTests {
         try await stage.node.stop()
     }
 
-    /// A bit of it rots on the disk: that is told, and the others are as they were.
-    @Test func whatRotsIsNotGiven() async throws {
+    /// A bit flips on the disk.
+    @Test func corruptTransactionIsAnError() async throws {
         let stage = try await Stage()
         let id = stage.accepted[3]
         let found = try #require(try stage.reader.transaction(id))

@@ -9,7 +9,7 @@ import Synchronization
 import Testing
 import struct LedgerCore.Digest
 
-/// Receipts of reads on a disk that loses power, and on one that is full.
+/// Audit events on a disk that loses power, and on one that is full.
 @Suite("Journal of reads", .features) struct AccessJournalTests {
     private static let network = Digest.sha256(Array("network".utf8))
     private static let key = SymmetricKey(size: .bits256)
@@ -59,7 +59,7 @@ import struct LedgerCore.Digest
     }
 
     /// What was acknowledged is there after a crash at whatever place, with numbers without gaps.
-    @Test func acknowledgedReceiptsOutliveEveryCrash() throws {
+    @Test func acknowledgedAuditEventsSurviveEveryCrash() throws {
         for seed in 0..<100 as Range<UInt64> {
             let disk = SimulatedDisk()
             var acknowledged: UInt64 = 0
@@ -82,9 +82,8 @@ import struct LedgerCore.Digest
         }
     }
 
-    /// On a full disk receipts go into the space that was kept for them; then nothing is read, and
-    /// once there is space again, it goes on.
-    @Test func aFullDiskTakesReceiptsWhileTheReserveLasts() throws {
+    /// Once the reserve is used up, appends are refused until there is space again.
+    @Test func fullDiskAcceptsAuditEventsWhileTheReserveLasts() throws {
         let disk = SimulatedDisk(capacityBytes: 4_096)
         let pieces = Pieces()
         let journal = try Self.open(disk) {
@@ -145,8 +144,8 @@ import struct LedgerCore.Digest
         #expect(try Self.numbers(journal) == [1, 2, 3])
     }
 
-    /// The root follows from the receipts alone, however they were taken over.
-    @Test func theMapsRootDoesNotDependOnItsFolds() throws {
+    /// The root depends only on the audit events.
+    @Test func mapRootDoesNotDependOnBatching() throws {
         let journal = try Self.open(SimulatedDisk())
         var random = SystemRandomNumberGenerator()
         let subjects = (0..<20).map { _ in Identifier(using: &random) }

@@ -156,8 +156,8 @@ struct AccessLogTests {
         #expect(report.isSound, "\(report.findings)")
     }
 
-    /// The other parent sees the receipt, and may not know where this one lives.
-    @Test func whoReadsAtHomeLeavesNoPlace() async throws {
+    /// The other parent sees the audit event, and must not learn where this one lives.
+    @Test func guardiansOwnReadsRecordNoIPAddress() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path, configure: { $0.accessCommitMs = nil })
         let patient = Self.subject()
@@ -178,8 +178,8 @@ struct AccessLogTests {
         try await node.stop()
     }
 
-    /// Who asks what is new reads no more than that, and others ask meanwhile.
-    @Test func aLookIsShort() async throws {
+    /// A poll for new events reads only those, and blocks no other reader.
+    @Test func pagingStopsEarlyAndAllowsOtherReads() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path, configure: { $0.accessCommitMs = nil })
         let patient = Self.subject()
@@ -192,9 +192,9 @@ struct AccessLogTests {
         try await node.stop()
     }
 
-    /// What a law demanded a patient sees later, where the member says so, and is told of it then;
-    /// or, by that law, never. It counts all the same.
-    @Test func whatALawDemandedShowsLater() async throws {
+    /// The patient sees such a read, and is notified, after the member's delay for that statute, or
+    /// never. It is counted either way.
+    @Test func legallyRequiredReadsAreDisclosedAfterTheDelay() async throws {
         let folder = try TestFolder()
         let clock = HandClock()
         let stage = try await ErasureStage(folder.path + "/data", clock: { clock.now() })
@@ -267,9 +267,9 @@ struct AccessLogTests {
         try await stage.node.stop()
     }
 
-    /// Where the node's journal is lost, what is read in an emergency leaves its receipt in the
-    /// folder that the operator named, and nothing else is read.
-    @Test func anEmergencysReceiptsGoToTheOtherDisk() async throws {
+    /// If the access journal is lost, break-glass reads are audited in the folder that the operator
+    /// configured, and all other reads are refused.
+    @Test func breakGlassAuditEventsFallBackToASecondDisk() async throws {
         let folder = try TestFolder()
         let other = folder.path + "/other"
         func start() async throws -> TestNode {
@@ -300,8 +300,8 @@ struct AccessLogTests {
         try await test.stop()
     }
 
-    /// Backups have no map: it is there again before anybody could wait for it.
-    @Test func aMapIsMadeBeforeTheNodeAnswers() async throws {
+    /// Backups omit the map.
+    @Test func missingAccessMapIsCreatedByTheSecondStart() async throws {
         let folder = try TestFolder()
         for isThere in [false, true] {
             let node = try await TestNode(folder.path, configure: { $0.accessCommitMs = nil })
@@ -312,8 +312,9 @@ struct AccessLogTests {
         }
     }
 
-    /// Roots come by themselves; a journal of an older backup goes on, and the ledger counts that.
-    @Test func anOlderJournalIsToldApart() async throws {
+    /// Roots are committed automatically. A journal from an older backup continues, and the ledger
+    /// counts the restart.
+    @Test func rolledBackJournalIsDetected() async throws {
         let folder = try TestFolder()
         let path = folder.path + "/node"
         let patient = Self.subject()
@@ -377,9 +378,8 @@ struct AccessLogTests {
         try await node.stop()
     }
 
-    /// A backup has no map over the journal. To make it anew takes hours after some years, and no
-    /// start waits for that.
-    @Test func aStartDoesNotWaitForAllReadsOfBefore() async throws {
+    /// Backups omit the map, and rebuilding it from years of reads takes hours.
+    @Test func startDoesNotWaitForTheAccessMapRebuild() async throws {
         let folder = try TestFolder()
         let path = folder.path + "/node"
         var node = try await TestNode(path, configure: { $0.accessCommitMs = nil })

@@ -2,10 +2,10 @@
 @testable import NodeTestSupport
 import Testing
 
-/// When answers leave that could be others if nothing were hidden.
+/// Response times are quantized, so that they do not reveal hidden records.
 @Suite(.features) struct AnswerStepTests {
     /// Whatever took less than a step leaves together, and what took longer with a later one.
-    @Test func answersLeaveAtTheNextFullStep() {
+    @Test func responseTimeIsRoundedUpToTheNextStep() {
         let start = ContinuousClock.now
         let step = ResponseTimeQuantizer.length
         let cases: [(took: Duration, steps: Int)] = [

@@ -272,8 +272,8 @@ struct AuditForgeryTests {
         try await nodes.stop()
     }
 
-    /// Nothing convicts a log but a checkpoint that it does not go on from.
-    @Test func whatANodeLacksIsToldForWhatItIs() async throws {
+    /// Only a checkpoint that the log does not extend is evidence against it.
+    @Test func unavailableLogStateGetsASpecificErrorCode() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         _ = try await write(nodes, 1)

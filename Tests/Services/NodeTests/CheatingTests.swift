@@ -183,8 +183,8 @@ struct CheatingTests {
         try await nodes.stop()
     }
 
-    /// Whoever is ahead of it shows what it signed, or any member could stop all others.
-    @Test func nobodysWordStopsTheNodeThatOrders() async throws {
+    /// A node that claims to be ahead must show a signed header, or any member could halt the rest.
+    @Test func followerCannotHaltTheOrdererWithoutEvidence() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         let leader = nodes.first.node
@@ -202,9 +202,9 @@ struct CheatingTests {
         try await nodes.stop()
     }
 
-    /// Any member may hand a line in before the log's own is made. In that one's place it would
-    /// keep all others from cosigning.
-    @Test func nobodyElseSignsAsTheLog() async throws {
+    /// A member may submit a signature line before the log signs. Taken as the log's, it would keep
+    /// all others from cosigning.
+    @Test func memberCannotPreemptTheLogsCheckpointSignature() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         try await nodes.agree()

@@ -5,7 +5,7 @@ import Testing
 
 /// When members ask each other for corrections.
 @Suite(.features) struct CorrectionQuestionTests {
-    @Test func questionsThinOutAfterAWrite() {
+    @Test func pollingBacksOffAndResetsOnAWrite() {
         var schedule = QuestionSchedule()
         var nowMs = UInt64(1_800_000_000_000)
         func seconds(_ count: Int) -> [UInt64] {

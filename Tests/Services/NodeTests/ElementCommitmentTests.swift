@@ -46,7 +46,7 @@ import struct LedgerCore.Digest
         #expect(report.findings == [] && report.versions == 4)
     }
 
-    @Test(arguments: [false, true]) func authorsChoose(_ byElements: Bool) async throws {
+    @Test(arguments: [false, true]) func authorChoosesTheScheme(_ byElements: Bool) async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)
         let records = node.node.records

@@ -78,7 +78,7 @@ struct FollowingTests {
         try await nodes.stop()
     }
 
-    @Test func whatGotLostOnTheWayIsHandedInAgainAndStoredOnce() async throws {
+    @Test func droppedSubmissionIsResentAndStoredOnce() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         nodes.link.drops = 1
@@ -98,8 +98,8 @@ struct FollowingTests {
         try await nodes.stop()
     }
 
-    /// A request can get lost while the stream of blocks goes on: nobody connects anew then.
-    @Test func whatGotLostOnTheWayNeedsNoNewConnection() async throws {
+    /// A request can be lost while the block stream stays up, so no reconnect triggers the retry.
+    @Test func droppedSubmissionIsResentWithoutReconnecting() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         nodes.link.drops = 1

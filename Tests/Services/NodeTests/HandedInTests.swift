@@ -7,11 +7,11 @@ import RecordStore
 import Synchronization
 import Testing
 
-/// What a node keeps of submissions until a block holds them.
+/// Submissions that a node keeps until a block includes them.
 @Suite("What is kept of submissions", .features, .timeLimit(.minutes(5)))
 struct HandedInTests {
-    /// It got lost on the way, and the node that orders refuses it at the second time.
-    @Test func whatNobodyOrdersIsLetGo() async throws {
+    /// The submission is lost in transit, and the ordering node refuses the retry.
+    @Test func refusedResubmissionIsDiscarded() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         let engine = nodes.node.engine

@@ -16,7 +16,7 @@ import RecordStore
 @testable import Replication
 import Testing
 
-/// What a node reads of others' records while it does not hear from them.
+/// Access to shared copies while a node has no contact with a quorum.
 @Suite("Copies while others are silent", .features, .timeLimit(.minutes(5)))
 struct HearingTests {
     private static let name = #","name":[{"family":"Quetzal"}]"#
@@ -27,7 +27,7 @@ struct HearingTests {
             try SearchQuery(type: "Patient", parameters: QueryString.pairs("name=quetzal")))
     }
 
-    @Test func copiesRestAfterAnHourAndComeBackWithTheOthers() async throws {
+    @Test func copiesAreSuspendedAfterAnHourOfflineUntilReconnected() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create(
@@ -93,8 +93,8 @@ struct HearingTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// What is sensitive rests after half of that time.
-    @Test func sensitiveCopiesRestEarlier() async throws {
+    /// Sensitive copies are suspended after half the time.
+    @Test func sensitiveCopiesAreSuspendedEarlier() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let ada = try await Speaking(.patient, at: hospital)
@@ -127,8 +127,8 @@ struct HearingTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// Where there were two members, the word of one was enough for the other.
-    @Test func aNewLineOnAnOldCheckpointIsNoMajority() async throws {
+    /// With the two members of that checkpoint, one cosignature was a quorum; now there are four.
+    @Test func cosigningAnOldCheckpointDoesNotRenewTheQuorumLease() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         try await nodes.agree()
@@ -145,8 +145,8 @@ struct HearingTests {
         try await nodes.stop()
     }
 
-    /// Whoever was off for a month may wake up with a clock of long ago, and reach nobody.
-    @Test func copiesRestWhereTheClockIsBehind() async throws {
+    /// A node that was off for a month may start with an old clock and no connection.
+    @Test func copiesAreSuspendedWhileTheClockIsBehind() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient", Self.name)

@@ -33,8 +33,8 @@ struct InvitationTests {
         }
     }
 
-    /// Who has lost the genesis file alone still needs the keys: nothing else opens the data.
-    @Test func aFolderWithAChainIsNoNewMembers() async throws {
+    /// If only the genesis file is lost, the keys must be kept: nothing else decrypts the data.
+    @Test func joinRefusesAFolderThatHasAChain() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)
         let invitation = try node.node.invitations.make()

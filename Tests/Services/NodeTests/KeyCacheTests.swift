@@ -54,7 +54,7 @@ struct KeyCacheTests {
         #expect(asked.loaded.count < 500)
     }
 
-    @Test func whatNobodyUsesGoes() throws {
+    @Test func unusedKeysAreEvicted() throws {
         let keys = try KeyCacheTests.keys(2 * KeyCacheTests.capacity + 1)
         var asked = Asked()
         for key in keys { try asked.ask(for: key) }

@@ -18,7 +18,7 @@ import Replication
 import StandardContracts
 import Testing
 
-/// Nodes of two members get other keys while both are used.
+/// Key rotation on two members' nodes while both are in use.
 @Suite("Keys that others know a node by", .features, .timeLimit(.minutes(5)))
 struct KnownKeysTests {
     private static let kinds = NodeKeys.Kind.allCases.filter(\.isOnLedger)
@@ -52,7 +52,7 @@ struct KnownKeysTests {
         #expect(peer.id == second.identity.node)
     }
 
-    @Test func bothGoOnAndWhoeverBeginsWithTheGenesisFollows() async throws {
+    @Test func bothNodesSurviveKeyRotationAndANewNodeCatchesUp() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         let first = nodes.first.node
@@ -103,7 +103,7 @@ struct KnownKeysTests {
     }
 
     /// The key of a share is signed once, and that signature ends with the key that made it.
-    @Test func whatIsSharedGoesOnUnderAnotherStampKey() async throws {
+    @Test func sharingContinuesAfterSigningKeyRotation() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")

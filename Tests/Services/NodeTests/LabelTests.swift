@@ -145,9 +145,9 @@ struct LabelTests {
         }
     }
 
-    /// Whom a record is about it says by an identifier or by what it names, too; and a result that
-    /// comes late makes its report as sensitive as it is.
-    @Test func whatNamesNoPatientIsTheirsAllTheSame() async throws {
+    /// By an identifier, or through the records that they reference. A late result also passes its
+    /// label to its report.
+    @Test func recordsAreLinkedToTheirPatientIndirectly() async throws {
         try await ErasureStage.with { stage in
             let identifier = #""identifier":[{"system":"urn:mrn","value":"G-1"}]"#
             let patient = try await stage.create("Patient", "," + identifier)
@@ -230,7 +230,7 @@ struct LabelTests {
         #expect(found?.data.sensitivity.codes == ["hiv"])
     }
 
-    @Test func whatNoRuleCanJudgeIsWhatTheMemberTakesItFor() async throws {
+    @Test func unclassifiableRecordsGetTheMembersDefaultLabel() async throws {
         try await ErasureStage.with { stage in
             let patient = try await stage.create("Patient")
             let earlier = try await stage.create(
@@ -258,8 +258,8 @@ struct LabelTests {
         }
     }
 
-    /// A member can take records by bound tokens alone, or by their author's own key.
-    @Test func aMemberSaysWhatWritingTakes() async throws {
+    /// A member can require sender-constrained tokens, or the author's own key.
+    @Test func memberSetsTheMinimumAuthenticationTierForWrites() async throws {
         try await ErasureStage.with { stage in
             let person = stage.node.caller
             func writes(_ tier: Tier) async throws -> Bool {

@@ -114,8 +114,8 @@ struct LagTests {
         try await nodes.stop()
     }
 
-    /// What waits on the way while a machine stands still is no block from the past.
-    @Test func whatWaitedOnTheWayIsCosigned() async throws {
+    /// A block that waits in transit while a machine is paused is not treated as backdated.
+    @Test func blocksDelayedInTransitAreCosigned() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         try await nodes.agree()
@@ -128,8 +128,8 @@ struct LagTests {
         try await nodes.stop()
     }
 
-    /// Nor is what comes faster than this node applies it.
-    @Test func whatASlowNodeCatchesUpWithIsCosigned() async throws {
+    /// Blocks that arrive faster than the node applies them are not treated as backdated.
+    @Test func slowFollowerCosignsItsBacklog() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         try await nodes.agree()
@@ -185,7 +185,7 @@ struct LagTests {
     }
 
     /// Where blocks are made faster than they come, each checkpoint is ahead of them.
-    @Test func whoStaysBehindCosignsAllTheSame() async throws {
+    @Test func constantlyLaggingFollowerStillCosigns() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         try await nodes.agree()

@@ -106,8 +106,8 @@ struct MedicineTests {
         }
     }
 
-    /// A name can tell of an illness that is kept from somebody.
-    @Test func whoMayNotKnowOfAnIllnessDoesNotReadItOffAMedicine() async throws {
+    /// A medication's name can reveal a restricted diagnosis.
+    @Test func restrictedLabelHidesAMedicationsName() async throws {
         try await ErasureStage.with { stage in
             let patient = try await stage.create("Patient")
             // The medicine says later what it is, so that the prescription has no label yet.
@@ -129,7 +129,7 @@ struct MedicineTests {
     }
 
     /// However many prescriptions name it.
-    @Test func aPageReadsEachMedicineOnceAndTakesNoteOfIt() async throws {
+    @Test func pageReadsAndAuditsEachMedicationOnce() async throws {
         try await ErasureStage.with { stage in
             let patient = try await stage.create("Patient")
             let medicine = try await stage.create("Medication", #","code":{"text":"Warfarin"}"#)

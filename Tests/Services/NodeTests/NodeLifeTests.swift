@@ -59,9 +59,9 @@ struct NodeLifeTests {
         #expect(report.findings == [])
     }
 
-    /// Blocks wait behind one for which the index has no room. Who handed them in does not: a
-    /// server that stops would wait for them, and they for its end.
-    @Test(.timeLimit(.minutes(5))) func nobodyWaitsWithoutEndForAFullIndex() async throws {
+    /// Blocks queue behind one that the index has no space for. Their submitters must not wait, or
+    /// they and a stopping server would deadlock.
+    @Test(.timeLimit(.minutes(5))) func submissionFailsInsteadOfHangingOnAFullIndex() async throws {
         let folder = try TestFolder()
         let node = try await CairnNode.open(
             NodeConfiguration(directory: DataDirectory(folder.path)), clock: TestNode.clock)

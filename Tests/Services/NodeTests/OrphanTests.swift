@@ -9,7 +9,7 @@ import RecordStore
 import Synchronization
 import Testing
 
-/// What a running node does with what it sealed and the ledger did not accept.
+/// Collection of stored versions whose transaction the ledger did not accept.
 @Suite("Orphans", .features, .timeLimit(.minutes(5)))
 struct OrphanTests {
     private static let content = Array(#"{"resourceType":"Patient"}"#.utf8)
@@ -59,7 +59,7 @@ struct OrphanTests {
             type: "Patient", body: Self.content, node.request())
     }
 
-    @Test func whatWasRefusedGoesOnceABlockIsBeyondItsWindow() async throws {
+    @Test func refusedWriteIsCollectedAfterItsValidityWindow() async throws {
         let folder = try TestFolder()
         let clock = Mutex(TestNode.clock())
         let node = try await TestNode(folder.path + "/data", clock: { clock.withLock { $0 } })

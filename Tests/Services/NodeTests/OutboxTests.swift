@@ -142,7 +142,7 @@ struct OutboxTests {
         }
     }
 
-    @Test func segmentsGoOnceTheirEntriesHaveLeft() async throws {
+    @Test func segmentIsDeletedOnceItsEntriesAreDelivered() async throws {
         try await OutboxStage.with { stage in
             try await stage.cut()
             try await stage.put("a", "Old")

@@ -18,7 +18,7 @@ import Testing
             clientDataJSON: Array(asked.utf8))
     }
 
-    @Test func countsComeInAnyOrderAndEachForOneThing() {
+    @Test func signatureCountersMayBeReorderedButNotReused() {
         var history = PasskeyHistory()
         let counts: [UInt32] = [1_000, 1_002, 1_001, 1_001, 1_064, 1_003]
         let taken = counts.map { history.take(Self.answer($0)) }
@@ -37,7 +37,7 @@ import Testing
         #expect(ahead == [true, true, true, true, false])
     }
 
-    @Test func passkeysThatMoveCountNothingAndStayWhatTheyAre() {
+    @Test func syncedPasskeysNeedNoCounterAndKeepBackupEligibility() {
         var history = PasskeyHistory()
         let moving = [Self.movable, Self.movable | Self.moved, Self.movable].map {
             history.take(Self.answer(0, to: "\($0)", flags: $0))
@@ -53,7 +53,7 @@ import Testing
         #expect(answers == [false, true, false])
     }
 
-    @Test func itIsKnownAfterARestart() throws {
+    @Test func counterHistorySurvivesARestart() throws {
         let folder = try TestFolder()
         let key = Digest.sha256([1])
         let other = Digest.sha256([2])

@@ -9,8 +9,8 @@ import Vault
 /// Who works at members, among all who are on the ledger.
 @Suite("People in memory", .features)
 struct PeopleCacheTests {
-    /// Patients may be millions: they are looked through once, and then each change says who it is.
-    @Test func staffIsLookedForOnce() throws {
+    /// There may be millions of patients, so all people are scanned only once.
+    @Test func staffListIsScannedOnceThenUpdatedIncrementally() throws {
         var random = SystemRandomNumberGenerator()
         let people = (0..<3).map { _ in Identifier(using: &random) }
         func write(_ person: Identifier, _ roles: Role...) -> StateWrite {
@@ -33,8 +33,8 @@ struct PeopleCacheTests {
         #expect(try staff() == [people[1]] && looks == 1)
     }
 
-    /// Strangers ask who lets keys in escrow go.
-    @Test func whoLetsKeysGoIsLookedForOnce() throws {
+    /// Unauthenticated callers can ask who may release escrowed keys.
+    @Test func escrowReleasersAreCachedAndUpdatedIncrementally() throws {
         let owner = Identifier.random()
         let person = Identifier.random()
         let cache = PeopleCache()

@@ -30,7 +30,7 @@ import Testing
 
     private static let six = (1...6).map { #"{"name": "\#($0)", "directory": "providers/\#($0)"}"# }
 
-    @Test func whatIsNotChangedStaysAsItWasWritten() async throws {
+    @Test func editPreservesUntouchedSettings() async throws {
         let stage = try Stage(
             """
             {"durableMargin":2, "residency": ["DE",  "FR"], "providers": [

@@ -12,7 +12,7 @@ import StandardContracts
 import Testing
 import Vault
 
-/// What is read with a node's keys while the node is stopped.
+/// Reads with a node's keys while the node is stopped.
 @Suite("Reads beside a node", .features, .timeLimit(.minutes(5)))
 struct ReadsBesideTests {
     private static let minuteMs: UInt64 = 60_000
@@ -40,9 +40,10 @@ struct ReadsBesideTests {
             nodes.directory, contracts: .standard, peers: FragmentPeers { _, _, _ in way })
     }
 
-    /// Nothing is shown before its receipt is on the disk. The node takes it over, and tells the
-    /// member whose copies were read. These rest as soon as the reading member says.
-    @Test func theyLeaveReceiptsAndBearNoLongerSilence() async throws {
+    /// Nothing is shown before its audit event is on disk. The node imports the events, and
+    /// forwards them to the custodian. Copies are suspended after the reading member's own offline
+    /// limit.
+    @Test func offlineReadsAreAuditedAndRespectTheQuorumLease() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let number = #","identifier":[{"value":"4711"}]"#

@@ -12,7 +12,7 @@ import Testing
 
 /// A key that trustees gave to somebody who had lost theirs.
 @Suite("Recovered keys at a node", .features) struct RecoveredKeyTests {
-    @Test func nobodySignsInWithAKeyBeforeItsTime() async throws {
+    @Test func recoveredKeyCannotSignInDuringItsWaitingPeriod() async throws {
         let folder = try TestFolder()
         let clock = HandClock()
         let node = try await TestNode(folder.path, clock: { clock.now() })

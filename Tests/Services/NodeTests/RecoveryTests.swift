@@ -12,11 +12,11 @@ import StandardContracts
 import Testing
 @testable import Vault
 
-/// What a start applies again of the chain.
+/// Replay of the chain at a start.
 @Suite("Blocks applied again", .features, .timeLimit(.minutes(5)))
 struct RecoveryTests {
-    /// Small blocks fill the store's memory late: it is written out before.
-    @Test func afterAKillAreFew() async throws {
+    /// Small blocks take long to fill the store's write buffer, so it is flushed earlier.
+    @Test func fewBlocksAreReplayedAfterAKill() async throws {
         let folder = try TestFolder()
         let directory = DataDirectory(folder.path + "/node")
         try await TestNode(directory.path).stop()
@@ -50,9 +50,9 @@ struct RecoveryTests {
         recovery.state.store.close()
     }
 
-    /// After a restore these are all there are. The pages of every state on the way would take many
-    /// times the disk.
-    @Test func leaveNoStateThatNobodyAsksFor() async throws {
+    /// A restore replays every block. Keeping each intermediate state would take many times the
+    /// space.
+    @Test func replayKeepsOnlyRecentStateHistory() async throws {
         let folder = try TestFolder()
         let directory = DataDirectory(folder.path + "/node")
         try await TestNode(directory.path).stop()
@@ -80,8 +80,8 @@ struct RecoveryTests {
         #expect(try store.stateVersion(atMost: 150) == nil)
     }
 
-    /// Also stamps by keys that come and go with blocks that are applied again together.
-    @Test func comeToTheSameState() async throws {
+    /// Also with keys that are added and revoked within one batch of replayed blocks.
+    @Test func replayReachesTheSameState() async throws {
         let folder = try TestFolder()
         var node = try await TestNode(folder.path)
         let author = try Authoring(node)
@@ -101,9 +101,8 @@ struct RecoveryTests {
         try await node.stop()
     }
 
-    /// An index that is built anew, as after a restore, takes nothing of what is in files: one can
-    /// be larger than the memory. So it does not even miss a file's first pack.
-    @Test func readNoFiles() async throws {
+    /// A file can be larger than memory. The rebuild succeeds even without a file's first pack.
+    @Test func indexRebuildReadsNoFileContent() async throws {
         let folder = try TestFolder()
         var node = try await TestNode(folder.path)
         let upload = try FileUpload(node.node.records, mediaType: "a/b", node.request())
@@ -124,8 +123,8 @@ struct RecoveryTests {
         try await node.stop()
     }
 
-    /// A new version of the program builds the index anew, and one lost version stops no hospital.
-    @Test func goOnWithoutWhatIsLost() async throws {
+    /// An upgrade rebuilds the index, and one lost version must not stop the node.
+    @Test func indexRebuildSkipsALostVersion() async throws {
         let folder = try TestFolder()
         var node = try await TestNode(folder.path)
         func write(_ year: Int) async throws -> WriteOutcome {

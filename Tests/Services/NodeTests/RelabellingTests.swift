@@ -59,8 +59,9 @@ struct RelabellingTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// A consent ends, and what came by it goes. What staff wrote from it still tells of it.
-    @Test func whatIsDerivedFromACopyStaysAsSensitiveWhenThatIsGone() async throws {
+    /// A consent ends and its copies are purged. Records derived from them still reveal their
+    /// content.
+    @Test func derivedRecordKeepsItsLabelAfterTheSourceCopyIsPurged() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let ada = try await Speaking(.patient, at: hospital)
@@ -99,8 +100,8 @@ struct RelabellingTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// Of two shares of a patient neither takes away what the other brings.
-    @Test func whatWasSensitiveForAWhileComesToRest() async throws {
+    /// Neither of a patient's two shares withdraws what the other delivers.
+    @Test func overlappingSharesConvergeAfterATemporaryLabel() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient")

@@ -9,13 +9,13 @@ import LedgerCore
 @testable import Sharing
 import Testing
 
-/// Somebody who was registered twice: `Patient.link` says which of both goes on.
+/// A patient who was registered twice: `Patient.link` names the surviving record.
 @Suite("Replaced patients", .features, .timeLimit(.minutes(5)))
 struct ReplacedPatientTests {
     private static let number = #"{"system":"urn:mrn","value":"4711"}"#
 
     /// Also where both keep the number, the other one is older, and was changed last.
-    @Test func theNumberMeansThePatientWhoGoesOn() async throws {
+    @Test func identifierResolvesToTheSurvivingPatient() async throws {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let records = hospital.records

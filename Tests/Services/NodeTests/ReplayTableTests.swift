@@ -5,8 +5,8 @@ import NodeSupport
 import Testing
 
 @Suite("Signatures ahead of their time", .features) struct ReplayTableTests {
-    /// A program that proves who it is on and on keeps nobody else from signing.
-    @Test func nobodyTakesAllTheRoom() throws {
+    /// A client that authenticates constantly does not lock others out.
+    @Test func oneSignerCannotFillTheReplayTable() throws {
         let folder = try TestFolder()
         let table = try ReplayTable(path: folder.path + "/replays", startSeconds: 1, slots: 8)
         var random = SystemRandomNumberGenerator()

@@ -27,7 +27,7 @@ import Testing
 
     /// Emergency treatment is treatment, whether all of it is forbidden or a part is excepted.
     @Test(arguments: [AccessRule.Kind.objection, .consent])
-    func nobodyGetsPastThePatientBySayingThatItIsUrgent(_ kind: AccessRule.Kind) throws {
+    func denyingTreatmentAlsoDeniesEmergencyTreatment(_ kind: AccessRule.Kind) throws {
         var opened = WireOpenBasis()
         opened.kind = kind.rawValue
         opened.grantee = Self.member.bytes.field
@@ -78,8 +78,8 @@ import Testing
         return rules
     }
 
-    /// Who asks gets what speaks to them, at once after each change, and after a restart as well.
-    @Test func rulesReachWhomTheySpeakTo() async throws {
+    /// Immediately after each change, and after a restart.
+    @Test func lookupReturnsTheRulesThatApplyToTheCaller() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)
         let rules = try Self.rules()
@@ -135,8 +135,8 @@ import Testing
         try await again.stop()
     }
 
-    /// A search that began before a change sees what was so then, and nobody after it does.
-    @Test func whatAnOlderQuerySawIsNotRemembered() async throws {
+    /// A search that began before a change sees the old rules; no later search does.
+    @Test func staleQueryDoesNotPopulateTheRuleCache() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)
         _ = try await node.node.records.create(
@@ -155,7 +155,7 @@ import Testing
     }
 
     /// What was written in the evening in California is of that day, and not of the next one.
-    @Test func aForbiddenDayIsOneInEachTimeZone() throws {
+    @Test func deniedDateRangeCoversEveryTimeZone() throws {
         var opened = WireOpenBasis()
         opened.kind = AccessRule.Kind.objection.rawValue
         opened.grantee = Self.member.bytes.field

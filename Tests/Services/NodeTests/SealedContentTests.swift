@@ -19,7 +19,7 @@ import Synchronization
 import Testing
 import struct LedgerCore.Digest
 
-/// What an author seals to people, a node stores, proves and serves, and cannot read.
+/// A node stores, proves and serves end-to-end encrypted content without being able to read it.
 @Suite(.features, .timeLimit(.minutes(5))) struct SealedContentTests {
     private static let text = Array("the test was positive".utf8)
 
@@ -132,9 +132,8 @@ import struct LedgerCore.Digest
         try await node.stop()
     }
 
-    /// There is room beside other answers for a file's proof, and for a large record, before any of
-    /// it is in memory.
-    @Test func whatIsLargeAsksForRoomFirst() async throws {
+    /// A file's proof and a large record reserve their memory budget before they are loaded.
+    @Test func largeReadsReserveMemoryFirst() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)
         let access = node.node.access

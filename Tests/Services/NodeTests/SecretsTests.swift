@@ -45,8 +45,8 @@ struct SecretsTests {
         try NodeKeys.read(node.directory.nodeKeys).earlier(kind).count
     }
 
-    /// Otherwise each further try would draw another key.
-    @Test func aWishStaysBegunUntilItIsNotedAsDone() throws {
+    /// Otherwise each retry would generate another key.
+    @Test func rotationStaysInProgressUntilRecordedAsDone() throws {
         let folder = try TestFolder()
         let directory = DataDirectory(folder.path)
         // Nothing can be written in its place.
@@ -159,7 +159,7 @@ struct SecretsTests {
         #expect(try earlier(.claim, node) == 1)
     }
 
-    @Test func whoeverKnowsTheOldKeyAloneMeetsTheNewOne() {
+    @Test func oldAndNewReservationKeysOverlapDuringRotation() {
         let old = SymmetricKey(size: .bits256)
         let new = SymmetricKey(size: .bits256)
         let keys = ReservationKeys(key: old)

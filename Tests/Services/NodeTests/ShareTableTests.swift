@@ -12,7 +12,7 @@ import Testing
 @Suite("Shares in memory", .features)
 struct ShareTableTests {
     /// The block that has it came a moment before: its end is reported there as any other's.
-    @Test func whatTheLedgerHasIsAwaitedNoMore() throws {
+    @Test func shareAlreadyOnTheLedgerIsNotKeptAsProvisional() throws {
         var random = SystemRandomNumberGenerator()
         let member = Identifier(using: &random)
         let id = Digest.sha256([1])
@@ -57,7 +57,7 @@ struct ShareTableTests {
     }
 
     /// Whoever names one share again and again has this node look at it once.
-    @Test func aShareThatIsNamedOftenIsLookedAtOnce() {
+    @Test func repeatedSharesInAProgressListAreDeduplicated() {
         var one = WireShareProgress()
         one.share = Digest.sha256([1]).bytes.field
         var other = one
@@ -68,8 +68,8 @@ struct ShareTableTests {
         #expect(list.shares == [other, one])
     }
 
-    /// A guardian says something while others look whether they still are one.
-    @Test func guardiansAreLookedAtOnceMore() throws {
+    /// A guardian signs a consent while their guardianship is being checked.
+    @Test func guardianChangeDuringACheckTriggersAnother() throws {
         var random = SystemRandomNumberGenerator()
         let patient = Identifier(using: &random)
         let changes = PatientChanges()

@@ -9,7 +9,7 @@ import Testing
 /// Writes that are ready together share one signature of the node.
 @Suite("Shared stamps", .features, .timeLimit(.minutes(5)))
 struct SharedStampTests {
-    @Test func intentsThatMeetShareASignatureAndNoOtherCanUseIt() async throws {
+    @Test func batchedIntentsShareASignatureThatCoversNoOther() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)
         let engine = node.node.engine

@@ -12,7 +12,7 @@ import RecordStore
 import Testing
 import struct LedgerCore.Digest
 
-/// What somebody comes to know of records that the decision keeps from them.
+/// What a caller can learn about records that the access decision hides from them.
 @Suite("Sight", .features, .timeLimit(.minutes(5)))
 struct SightTests {
     private static func about(_ patient: String, _ more: String = "") -> String {
@@ -26,7 +26,7 @@ struct SightTests {
     }
 
     /// Who is refused learns as little as who asks for what never was; others see it as before.
-    @Test func whatIsHiddenIsNotThereAndLeavesTheSameTrail() async throws {
+    @Test func hiddenRecordIsIndistinguishableFromAMissingOne() async throws {
         try await ErasureStage.with { stage in
             let (patient, observations) = try await stage.patient()
             let other = try await stage.patient()
@@ -86,7 +86,7 @@ struct SightTests {
     }
 
     /// Large records come on several pages, and a bundle gives no more than one answer holds.
-    @Test func noAnswerHoldsMoreThanItsRoom() async throws {
+    @Test func responsesStayWithinTheSizeLimit() async throws {
         try await ErasureStage.with { stage in
             let patient = try await stage.create("Patient")
             let data = String(repeating: "A", count: 12 << 20)
@@ -122,7 +122,7 @@ struct SightTests {
     }
 
     /// A record that is too long for a page ends with what is new.
-    @Test func ofTooManyRecordsThoseThatChangedLastAreGiven() async throws {
+    @Test func truncatedListKeepsTheMostRecentlyChangedRecords() async throws {
         try await ErasureStage.with { stage in
             let patient = try await stage.create("Patient")
             var ids = [String]()
@@ -140,8 +140,8 @@ struct SightTests {
         }
     }
 
-    /// What is forbidden of one year is so in earlier versions, too.
-    @Test func eachVersionIsOfItsOwnTime() async throws {
+    /// A rule that denies one year also hides earlier versions dated in that year.
+    @Test func dateRulesUseEachVersionsOwnClinicalDate() async throws {
         try await ErasureStage.with { stage in
             let patient = try await stage.create("Patient")
             func body(_ year: String) -> String {
@@ -177,7 +177,7 @@ struct SightTests {
         }
     }
 
-    @Test func writesTellOnlyWhatTheyMust() async throws {
+    @Test func writesRevealLittleAboutHiddenRecords() async throws {
         try await ErasureStage.with { stage in
             let (patient, observations) = try await stage.patient()
             let nurse = Viewer(stage.node.node, [.nurse], person: stage.node.caller.person)
@@ -240,8 +240,8 @@ struct SightTests {
         }
     }
 
-    /// What patients and guardians see, no objection keeps from them: so others say who they are.
-    @Test func nobodyMakesThemselvesAPatientOrAGuardian() async throws {
+    /// No objection restricts patients and guardians, so someone else must link their accounts.
+    @Test func staffCannotMakeThemselvesAPatientOrGuardian() async throws {
         try await ErasureStage.with { stage in
             let (patient, _) = try await stage.patient()
             let person = stage.node.caller.person

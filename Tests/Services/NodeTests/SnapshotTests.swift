@@ -21,7 +21,7 @@ import Testing
 
 @Suite("Beginning with a snapshot", .features, .timeLimit(.minutes(5)))
 struct SnapshotTests {
-    @Test func aNewNodeGoesOnFromItAndProves() async throws {
+    @Test func newNodeBootstrapsFromASnapshotAndServesProofs() async throws {
         let stage = try await SnapshotStage.make()
         let nodes = stage.nodes
         let manifest = try stage.verify().summary.manifest
@@ -125,10 +125,10 @@ struct SnapshotTests {
         #expect(try await running.node.insiderReport(sinceMs: 0).isEmpty)
     }
 
-    /// Versions began before the first block that it has whole. Of the block before them it has the
-    /// header alone, which is all that a proof takes. A legal hold was placed, too: what is about
-    /// records says nothing of members, and nobody who has no records can judge it.
-    @Test func provesAcrossAnActivationOfBefore() async throws {
+    /// Contract versions were activated before the snapshot's first full block. A proof needs only
+    /// the header of the block before. A legal hold was placed too: it concerns records, not
+    /// membership, and a node without the records cannot check it.
+    @Test func proofsCoverActivationsBeforeTheSnapshot() async throws {
         let folder = try TestFolder()
         let clock = HandClock()
         let node = try await TestNode(folder.path + "/node", clock: { clock.now() })
@@ -180,9 +180,9 @@ struct SnapshotTests {
         try other.close()
     }
 
-    /// Each that was handed in with many others needs all of them for a proof. They come once, or a
-    /// few hundred would make a snapshot that nobody reads.
-    @Test func whatCameTogetherComesOnce() async throws {
+    /// A transaction's proof needs its whole submission. A copy for each of a few hundred
+    /// transactions would make the snapshot too large to read.
+    @Test func sharedSubmissionIsStoredOnceInASnapshot() async throws {
         let folder = try TestFolder()
         let clock = HandClock()
         let node = try await TestNode(folder.path + "/node", clock: { clock.now() })
@@ -284,9 +284,9 @@ struct SnapshotTests {
         try await node.stop()
     }
 
-    /// A state whose seal was begun, and whose root comes with a later block: who begins with it
-    /// comes to that root, though it never saw what the seal covers.
-    @Test func isMadeBetweenTheTwoStepsOfASeal() async throws {
+    /// The root arrives in a later block. A node that starts from the snapshot reaches that root
+    /// without having seen the writes that it covers.
+    @Test func snapshotIsValidWhileItsStateRootIsPending() async throws {
         let folder = try TestFolder()
         // By a running clock, a seal ends a second after it began, and a write may take longer.
         let nowMs = Mutex(TestNode.clock())

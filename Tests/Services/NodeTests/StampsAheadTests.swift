@@ -13,12 +13,12 @@ import RecordStore
 import Testing
 import struct LedgerCore.Digest
 
-/// Stamps of another node's blocks are checked before the turn of their block: what is decided
-/// stays what is decided at its turn.
+/// Signatures in another node's blocks are verified ahead of execution, with the same outcomes.
 @Suite("Stamps checked ahead", .features, .timeLimit(.minutes(5)))
 struct StampsAheadTests {
-    /// Everything that can change between the check and the turn, in blocks that arrive at once.
-    @Test func whatIsDecidedAtItsTurnStays() async throws {
+    /// Keys are added and revoked between verification and execution, in blocks that arrive
+    /// together.
+    @Test func preverificationDoesNotChangeOutcomes() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         try await nodes.agree()
@@ -68,7 +68,7 @@ struct StampsAheadTests {
             signingWith: .ed25519(identity.keys.stamp))
     }
 
-    @Test func onlyWhatHoldsIsVerifiedAndOnlyUnknownKeysAreAskedAgain() async throws {
+    @Test func preverifierSeparatesValidInvalidAndUnknownKeySignatures() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node")
         let author = try Authoring(node)
@@ -101,9 +101,9 @@ struct StampsAheadTests {
         try await node.stop()
     }
 
-    /// Another node's submission is checked when it is taken, and what was found is used once. What
-    /// was not ordered, or exceeds the bound, is not kept.
-    @Test func whatIsTakenIsCheckedOnce() async throws {
+    /// Another node's submission is verified on arrival, and the result is used once. Results that
+    /// were not ordered, or exceed the size limit, are not kept.
+    @Test func acceptedSubmissionIsVerifiedOnce() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node")
         let author = try Authoring(node)

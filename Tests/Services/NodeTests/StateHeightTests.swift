@@ -120,7 +120,7 @@ struct StateHeightTests {
 
     /// At every height that is kept, after changes, removals and entries that come back, and after
     /// restarts; at a height before those the answer is as it was, or that it is gone.
-    @Test func whatHasChangedSinceIsShownAsItWas() async throws {
+    @Test func historicalProofsShowTheValueAtThatHeight() async throws {
         let story = try await StateStory(SeededGenerator(announcing: #function))
         var random = SeededGenerator(seed: 3)
         for round in 1...Soak.times(2, long: 3) {
@@ -148,7 +148,7 @@ struct StateHeightTests {
 
     /// From the setting to the answer. Old pages go when the store merges its files, for which
     /// there must be some.
-    @Test func whatIsOlderThanTheSettingSaysGoes() async throws {
+    @Test func stateOlderThanTheRetentionSettingIsPruned() async throws {
         let ward = try await Ward(records: 3, historyBlocks: 8)
         let node = ward.node.node
         let old = ward.heights[0]

@@ -15,7 +15,7 @@ import struct LedgerCore.Digest
 /// Items that come in one request share a pack and a submission; each stands alone all the same.
 @Suite("Items of one request", .features, .timeLimit(.minutes(5)))
 struct SubmitTogetherTests {
-    @Test func eachIsAnsweredAtItsPlaceAndNoneKeepsAnotherBack() async throws {
+    @Test func itemsAreAnsweredInOrderAndFailIndependently() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node")
         let author = try Authoring(node)
@@ -63,7 +63,7 @@ struct SubmitTogetherTests {
     }
 
     /// More than one group, in one request: all are durable, readable and in the index, in order.
-    @Test func manyAreAllKept() async throws {
+    @Test func largeRequestStoresEveryItem() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node")
         let author = try Authoring(node)

@@ -40,7 +40,7 @@ struct TimestampTests {
         }
     }
 
-    @Test func whatIsWrittenIsStampedAndKept() async throws {
+    @Test func checkpointsAreTimestampedAndTheTokensPersist() async throws {
         let folder = try TestFolder()
         let line = try TimestampLine()
         var node = try await open(folder, line, HandClock(), required: true)
@@ -71,7 +71,7 @@ struct TimestampTests {
         try await node.stop()
     }
 
-    @Test func withoutOneInTheWindowWritesEndWhereItIsRequired() async throws {
+    @Test func overdueRequiredTimestampStopsWrites() async throws {
         let folder = try TestFolder()
         let line = try TimestampLine()
         let clock = HandClock()
@@ -124,7 +124,7 @@ struct TimestampTests {
     }
 
     /// Its oldest blocks are headers alone, and count like any other.
-    @Test func aNodeThatBeganWithASnapshotIsLateAlike() async throws {
+    @Test func overdueTimestampAlsoStopsANodeStartedFromASnapshot() async throws {
         let folder = try TestFolder()
         let line = try TimestampLine()
         let clock = HandClock()
@@ -152,7 +152,7 @@ struct TimestampTests {
         try await begun.stop()
     }
 
-    @Test func otherwiseTheyGoOnWithAWarning() async throws {
+    @Test func overdueOptionalTimestampOnlyWarns() async throws {
         let folder = try TestFolder()
         let line = try TimestampLine()
         let clock = HandClock()
@@ -174,7 +174,7 @@ struct TimestampTests {
         ("nonce", "wrong-nonce"), ("imprint", "wrong-imprint"), ("expired", "untrusted"),
         ("foreign", "untrusted"), ("refused", "refused"), ("garbage", "malformed"),
     ])
-    func aFalseOneIsNotKept(mode: String, reason: String) async throws {
+    func invalidTimestampIsNotStored(mode: String, reason: String) async throws {
         let folder = try TestFolder()
         let line = try TimestampLine()
         line.set(mode)
@@ -186,7 +186,7 @@ struct TimestampTests {
         try await node.stop()
     }
 
-    @Test func aTimeFarFromTheNodesIsNone() async throws {
+    @Test func timestampFarFromTheNodesClockIsRefused() async throws {
         let folder = try TestFolder()
         let line = try TimestampLine()
         let clock = HandClock()

@@ -9,7 +9,7 @@ import Testing
 @testable import Vault
 import struct LedgerCore.Digest
 
-/// A holder of a token index that does not keep to what it got.
+/// A dishonest holder of a token index.
 @Suite("Holders of a token index", .features, .timeLimit(.minutes(5)))
 struct TokenHolderTests {
     /// Takes everything, and names more than it ever got.
@@ -31,8 +31,8 @@ struct TokenHolderTests {
         }
     }
 
-    /// Deleting what it names would keep the node busy for as long as it likes.
-    @Test func whatItNamesIsNotDeletedWithoutAnEnd() async throws {
+    /// Deleting everything that the holder lists would let it keep the node busy indefinitely.
+    @Test func deletionsOfPostingsListedByTheHolderAreBounded() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node")
         let liar = Liar()

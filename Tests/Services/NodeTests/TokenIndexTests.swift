@@ -139,13 +139,13 @@ struct TokenIndexTests {
     }
 
     /// A large member has more than a token index takes, and does not read it all each minute.
-    @Test func whatIsTooMuchIsNotTriedAgainAtOnce() {
+    @Test func oversizedIndexIsRetriedAfterALongBackoff() {
         let away = TokenIndex.retry(after: NodeError(.unavailable, ""))
         #expect(TokenIndex.retry(after: NodeError(.tooLarge, "")) >= away * 100)
     }
 
     /// What is deleted goes, and what its holder altered is refused.
-    @Test func theHolderFollowsAndIsNotBelieved() async throws {
+    @Test func deletionsReachTheHolderAndTamperingIsDetected() async throws {
         let stage = try Stage()
         let node = try await stage.open()
         let tokens = try required(node.node.tokens)
@@ -186,7 +186,7 @@ struct TokenIndexTests {
     }
 
     /// A copy of what another member does not share any more is not shown, though it is still here.
-    @Test func whatIsNotSharedAnyMoreIsNotShown() async throws {
+    @Test func copyFromAnEndedShareIsNotShown() async throws {
         let stage = try Stage()
         let node = try await stage.open()
         try await write(node, "Patient", "a", patient("4711"))

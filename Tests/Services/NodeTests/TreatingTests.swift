@@ -7,7 +7,7 @@ import LedgerCore
 import SearchIndex
 import Testing
 
-/// Whom records name that say who treats a patient: somebody, or all who work here.
+/// The care participants that records name: individuals, or all staff of this member.
 @Suite("Who treats", .features) struct TreatingTests {
     private static let roles = #"[{"coding":[{"system":"urn:cairn:role","code":"nurse"}]}]"#
     private static let doctor =
@@ -61,7 +61,7 @@ import Testing
         #""participant":[{"\#(part)":{"reference":"\#(reference)"}}]"#
     }
 
-    @Test func recordsNameThemInManyWays() throws {
+    @Test func participantsAreExtractedFromEachResourceType() throws {
         var random = SystemRandomNumberGenerator()
         let patient = Identifier(using: &random)
         for (type, more, names) in Self.cases {
@@ -99,8 +99,8 @@ import Testing
         #expect(code.hasPrefix("\(patient)/\(TimeText.text(dueMs))/"))
     }
 
-    /// A team goes on without whoever left it, and goes on naming them.
-    @Test(.timeLimit(.minutes(5))) func whoLeftIsNotMeant() async throws {
+    /// A CareTeam still lists members whose period has ended.
+    @Test(.timeLimit(.minutes(5))) func formerCareTeamMemberIsNotAParticipant() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
@@ -124,8 +124,8 @@ import Testing
         try await test.stop()
     }
 
-    /// Whoever moves to another ward stays named by the role that they had here.
-    @Test(.timeLimit(.minutes(5))) func whoseRoleIsOverIsNotMeant() async throws {
+    /// Records still reference the old role of a practitioner who moved to another ward.
+    @Test(.timeLimit(.minutes(5))) func endedPractitionerRoleIsNotAParticipant() async throws {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)

@@ -52,8 +52,9 @@ import Vault
         return nil
     }
 
-    /// The author's stamp holds for minutes, an upload takes days: its end brings another.
-    @Test func theEndBringsAFreshStampAndItsAnswerStays() async throws {
+    /// A signature is valid for minutes and an upload may take days, so the last part brings a new
+    /// one.
+    @Test func lastPartTakesAFreshSignatureAndIsIdempotent() async throws {
         let folder = try TestFolder()
         var node = try await TestNode(folder.path)
         let wallet = try node.wallet()
@@ -98,9 +99,9 @@ import Vault
         try await node.stop()
     }
 
-    /// A member's line breaks before the block arrives that has its file, and stays broken for
-    /// longer than the transaction's window. Trying again meanwhile does not have it collected.
-    @Test func whatWasOrderedWhileTheLineWasBrokenStays() async throws {
+    /// The connection fails before the file's block arrives, and stays down beyond the
+    /// transaction's validity window. Retries meanwhile do not get the file collected.
+    @Test func uploadOrderedDuringAnOutageIsNotCollected() async throws {
         let nodes = try await TwoNodes()
         try await nodes.connect()
         try await nodes.agree()
@@ -145,9 +146,9 @@ import Vault
         try await nodes.stop()
     }
 
-    /// A crash after another intent was kept, and before the file was named by it: the file that
-    /// this one commits is not collected with the one before.
-    @Test func whatACrashLeftNamedByAnotherStays() async throws {
+    /// The node crashes after storing a second intent, but before linking the file to it. The file
+    /// is not collected with the first intent.
+    @Test func uploadSurvivesACrashBetweenTwoIntents() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)
         let records = node.node.records
@@ -197,7 +198,7 @@ import Vault
     }
 
     /// Nothing that others send is taken any more long before own writes are refused.
-    @Test func othersLeaveSpace() throws {
+    @Test func peerDataIsRefusedBeforeLocalWritesWhenSpaceIsLow() throws {
         let free = try #require(FileSystem.freeBytes(at: "/"))
         let space = SpaceGuard(
             path: "/", reserveBytes: free - min(free / 2, 512 << 20), clock: { 1_000 })
@@ -207,8 +208,8 @@ import Vault
         #expect(EscrowLimit.room(beside: 10 << 30) == 1 << 30)
     }
 
-    /// Whoever begins one after another, and ends none, keeps nobody else from it.
-    @Test func nobodyTakesAllPlaces() async throws {
+    /// A user who never finishes uploads blocks no other user.
+    @Test func unfinishedUploadsAreLimitedPerPerson() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)
         for _ in 0..<FileLimits.onesUploadsMax { _ = try await begin(node) }
@@ -224,7 +225,7 @@ import Vault
         try await node.stop()
     }
 
-    @Test func whatIsUnfinishedForTooLongEnds() async throws {
+    @Test func unfinishedUploadExpires() async throws {
         let folder = try TestFolder()
         var node = try await TestNode(folder.path)
         let id = try await begin(node)

@@ -73,7 +73,7 @@ struct VersionTests {
         #expect(node.engine.head.tip.height == height - 1)
     }
 
-    @Test func versionThatIsLackedHaltsTheNodeAndReadsGoOn() async throws {
+    @Test func unsupportedVersionHaltsTheNodeButNotReads() async throws {
         let folder = try TestFolder()
         var node = try await TestNode(folder.path)
         let height = node.node.engine.head.tip.height + 6

@@ -25,7 +25,7 @@ struct WitnessTests {
         }
     }
 
-    @Test func itCosignsALogThatGoesOn() async throws {
+    @Test func witnessCosignsAConsistentLog() async throws {
         let folder = try TestFolder()
         var log = try ForeignLog()
         log.grow((0..<300).map { "a\($0)" })
@@ -44,7 +44,7 @@ struct WitnessTests {
         try await node.stop()
     }
 
-    @Test func itNamesWhyItDoesNot() async throws {
+    @Test func witnessGivesTheReasonForEachRefusal() async throws {
         let folder = try TestFolder()
         var log = try ForeignLog()
         log.grow(["a", "b", "c"])
@@ -140,7 +140,7 @@ struct WitnessTests {
         await #expect(throws: NodeError.self) { try await open(folder, log) }
     }
 
-    @Test func itIsNoOutsideWitnessOfItsOwnLog() async throws {
+    @Test func nodeCannotWitnessItsOwnLog() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node")
         let own = node.node.checkpoints.logKey

@@ -12,7 +12,7 @@ import Proofs
 import SearchIndex
 import Testing
 
-/// Writes that meet: of the same resource at once, and under the same condition.
+/// Concurrent writes to the same resource, and under the same condition.
 @Suite("Writes that meet", .features)
 struct WriteConditionTests {
     private static func with(_ body: (TestNode) async throws -> Void) async throws {
@@ -132,9 +132,9 @@ struct WriteConditionTests {
         }
     }
 
-    /// Whoever may not know of all gets pages that end early. A condition is asked of all records:
-    /// else there would be a second one, or a reference would lead to one of two.
-    @Test func aConditionIsAskedOfAllRecords() async throws {
+    /// Pages can end early for a caller with restricted access. A condition must not, or it would
+    /// create a duplicate or resolve an ambiguous reference.
+    @Test func conditionIsEvaluatedOverAllRecords() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)
         _ = try await BundleProcessor(node.node.records, node.request()).process(
@@ -181,8 +181,8 @@ struct WriteConditionTests {
         try await node.stop()
     }
 
-    /// Whoever asks by a write what there is of a patient leaves a receipt, as by a search.
-    @Test func whatConditionsFindLeavesReceipts() async throws {
+    /// A conditional write reveals what a search would, so it leaves an audit event too.
+    @Test func conditionalWritesAuditTheirMatches() async throws {
         try await ErasureStage.with { stage in
             let (patient, _) = try await stage.patient()
             let subject = try await stage.subject(patient)
@@ -262,8 +262,8 @@ struct WriteConditionTests {
         }
     }
 
-    /// Deletions come first: what was there before answers for nothing that replaces it.
-    @Test func whatATransactionDeletesMeetsNoCondition() async throws {
+    /// Deletions are processed first.
+    @Test func resourceDeletedInATransactionMatchesNoCondition() async throws {
         try await WriteConditionTests.with { node in
             let criteria = "identifier=s|1"
             let match = WriteConditionTests.patient(
