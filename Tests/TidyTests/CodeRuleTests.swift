@@ -64,6 +64,10 @@ struct CodeRuleTests {
         expectNone(found)
     }
 
+    @Test func eachAssignmentHasItsOwnLine() {
+        expectNone(Repository.written.flatMap(TupleAssignments.findings))
+    }
+
     @Test func importsPointDownwards() {
         let found = Repository.sources.flatMap(Imports.findings)
         expectNone(found)

@@ -20,6 +20,29 @@ struct FeatureDeclarationTests {
         }
     }
 
+    /// The order decides which feature opens first, and where pages show its parts.
+    @Test func testNodesOpenTheirFeaturesInTheProgramsOrder() {
+        func listed(_ text: String) -> [String] {
+            text.matches(of: /(\w+)Feature\.self/).map { String($0.1) }
+        }
+        let all = listed(Repository.text("Sources/App/CairnServer/StandardFeatures.swift"))
+        let lists = Repository.written.filter { $0.path.hasSuffix("Tests/Features.swift") }
+        #expect(lists.count > 40)
+        for list in lists {
+            let own = listed(list.text)
+            #expect(own == all.filter(own.contains), "\(list.path)")
+        }
+    }
+
+    /// It would link all features, and so be rebuilt after a change to any of them.
+    @Test func onlyThePromisesAreTestedWithTheWholeServer() {
+        let whole = Repository.written.filter { file in
+            let isOfFeatures = file.path.hasPrefix("Tests/Features/") || file.path.contains("TestSupport/")
+            return isOfFeatures && file.mentions("import CairnServer")
+        }
+        #expect(whole.map(\.path).filter { !$0.contains("/PromiseTests/") } == [])
+    }
+
     @Test func requiredServicesAreComplete() {
         let accessors = Self.lines(with: "services[", in: Repository.sources).compactMap {
             $0.firstMatch(of: /package var (\w+): \w+ \{ services\[(\w+)/)

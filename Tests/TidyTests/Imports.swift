@@ -41,10 +41,7 @@ enum Imports {
         "ChainStore": ["LedgerCore", "KeyValue"],
         "SQLite": ["CSQLite"],
         "SearchIndex": ["LedgerCore", "ChainStore", "CSealedVFS", "CSQLite", "KeyValue", "SQLite"],
-        "ClientKit": [
-            "LedgerCore", "Contracts", "ReleasesContract", "StandardContracts", "Identity", "FHIR",
-            "BridgesContract", "ProgramsContract",
-        ],
+        "ClientKit": ["LedgerCore", "Contracts", "Identity", "FHIR"],
     ]
 
     /// Whether a target is a feature's contract, or the list of all contracts.
@@ -128,6 +125,11 @@ enum Imports {
     }
 
     private static func problem(_ module: String, _ target: String, _ layer: String) -> String? {
+        // Otherwise a change to one feature's contract would rebuild every feature.
+        let users = module == "StandardContracts" ? ["App"] : ["Features", "App"]
+        if isContract(module), !isContract(target), !users.contains(layer) {
+            return "\(target) must get \(module) from above, in a ContractRegistry"
+        }
         if let other = layerOf[module] {
             let pointsDown = layers.prefix { $0 != layer }.contains(other) || other == layer
             let isAllowed =

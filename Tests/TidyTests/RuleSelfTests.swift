@@ -105,11 +105,27 @@ struct RuleSelfTests {
     }
 
     @Test(arguments: [
+        ("(self.a, self.b) = (a, b)", 1), ("    let (a, b) = (f(1, 2), [3, 4])\n", 1),
+        ("var (a, b): (Int, Int) = try await (\n    f(), g()\n)", 1),
+        ("if c { (a, b) = (1, 2) }", 1), ("case .x: (a, b) = (b, a + 1)", 1),
+        ("(a.x, b[0]) = (b[0], a.x)", 0), ("let (a, b) = pair()", 0),
+        ("let (a, b) = (x, y).sorted()", 0), ("let (a, b) = c ? (1, 2) : (3, 4)", 0),
+        ("if (a, b) == (1, 2) {}", 0), ("// (a, b) = (1, 2)", 0),
+    ])
+    func tupleAssignmentsAreSeen(_ text: String, _ count: Int) {
+        #expect(TupleAssignments.findings(in: file("a.swift", text)).count == count)
+    }
+
+    @Test(arguments: [
         ("Core/Ordering", "import LedgerCore", false), ("Core/Ordering", "import Contracts", false),
         ("Core/Contracts", "import Vault", false),
         ("Core/Contracts", "package import LedgerCore", true),
         ("API/Gateway", "import SearchIndex", false), ("API/Gateway", "import Releases", false),
         ("Services/Proofs", "import HTTPKit", false),
+        ("Services/Proofs", "import ChannelsContract", false),
+        ("API/RecordsCLI", "import StandardContracts", false),
+        ("Features/Privacy/Portal", "import StandardContracts", false),
+        ("Features/Privacy/Portal", "import ReleasesContract", true),
         ("Features/Privacy/Releases", "import HTTPKit", true),
         ("Features/Privacy/Releases/Contract", "import HTTPKit", false),
         ("Features/Privacy/Releases/Contract", "import Foundation", false),

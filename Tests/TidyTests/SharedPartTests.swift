@@ -29,6 +29,9 @@ struct SharedPartTests {
         Pattern(
             texts: ["Mutex<@Sendable", "Mutex<(@Sendable"],
             use: "a struct around the closure; see `Addressee`"),
+        Pattern(texts: [#""replaced-by""#], use: "`PatientLink`", except: "/PatientLink.swift"),
+        Pattern(texts: ["struct ExactDecimal"], use: "`ExactDecimal`", except: "/FHIRPath/"),
+        Pattern(texts: ["urn:cairn:hl7v2"], use: "an `IsolateSource`", within: "Sources/API/"),
         Pattern(texts: ["XMLNode", "XMLElement"], use: "`XMLTree`"),
         Pattern(
             texts: [#""polyline""#, #""circle""#], use: "`HTML.chart`", except: "/Chart.swift"),

@@ -1,6 +1,9 @@
 import CairnServer
+import Contracts
+import LedgerCore
 import NodeSupport
-import NodeTestSupport
+@testable import NodeTestSupport
+import StandardContracts
 import Testing
 
 private protocol Point: Sendable {}
@@ -22,6 +25,12 @@ private struct Outsider {}
     @Test func eachFeatureListsTheExtensionPointsThatItConformsTo() {
         let features = StandardFeatures.all.map { (value: $0 as Any, points: $0.extensionPoints) }
         #expect(ExtensionPoints.mismatches(features) == [])
+    }
+
+    @Test func nodesAndOfflineVerifiersRunTheSameContracts() {
+        let own = StandardFeatures.all.contracts
+        #expect(own.versions == ContractRegistry.standard.versions)
+        #expect(own.stateKinds == ContractRegistry.standard.stateKinds)
     }
 
     @Test func aMissingOrWrongRegistrationIsFound() {

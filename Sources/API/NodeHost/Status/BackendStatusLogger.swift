@@ -9,21 +9,21 @@ struct BackendStatusLogger {
     mutating func logChanges(_ node: CairnNode) {
         for provider in StorageReport(node, counting: false).providers {
             let last = before.updateValue(provider, forKey: provider.name)
-            tell(provider, last)
+            log(provider, last)
         }
     }
 
-    private func logChanges(_ provider: StorageReport.Backend, _ last: StorageReport.Backend?) {
+    private func log(_ provider: StorageReport.Backend, _ last: StorageReport.Backend?) {
         let who: Logger.Metadata = ["provider": "\(provider.name)"]
-        func logChanges(_ what: String, _ now: Int, _ last: Int?) {
+        func logIncrease(_ what: String, _ now: Int, _ last: Int?) {
             guard now > last ?? 0 else { return }
             let more: Logger.Metadata = [
                 "times": "\(now - (last ?? 0))", "last": "\(provider.lastFragment ?? "")",
             ]
             logger.warning("\(what)", metadata: who.merging(more) { $1 })
         }
-        tell("a storage backend returned corrupt data", provider.wrong, last?.wrong)
-        tell("a storage backend has lost fragments", provider.missing, last?.missing)
+        logIncrease("a storage backend returned corrupt data", provider.wrong, last?.wrong)
+        logIncrease("a storage backend has lost fragments", provider.missing, last?.missing)
         guard provider.problem != last?.problem else { return }
         if let problem = provider.problem {
             logger.warning(

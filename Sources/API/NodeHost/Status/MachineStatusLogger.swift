@@ -16,7 +16,7 @@ struct MachineStatusLogger {
         guard lookAt <= .now else { return }
         lookAt = .now + MachineStatusLogger.pause
         let left = node.spaceLeft
-        if left != space { tell(left) }
+        if left != space { log(left) }
         space = left
         let aheadMs = try node.finality.aheadMs
         if let aheadMs, !isBehind {
@@ -30,7 +30,7 @@ struct MachineStatusLogger {
         isBehind = aheadMs != nil
     }
 
-    private func logChanges(_ left: SpaceLeft) {
+    private func log(_ left: SpaceLeft) {
         switch left {
         case .enough: logger.notice("disk space is sufficient again")
         case .little:

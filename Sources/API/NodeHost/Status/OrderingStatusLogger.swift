@@ -11,7 +11,7 @@ struct OrderingStatusLogger {
 
     mutating func logChanges(_ node: CairnNode) {
         if let status = node.follower?.status {
-            tell(
+            log(
                 status.isConnected, status.problem, height: status.leaderHeight,
                 "following the ordering node", "cannot follow the ordering node")
         }
@@ -22,7 +22,7 @@ struct OrderingStatusLogger {
             contradictions = status.contradictions
             logger.error("etcd contradicts the ledger", metadata: ["why": "\(why)"])
         }
-        tell(
+        log(
             status.isConnected, status.problem, height: status.height ?? 0, "ordering on etcd",
             "cannot order on etcd")
         guard forked != node.consortium.forkedMembers else { return }
@@ -32,7 +32,7 @@ struct OrderingStatusLogger {
         }
     }
 
-    private mutating func logChanges(
+    private mutating func log(
         _ isConnected: Bool, _ problem: String?, height: UInt64, _ good: Logger.Message,
         _ bad: Logger.Message
     ) {

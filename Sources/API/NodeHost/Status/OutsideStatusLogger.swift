@@ -11,15 +11,15 @@ struct OutsideStatusLogger {
             problems.report(
                 "not \(hold.what)", hold.reason, hint: hold.hint, resolved: "\(hold.what) again")
         }
-        func logChanges(_ who: String, _ problem: String?, _ done: String) {
+        func log(_ who: String, _ problem: String?, _ done: String) {
             problems.report(
                 "no valid response from the \(who)", problem, resolved: "the \(who) \(done)")
         }
         for state in node.publication.states {
-            tell("witness \(state.name)", state.problem, "has cosigned \(state.size) leaves")
+            log("witness \(state.name)", state.problem, "has cosigned \(state.size) leaves")
         }
         guard let status = try node.timestamps.status() else { return }
-        tell("timestamp authority", status.problem, "has timestamped \(status.size) leaves")
+        log("timestamp authority", status.problem, "has timestamped \(status.size) leaves")
         guard status.isLate != isLate else { return }
         isLate = status.isLate
         if isLate {

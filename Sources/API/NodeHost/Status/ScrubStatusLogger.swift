@@ -13,7 +13,7 @@ struct ScrubStatusLogger {
     mutating func logChanges(_ node: CairnNode, _ problems: inout ProblemLog) {
         let report = node.upkeep.report
         defer { isFirst = false }
-        tellFindings(report)
+        logFindings(report)
         for name in report.drained where !drained.contains(name) && !isFirst {
             logger.notice("a storage backend is drained", metadata: ["provider": "\(name)"])
         }
@@ -28,7 +28,7 @@ struct ScrubStatusLogger {
         problems.report("the scrub is stalled", report.problem)
     }
 
-    private mutating func tellFindings(_ report: ScrubReport) {
+    private mutating func logFindings(_ report: ScrubReport) {
         for round in [report.last, report.current].compactMap({ $0 }) {
             let before = round.beganMs == found.beganMs ? found.count : 0
             guard round.beganMs >= found.beganMs else { continue }

@@ -85,7 +85,7 @@ struct ClaimViewer: InsurancePart {
             var report: ClaimReport? = try await store.read(id.fileName(isInsurers: false))
             if fetches, report?.revision != entry.revision, entry.status != .submitted {
                 // The worker tries again, and reports what fails.
-                do { report = try await insurance.policyRegister.catchUp(claim: id) } catch {
+                do { report = try await insurance.worker.catchUp(claim: id) } catch {
                     insurance.worker.putOff(id)
                 }
                 entry = try await self.ledger.entry(id)

@@ -161,7 +161,7 @@ struct ClaimDecider: InsurancePart {
         let turn = await insurance.turns.take(["account \(name)"])
         defer { turn.end() }
         for _ in 0..<Self.attemptsMax {
-            if let report = try await insurance.settler.decide(
+            if let report = try await decide(
                 try await insurance.accountBook.account(name))
             {
                 return report

@@ -82,7 +82,7 @@ struct EscrowPayments: InsurancePart {
 
     func requireOutOfEscrow(_ id: Identifier, _ entry: WireInsuranceEntry) async throws {
         guard let escrow = try escrow(),
-            let outcome: ClaimOutcome = try await insurance.policyRegister.catchUp(claim: id)
+            let outcome: ClaimOutcome = try await insurance.worker.catchUp(claim: id)
                 .outcome?.decoded(),
             let reference = outcome.events.last(where: { $0.kind == .paid })?.text
         else { return }

@@ -45,7 +45,7 @@ struct BenefitCoordinator: InsurancePart {
         -> [String: Int64]
     {
         guard ledger.isOwn(entry.member), try !ledger.isErased(entry),
-            let outcome: ClaimOutcome = try await insurance.policyRegister.catchUp(claim: id)
+            let outcome: ClaimOutcome = try await insurance.worker.catchUp(claim: id)
                 .outcome?.decoded()
         else { return [:] }
         let claim = try JSONDocument(
