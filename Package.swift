@@ -561,8 +561,13 @@ let testing: [Target] = [
 
 let tidyTests = Target.testTarget(name: "TidyTests", dependencies: indirect, swiftSettings: strict)
 
-/// `Scripts/build.sh` leaves the other tests out, since they take longest to plan.
-let withTests = Context.environment["CAIRN_WITHOUT_TESTS"] == nil
+/// The test targets that `make run` or `make check` asks for, since SwiftPM builds and links all
+/// that it knows as one product. Without the variable it knows all.
+let wantedTests = Context.environment["CAIRN_TEST_TARGETS"]?.split(separator: " ")
+
+let wanted = (testing + features.compactMap(\.testTarget)).filter { target in
+    !target.isTest || wantedTests?.contains(target.name[...]) ?? true
+}
 
 /// A package on GitHub, from the tested version up to its last patch release.
 func tested(
@@ -609,9 +614,6 @@ let package = Package(
         tested("apple/swift-service-context", "1.5.1"),
         tested("apple/swift-system", "1.8.1"),
     ],
-    targets: [system, core, services, api, features.flatMap(\.targets), app, [tidyTests]].flatMap {
-        $0
-    }
-        + (withTests ? testing + features.compactMap(\.testTarget) : []),
+    targets: [system, core, services, api, features.flatMap(\.targets), app, wanted, [tidyTests]].flatMap { $0 },
     cxxLanguageStandard: .cxx17
 )

@@ -13,7 +13,7 @@ Scripts/install-packages.sh
 wait
 # Planning leaves a core idle.
 Scripts/wasmtime.sh "$scratch_path/wasmtime" &
-CAIRN_WITHOUT_TESTS=1 swift_build --product cairn
+CAIRN_TEST_TARGETS= swift_build --product cairn
 if wait $!; then
     install -C -m 644 "$scratch_path"/wasmtime/* "$products"
 else

@@ -8,26 +8,52 @@ for ((index = 1; index < $#; index++)); do
     [ "${!index}" != -emit-module-path ] || { next=$((index + 1)) && module=${!next}; }
 done
 
-# 1. A quick build chooses the optimisation of each module, those of dependencies too.
-flags=()
-if [[ " $* " == *" -DQUICK_BUILD "* ]]; then
-    if grep -qx "$name" "$(dirname "$(readlink -f "$0")")/optimised-modules"; then
-        flags=(-O)
-    else
-        flags=(-Onone -assert-config Release)
+modules=$(dirname "$module")
+
+# Sets `arguments` to this call's, without these options. One that ends in -path takes a value.
+arguments_without() {
+    local omitted=" $* " argument skip=
+    arguments=()
+    for argument in "${all[@]}"; do
+        if [ -n "$skip" ]; then
+            skip=
+        elif [[ $omitted != *" $argument "* ]]; then
+            arguments+=("$argument")
+        elif [[ $argument == *-path ]]; then
+            skip=1
+        fi
+    done
+}
+
+# 1. A quick build chooses the optimisation of each module, those of dependencies too. It compiles
+# one LLVM module, without the compiler's checks of its own output.
+all=("$@")
+quick=(-Xfrontend -enable-single-module-llvm-emission -Xfrontend -disable-llvm-verify -Xfrontend -sil-verify-none)
+unoptimised=(-Onone -assert-config Release)
+if [[ " $* " != *" -DQUICK_BUILD "* ]]; then
+    swiftc "$@"
+elif ! grep -qx "$name" "$(dirname "$(readlink -f "$0")")/optimised-modules"; then
+    swiftc "$@" "${quick[@]}" "${unoptimised[@]}" -no-emit-module-separately-wmo
+elif [[ " $* " != *" -enable-testing "* ]]; then
+    swiftc "$@" "${quick[@]}" -O -no-emit-module-separately-wmo
+else
+    # Optimising one of Cairn's own modules takes up to 100 seconds, so `make check` leaves that to
+    # the next `make run` or `make test`, which finds the mark. The interface is written apart and
+    # always alike, so that the modules above are not compiled again either time.
+    level=(-O)
+    if [ -n "${CAIRN_TEST_TARGETS:-}" ]; then
+        level=("${unoptimised[@]}")
+        touch "$modules/../$name.build/unoptimised"
     fi
-    # One job and one LLVM module, without the compiler's checks of its own output.
-    flags+=(
-        -no-emit-module-separately-wmo -Xfrontend -enable-single-module-llvm-emission
-        -Xfrontend -disable-llvm-verify -Xfrontend -sil-verify-none
-    )
+    arguments_without -emit-module -emit-module-path -emit-objc-header -emit-objc-header-path
+    swiftc "${arguments[@]}" "${quick[@]}" "${level[@]}"
+    arguments_without -c -parseable-output
+    swiftc "${arguments[@]}" "${quick[@]}" -O -emit-module-separately-wmo
 fi
-swiftc "$@" "${flags[@]}"
 
 # 2. SwiftPM recompiles a target only when the module of a direct dependency changes. If a struct
 # grows further down, the code above would keep the old layout, and the program crash. So a module
 # counts as changed whenever one that it imports has.
-modules=$(dirname "$module")
 for imported in $(tr ' ' '\n' <"$modules/../$name.build/$name.d" | grep '\.swiftmodule$' | sort -u); do
     [ ! "$modules/${imported##*/}" -nt "$module" ] || exec touch "$module"
 done

@@ -61,23 +61,10 @@ elif [ "$code" -ne 0 ]; then
     exit 1
 fi
 
-# Whether /dev/shm has memory to spare for the tests' files, and lets them run what they compile.
-memory_suffices() {
-    local needed_kib=$((8 << 20))
-    [ -w /dev/shm ] && ! grep -q '^[^ ]* /dev/shm .*noexec' /proc/mounts &&
-        [ "$(df --output=avail -k /dev/shm | tail -n 1)" -ge "$needed_kib" ] &&
-        [ "$(awk '$1 == "MemAvailable:" { print $2 }' /proc/meminfo)" -ge $((2 * needed_kib)) ]
-}
-
-# A killed process loses nothing that it wrote, synced or not, so waiting for a disk proves nothing
-# here. `make soak` and the vault's own tests use the disk all the same, and so does a set TMPDIR.
-scratch=
 background=
-trap '[ -z "$background" ] || kill -- "-$background" 2>/dev/null; [ -z "$scratch" ] || rm -rf "$scratch"' EXIT
+trap '[ -z "$background" ] || kill -- "-$background" 2>/dev/null; remove_test_files' EXIT
 trap 'exit 130' INT TERM
-if [ -z "${TMPDIR:-}${CAIRN_SOAK:-}" ] && memory_suffices; then
-    scratch=$(mktemp -d /dev/shm/cairn.XXXXXX) && chmod 1777 "$scratch" && export TMPDIR=$scratch
-fi
+use_memory_for_files
 [ -t 1 ] || export NO_COLOR=1
 
 # The results of all parts, so that the output ends with every failure.
