@@ -171,13 +171,16 @@ struct Feature {
 
 let features = [
     Feature(
-        .privacy, "AuditReports", uses: ["Consent", "Directory"], [.tests], testsUse: ["SampleData"]
+        .privacy, "AuditReports", uses: ["Consent", "Directory"], [.tests],
+        testsUse: ["Care", "Genomes", "PatientHome", "Releases", "SampleData"]
     ),
     Feature(.privacy, "BreakGlass", [.assets, .tests], testsUse: ["Inbox"], settings: unoptimised),
     Feature(
         .privacy, "Consent", uses: ["Directory"], [.assets, .tests],
         testsUse: ["Backup", "Inbox", "Releases"]),
-    Feature(.privacy, "Erasure", [.tests], testsUse: ["ArgumentParser", "Backup", "Inbox"]),
+    Feature(
+        .privacy, "Erasure", [.tests],
+        testsUse: ["Backup", "Inbox", "Insurance", "PatientIdentity", "Prescriptions"]),
     Feature(
         .privacy, "Portal",
         uses: ["AuditReports", "Consent", "Directory", "FHIROperations", "Sharing"], [.assets],
@@ -188,14 +191,14 @@ let features = [
         settings: unoptimised),
     Feature(
         .privacy, "Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests],
-        testsUse: ["AuditReports", "Backup", "Inbox", "Releases"]),
+        testsUse: ["IntakeQueue", "KeyEscrow", "PatientHome", "Releases", "Setup"]),
     Feature(
         .care, "Care",
         uses: [
             "Directory", "Formulary", "Insurance", "Orders", "PatientIdentity", "Portal",
             "Prescriptions", "Terminology",
         ],
-        [.assets, .tests],
+        [.assets, .tests], testsUse: ["Corrections", "PatientHome"],
         settings: unoptimised),
     Feature(
         .care, "Corrections", uses: ["Consent", "Erasure", "Orders", "Sharing"],
@@ -203,16 +206,19 @@ let features = [
     Feature(.care, "Directory", [.tests], settings: unoptimised),
     Feature(
         .care, "Inbox", uses: ["BreakGlass", "Consent", "Erasure"], [.tests],
-        testsUse: ["Backup", "Receivers"]),
+        testsUse: ["AuditReports", "Backup", "Receivers"]),
     Feature(
-        .care, "Orders", uses: ["Directory", "Terminology"], [.assets, .tests], testsUse: ["Inbox"],
+        .care, "Orders", uses: ["Directory", "Terminology"], [.assets, .tests],
+        testsUse: ["Care", "Corrections", "HL7v2", "IntakeQueue", "PatientHome"],
         settings: unoptimised),
     Feature(
         .care, "Abroad",
         uses: [
             "Bridges", "BridgesContract", "Channels", "ChannelsContract", "Consent", "Erasure",
             "FHIROperations", "Portal", "Sharing",
-        ], [.assets, .tests], testsUse: ["Backup", "ChannelTestSupport"], settings: unoptimised),
+        ], [.assets, .tests],
+        testsUse: ["Backup", "ChannelTestSupport", "Corrections", "PatientHome"],
+        settings: unoptimised),
     Feature(
         .care, "PatientHome", uses: ["FHIROperations", "Inbox", "Portal", "Prescriptions"],
         [.assets, .tests], settings: unoptimised),
@@ -220,6 +226,7 @@ let features = [
         .care, "PatientIdentity", uses: ["Consent"], [.assets, .tests], testsUse: ["SampleData"]),
     Feature(
         .care, "Questionnaires", uses: ["Orders", "Profiles", "Terminology"], [.assets, .tests],
+        testsUse: ["Care", "Corrections", "PatientHome"],
         settings: unoptimised),
     Feature(
         .pharmacy, "CrossBorder",
@@ -227,35 +234,46 @@ let features = [
             "Bridges", "BridgesContract", "Insurance", "Prescriptions", "PrescriptionsContract",
             "SupplyChainContract",
         ],
-        [.contract, .tests], testsUse: ["ChannelTestSupport"], settings: unoptimised),
+        [.contract, .tests], testsUse: ["AuditReports", "ChannelTestSupport", "Inbox"],
+        settings: unoptimised),
     Feature(.pharmacy, "EPCIS", [.tests]),
     Feature(
-        .pharmacy, "Formulary", uses: ["SpreadsheetsParser", "Terminology"], [.assets, .tests]),
+        .pharmacy, "Formulary", uses: ["SpreadsheetsParser", "Terminology"], [.assets, .tests],
+        testsUse: ["Care"]),
     Feature(
         .pharmacy, "Prescriptions",
         uses: [
             "Erasure", "Formulary", "Sharing", "SupplyChain", "SupplyChainContract",
             "Terminology",
         ],
-        [.contract, .assets, .tests], testsUse: ["StandardContracts"]),
+        [.contract, .assets, .tests],
+        testsUse: [
+            "Care", "Corrections", "Genomes", "HL7v2", "IntakeQueue", "PatientHome",
+            "StandardContracts",
+        ]),
     Feature(
         .pharmacy, "SupplyChain", uses: ["Channels", "ChannelsContract", "EPCIS"],
         [.contract, .assets, .tests],
-        testsUse: ["ChannelTestSupport", "LocalEtcd", "Prescriptions", "StandardContracts"]),
+        testsUse: ["ChannelTestSupport", "LocalEtcd", "PatientHome", "StandardContracts"]),
     Feature(
         .insurance, "Insurance", uses: ["Erasure", "Sharing"], [.contract, .assets, .tests],
-        testsUse: ["ArgumentParser", "StandardContracts"]),
+        testsUse: ["PatientHome", "StandardContracts"]),
     Feature(
         .research, "Cohorts", uses: ["Studies", "Terminology"], [.assets, .tests], settings: strict),
     Feature(.research, "Extracts", uses: ["Studies", "Views"], [.tests]),
     Feature(
-        .research, "Genomes", uses: ["ChildProcess", "Cohorts", "Studies"], [.assets, .tests]),
-    Feature(.research, "Models", uses: ["Cohorts", "Studies"], [.assets, .tests]),
+        .research, "Genomes", uses: ["ChildProcess", "Cohorts", "Studies"], [.assets, .tests],
+        testsUse: ["IntakeQueue"]),
+    Feature(
+        .research, "Models", uses: ["Cohorts", "Studies"], [.assets, .tests],
+        testsUse: ["PatientIdentity"]),
     Feature(
         .research, "PeerSupport", uses: ["AuditReports"], [.assets, .tests],
-        testsUse: ["Backup", "Corrections", "Portal"],
+        testsUse: ["Backup", "Corrections", "PatientHome"],
         settings: unoptimised),
-    Feature(.research, "PublicHealth", uses: ["Sharing"], [.assets, .tests], testsUse: ["Backup"]),
+    Feature(
+        .research, "PublicHealth", uses: ["Sharing"], [.assets, .tests],
+        testsUse: ["Backup", "PatientHome", "PeerSupport"]),
     Feature(
         .research, "Studies", uses: ["AuditReports", "Consent", "Directory"],
         [.contract, .assets, .tests], testsUse: ["StandardContracts"]),
@@ -263,49 +281,65 @@ let features = [
         .research, "Surveys", uses: ["CBlinding"], [.assets, .tests], testsUse: ["Backup"],
         settings: unoptimised),
     Feature(
-        .research, "Trials", uses: ["Cohorts", "Studies"], [.assets, .tests], settings: unoptimised),
-    Feature(.connectors, "ClinicalDocuments", [.parser, .assets, .tests]),
+        .research, "Trials", uses: ["Cohorts", "Studies"], [.assets, .tests],
+        testsUse: ["PatientHome"], settings: unoptimised),
+    Feature(
+        .connectors, "ClinicalDocuments", [.parser, .assets, .tests],
+        testsUse: ["Corrections", "IntakeQueue"]),
     Feature(
         .connectors, "DICOMNetwork", uses: ["CDCMTK", "Imaging", "Orders"], [.tests],
-        testsUse: ["ArgumentParser", "LocalEtcd"],
+        testsUse: ["AuditReports", "HL7v2", "IntakeQueue", "LocalEtcd", "Offline", "Receivers"],
         settings: unoptimised),
     Feature(
-        .connectors, "Devices", [.parser, .assets, .tests], testsUse: ["LocalEtcd"],
+        .connectors, "Devices", [.parser, .assets, .tests],
+        testsUse: ["LocalEtcd", "Offline", "PatientHome"],
         settings: strict),
     Feature(
         .connectors, "DocumentExchange",
         uses: ["ClinicalDocuments", "ClinicalDocumentsParser", "ImagingParser", "PatientIdentity"],
-        [.parser, .tests], settings: unoptimised),
+        [.parser, .tests], testsUse: ["IntakeQueue"], settings: unoptimised),
     Feature(
         .connectors, "HL7v2", uses: ["CFeatureFiles", "Imaging", "PatientIdentity"],
-        [.parser, .embedded, .tests]),
-    Feature(.connectors, "Imaging", uses: ["ChildProcess"], [.parser, .assets, .tests]),
+        [.parser, .embedded, .tests],
+        testsUse: ["Corrections", "IntakeQueue", "Offline", "PatientHome", "Receivers"]),
+    Feature(
+        .connectors, "Imaging", uses: ["ChildProcess"], [.parser, .assets, .tests],
+        testsUse: ["AuditReports", "Corrections", "IntakeQueue"]),
     Feature(
         .connectors, "IntakeQueue", uses: ["Erasure", "PatientIdentity"], [.tests],
+        testsUse: ["Corrections", "HL7v2", "PatientHome", "Spreadsheets"],
         settings: unoptimised),
-    Feature(.connectors, "Signals", [.parser, .assets, .tests]),
+    Feature(
+        .connectors, "Signals", [.parser, .assets, .tests],
+        testsUse: ["AuditReports", "IntakeQueue"]),
     Feature(
         .connectors, "Spreadsheets", uses: ["CFeatureFiles", "ChildProcess", "IntakeQueue"],
         [.parser, .embedded, .tests], settings: unoptimised),
     Feature(.fhir, "BulkExport"),
-    Feature(.fhir, "FHIROperations", [.tests]),
+    Feature(.fhir, "FHIROperations", [.tests], testsUse: ["BulkExport", "Care", "PatientHome"]),
     Feature(
         .fhir, "Profiles", uses: ["Terminology"], [.embedded, .tests],
-        testsUse: ["AdminCLI", "LocalEtcd"], settings: strict),
+        testsUse: ["AdminCLI", "FHIROperations", "LocalEtcd", "Replicas"], settings: strict),
     Feature(.fhir, "Reindexing", settings: unoptimised),
-    Feature(.fhir, "Terminology", [.assets, .tests]),
-    Feature(.fhir, "Views", [.tests], settings: strict),
+    Feature(.fhir, "Terminology", [.assets, .tests], testsUse: ["Care", "Profiles"]),
+    Feature(.fhir, "Views", [.tests], testsUse: ["AuditReports"], settings: strict),
     Feature(.operations, "Accounts", uses: ["Governance"], [.assets], settings: unoptimised),
     Feature(
         .operations, "Backup", uses: ["Erasure", "S3Backend"], [.tests],
-        testsUse: ["ChannelTestSupport", "LocalEtcd", "Replicas"]),
+        testsUse: [
+            "Accounts", "ChannelTestSupport", "Channels", "Devices", "HL7v2", "IntakeQueue",
+            "LocalEtcd", "Replicas",
+        ]),
     Feature(
         .operations, "Bridges", uses: ["Channels", "ChannelsContract"], [.contract, .tests],
         testsUse: ["ChannelTestSupport", "StandardContracts"],
         settings: unoptimised),
     Feature(
         .operations, "Channels", [.contract, .tests],
-        testsUse: ["AdminCLI", "ChannelTestSupport", "LocalEtcd"], settings: unoptimised),
+        testsUse: [
+            "AdminCLI", "ChannelTestSupport", "Governance", "LocalEtcd", "NetworkStatus",
+            "Replicas", "SupplyChain",
+        ], settings: unoptimised),
     Feature(.operations, "Governance", [.assets], settings: unoptimised),
     Feature(
         .operations, "Hosting", uses: ["Backup", "ChildProcess", "NetworkStatus"],
@@ -316,16 +350,16 @@ let features = [
     Feature(.operations, "NetworkStatus", [.tests], settings: unoptimised),
     Feature(
         .operations, "Offline", uses: ["Consent", "Erasure"], [.assets, .tests],
-        testsUse: ["ChannelTestSupport", "Inbox", "LocalEtcd"],
+        testsUse: ["Care", "ChannelTestSupport", "LocalEtcd", "Setup"],
         settings: unoptimised),
     Feature(
         .operations, "Programs", uses: ["CFeatureFiles", "Wasm"],
         [.contract, .assets, .embedded, .tests],
-        testsUse: ["ChannelTestSupport", "StandardContracts"], settings: unoptimised),
+        testsUse: ["ChannelTestSupport", "Channels", "StandardContracts"], settings: unoptimised),
     Feature(
         .operations, "PublicAnchor",
         uses: ["CEthereum", "CFeatureFiles", "Genomes", "Insurance", "Studies"],
-        [.embedded, .tests], testsUse: ["ArgumentParser", "RecordsCLI"],
+        [.embedded, .tests], testsUse: ["RecordsCLI"],
         settings: unoptimised),
     Feature(.operations, "Replicas", uses: ["Erasure"]),
     Feature(.operations, "SampleLogin", [.assets], settings: unoptimised),
@@ -614,6 +648,7 @@ let package = Package(
         tested("apple/swift-service-context", "1.5.1"),
         tested("apple/swift-system", "1.8.1"),
     ],
-    targets: [system, core, services, api, features.flatMap(\.targets), app, wanted, [tidyTests]].flatMap { $0 },
+    targets: [system, core, services, api, features.flatMap(\.targets), app, wanted, [tidyTests]]
+        .flatMap { $0 },
     cxxLanguageStandard: .cxx17
 )

@@ -13,7 +13,7 @@ if [ -z "$plugin" ]; then
 fi
 
 declare -A homes=(
-    [vault]=Core/Vault [channels]=Core/Contracts
+    [vault]=Core/Vault
     [sidecar]=Services/NodeSupport [notice]=Services/NodeSupport [directory]=Services/NodeSupport
     [backup]=Features/Operations/Backup [escrow]=Features/Operations/Backup
     [bridges]=Features/Operations/Bridges/Contract

@@ -34,7 +34,7 @@ if [[ " $* " != *" -DQUICK_BUILD "* ]]; then
     swiftc "$@"
 elif ! grep -qx "$name" "$(dirname "$(readlink -f "$0")")/optimised-modules"; then
     swiftc "$@" "${quick[@]}" "${unoptimised[@]}" -no-emit-module-separately-wmo
-elif [[ " $* " != *" -enable-testing "* ]]; then
+elif [[ " $* " != *" -enable-testing "* || $name == *Tests ]]; then
     swiftc "$@" "${quick[@]}" -O -no-emit-module-separately-wmo
 else
     # Optimising one of Cairn's own modules takes up to 100 seconds, so `make check` leaves that to

@@ -128,7 +128,7 @@ end_background() {
 }
 
 # Calculations that wait for nothing, and so may be slowed down at will.
-untimed='^(CairnClient|Contracts|FHIR(|Path|Search|XML)|Fuzzing|Identity|LedgerCore|SampleData|Tidy)Tests\.'
+untimed='^(ClientKit|CommandLine|Contracts|FHIR(|Path|Search|XML)|Fuzzing|Identity|LedgerCore|SampleData|Tidy)Tests\.'
 
 run_untimed_tests() {
     xunit=.build/untimed-report.xml run_tests "$@" --filter "$untimed" --skip "$timed"

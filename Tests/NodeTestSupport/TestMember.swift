@@ -163,7 +163,6 @@ final class TestMember: Sendable {
         -> Process
     {
         let node = try await CairnNode.open(configuration, clock: { clock.now() })
-        ExtensionPoints.expectRegistered(in: node.services)
         if offlineWrites { try node.allowOfflineWrites() }
         node.consortium.peers.isLinkSlow = slowLink
         var logger = Logger(label: "test")

@@ -37,7 +37,8 @@ struct FeatureDeclarationTests {
     /// It would link all features, and so be rebuilt after a change to any of them.
     @Test func onlyThePromisesAreTestedWithTheWholeServer() {
         let whole = Repository.written.filter { file in
-            let isOfFeatures = file.path.hasPrefix("Tests/Features/") || file.path.contains("TestSupport/")
+            let isOfFeatures =
+                file.path.hasPrefix("Tests/Features/") || file.path.contains("TestSupport/")
             return isOfFeatures && file.mentions("import CairnServer")
         }
         #expect(whole.map(\.path).filter { !$0.contains("/PromiseTests/") } == [])

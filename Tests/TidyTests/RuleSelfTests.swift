@@ -111,6 +111,7 @@ struct RuleSelfTests {
         ("(a.x, b[0]) = (b[0], a.x)", 0), ("let (a, b) = pair()", 0),
         ("let (a, b) = (x, y).sorted()", 0), ("let (a, b) = c ? (1, 2) : (3, 4)", 0),
         ("if (a, b) == (1, 2) {}", 0), ("// (a, b) = (1, 2)", 0),
+        ("var pair: (a: Int, b: Int) = (1, 2)", 0),
     ])
     func tupleAssignmentsAreSeen(_ text: String, _ count: Int) {
         #expect(TupleAssignments.findings(in: file("a.swift", text)).count == count)

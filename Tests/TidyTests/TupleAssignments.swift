@@ -7,7 +7,8 @@ enum TupleAssignments {
         return bytes.indices.compactMap { start in
             guard bytes[start] == UInt8(ascii: "("), beginsStatement(start, in: bytes),
                 let left = tuple(at: start, in: bytes),
-                let open = value(after: left.end, in: bytes), let right = tuple(at: open, in: bytes),
+                let open = value(after: left.end, in: bytes),
+                let right = tuple(at: open, in: bytes),
                 left.parts.count == right.parts.count, left.parts.sorted() != right.parts.sorted(),
                 endsStatement(right.end, in: bytes)
             else { return nil }
@@ -19,8 +20,11 @@ enum TupleAssignments {
     private static func beginsStatement(_ open: Int, in bytes: [UInt8]) -> Bool {
         guard open == 0 || " \n".utf8.contains(bytes[open - 1]) else { return false }
         let line = bytes[..<open].reversed().prefix { $0 != UInt8(ascii: "\n") }.reversed()
-        let last = String(decoding: line, as: UTF8.self).split(separator: " ").last ?? "{"
-        return ["let", "var", "in", "{"].contains(last) || last.hasSuffix(":")
+        let words = String(decoding: line, as: UTF8.self).split(separator: " ")
+        guard let last = words.last else { return true }
+        // After any other colon, the parentheses are a type.
+        let isCase = last.hasSuffix(":") && ["case", "default:"].contains(words[0])
+        return isCase || ["let", "var", "in", "{"].contains(last)
     }
 
     /// The elements between the parentheses that open here; `nil` unless there are several.
@@ -46,6 +50,9 @@ enum TupleAssignments {
 
     /// Where a parenthesis opens the value that is assigned after this place.
     private static func value(after end: Int, in bytes: [UInt8]) -> Int? {
+        guard [" =", ": "].contains(where: { bytes[end...].starts(with: $0.utf8) }) else {
+            return nil
+        }
         let next = String(decoding: bytes[end...].prefix(200), as: UTF8.self)
         let assignment = next.prefixMatch(of: /(?:: \([^=\n]*\))? =\s+(?:try |await )*\(/)
         return assignment.map { end + $0.output.utf8.count - 1 }

@@ -35,7 +35,7 @@ package enum APIEnumNames {
 }
 
 /// Names of contracts, as intents carry them.
-package enum LedgerContract {
+package enum ContractNames {
     package static let records = "records"
     package static let people = "people"
     package static let approvals = "approvals"

@@ -1,6 +1,6 @@
 package import CairnKit
 import Etcd
-package import ServiceLifecycle
+import ServiceLifecycle
 
 /// Runs a node with its connections to other nodes. On shutdown it finishes what was accepted.
 package struct NodeService: Service {

@@ -16,12 +16,12 @@ struct ProofCommand: AsyncParsableCommand {
             abstract:
                 "Save a proof of a record or a ledger state entry for offline verification.",
             discussion: """
-                With --state, the proof shows the value or absence of a state entry. KIND is one of \
-                \(entryText.kinds.map(\.rawValue).joined(separator: ", ")). ID is \
+                With --state, the proof shows the value or absence of a state entry. KIND is one \
+                of \(entryText.kinds.map(\.rawValue).joined(separator: ", ")). ID is \
                 hexadecimal, or `network` for the parameters.
 
-                With --since, the proof shows that the log extends a saved checkpoint, given as a file \
-                or a number of leaves. `cairn verify --checkpoint` requires such a proof.
+                With --since, the proof shows that the log extends a saved checkpoint, given as a \
+                file or a number of leaves. `cairn verify --checkpoint` requires such a proof.
 
                 """,
             examples: """

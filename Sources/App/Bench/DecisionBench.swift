@@ -43,27 +43,13 @@ enum DecisionBench {
         }
         let bound = try rate(third) { Access.decide(known, at: house, under: found) }
         let weighed = try weigh(rules, known, house, for: third / 3)
-        func somebodyNew() throws -> Latencies {
-            var latencies = Latencies()
-            let clock = ContinuousClock()
-            let end = clock.now + third
-            while clock.now < end {
-                let question = question()
-                let subject = subjects[Int.random(in: subjects.indices)]
-                let start = clock.now
-                let rules = try rules.rules(of: subject, for: question.caller)
-                try check(Access.decide(question, at: house, under: rules))
-                latencies.add(clock.now - start)
-            }
-            return latencies
-        }
         // The operating system may have evicted unread index pages, so measure both before and
         // after the file is read into the page cache.
         let index = folder.path + "/data/index/index.sqlite"
-        let stored = try somebodyNew()
+        let stored = try coldDecisions(rules, subjects, house, for: third, asking: question)
         let page = Machine.pageReads(file: index)
         Machine.readThrough(file: index)
-        let cold = try somebodyNew()
+        let cold = try coldDecisions(rules, subjects, house, for: third, asking: question)
         node.stop()
         try await node.run()
         try node.close()
@@ -84,6 +70,25 @@ enum DecisionBench {
                     "stored_p50_us", "with the index not yet in the page cache: p50", stored, 0.5),
                 microseconds("page_p50_us", "one 4 KiB page from disk: p50", page, 0.5),
             ])
+    }
+
+    /// Times decisions for new callers about random patients, whose rules are not yet in memory.
+    private static func coldDecisions(
+        _ rules: RuleTable, _ subjects: [Identifier], _ house: PolicyEnvironment,
+        for duration: Duration, asking newQuestion: () -> AccessQuestion
+    ) throws -> Latencies {
+        var latencies = Latencies()
+        let clock = ContinuousClock()
+        let end = clock.now + duration
+        while clock.now < end {
+            let question = newQuestion()
+            let subject = subjects[Int.random(in: subjects.indices)]
+            let start = clock.now
+            let rules = try rules.rules(of: subject, for: question.caller)
+            try check(Access.decide(question, at: house, under: rules))
+            latencies.add(clock.now - start)
+        }
+        return latencies
     }
 
     private static func microseconds(

@@ -133,9 +133,6 @@ package struct ServeCommand: AsyncParsableCommand {
         let notices = try self.outside.notices()
         let files = try ConnectorSettings(self, settings)
         let anchor = try anchor.plan()
-        let mail = files.mail
-        let hl7 = files.hl7
-        let imaging = files.dicom
         let base = try await nodeConfiguration(settings, directory)
         let coldLogs = try backup.coldLogs(of: directory)
         let backup = try await backup.plan(for: directory)
@@ -143,8 +140,8 @@ package struct ServeCommand: AsyncParsableCommand {
         // Check before a network is founded, so that a failed start leaves nothing behind.
         try await ServeCommand.requireFree(address, option: "--listen")
         try await ServeCommand.requireFree(peers.listen, option: "--peer-listen")
-        try await mllp.requireFree(hl7, settings.file)
-        try await ServeCommand.requireFree(imaging?.address, option: "--dicom-listen")
+        try await mllp.requireFree(files.hl7, settings.file)
+        try await ServeCommand.requireFree(files.dicom?.address, option: "--dicom-listen")
         do {
             let joining = joinRun(peers, directory)
             if let leader { try joining.move(to: leader) }
@@ -165,8 +162,8 @@ package struct ServeCommand: AsyncParsableCommand {
         try node.protect(with: backup, logger)
         try files.enable(at: node)
         coldLogs?.enable(at: node)
-        AccountsFeature.sendInvitations(of: node, through: mail)
-        let outside = OutsideClient(notices: notices, mail: mail)
+        AccountsFeature.sendInvitations(of: node, through: files.mail)
+        let outside = OutsideClient(notices: notices, mail: files.mail)
         if let anchor { PublicAnchorFeature.enable(at: node, anchor, through: outside) }
         plan.add(to: node.services)
         var ready = ReadyLine(
@@ -183,9 +180,9 @@ package struct ServeCommand: AsyncParsableCommand {
         let peerServer = try peers.server(node, logger)
         let service = try NodeService(
             node, listening: peers, partners: urls, outside: outside, logger: logger)
-        let connectors =
-            try await dicom.services(imaging, node, logger) + mllp.services(hl7, node, logger)
-        try await serve(service, connectors + [gateway, ready], peerServer)
+        let imaging = try await dicom.services(files.dicom, node, logger)
+        let hl7 = try await mllp.services(files.hl7, node, logger)
+        try await serve(service, imaging + hl7 + [gateway, ready], peerServer)
         await keepers.shutdown()
     }
 

@@ -1,3 +1,4 @@
+import Releases
 import ReleasesContract
 import ClientKit
 import Contracts

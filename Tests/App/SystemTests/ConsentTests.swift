@@ -66,10 +66,7 @@ struct ConsentTests {
         let nursing = HTTPClient(
             url: clinic.url, token: token.stdout.trimmingCharacters(in: .whitespacesAndNewlines))
         let staff = try await hospital.client()
-        let patient =
-            #"{"resourceType":"Patient","id":"41","identifier":"#
-            + #"[{"system":"urn:cairn:person","value":"\#(ada)"}]}"#
-        let made = try await staff.send("PUT", "/fhir/Patient/41", Data(patient.utf8))
+        let made = try await staff.send("PUT", "/fhir/Patient/41", patient41(person: "\(ada)"))
         let record = try #require(made.headers["cairn-record"], "\(made)")
 
         let team = try await Self.team(at: clinic, of: "Clinic")
@@ -285,4 +282,9 @@ struct ConsentTests {
             return (answer.status == 200, "\(answer)")
         }
     }
+}
+
+private func patient41(person: String) -> Data {
+    let identifier = #"{"system":"urn:cairn:person","value":"\#(person)"}"#
+    return Data(#"{"resourceType":"Patient","id":"41","identifier":[\#(identifier)]}"#.utf8)
 }

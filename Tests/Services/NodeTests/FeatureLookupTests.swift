@@ -1,17 +1,17 @@
 import CairnServer
 import Contracts
 import LedgerCore
-import NodeSupport
-@testable import NodeTestSupport
 import StandardContracts
 import Testing
+
+@testable import NodeSupport
+@testable import NodeTestSupport
 
 private protocol Point: Sendable {}
 private struct Listed: Point {}
 private struct Forgotten: Point {}
 private struct Outsider {}
 
-/// Each `TestMember` that starts checks the registrations of its services.
 @Suite(.features) struct FeatureLookupTests {
     @Test func servicesAreFoundByTheirExtensionPointsAndTheirTypes() {
         let services = FeatureServices()
@@ -25,6 +25,15 @@ private struct Outsider {}
     @Test func eachFeatureListsTheExtensionPointsThatItConformsTo() {
         let features = StandardFeatures.all.map { (value: $0 as Any, points: $0.extensionPoints) }
         #expect(ExtensionPoints.mismatches(features) == [])
+    }
+
+    @Test func eachServiceIsRegisteredForThePointsThatItConformsTo() async throws {
+        let folder = try TestFolder()
+        let test = try await TestNode(folder.path)
+        let services = test.node.services.registrations.map { ($0.service, $0.points) }
+        #expect(services.count > StandardFeatures.all.count / 2)
+        #expect(ExtensionPoints.mismatches(services) == [])
+        try await test.stop()
     }
 
     @Test func nodesAndOfflineVerifiersRunTheSameContracts() {

@@ -148,6 +148,6 @@ struct RecoveryTests {
     private static func open(_ directory: DataDirectory) throws -> Recovery {
         try Recovery(
             NodeConfiguration(directory: directory), try NodeIdentity.open(directory),
-            channel: CairnNode.channel)
+            channel: CairnNode.channel, contracts: .standard)
     }
 }

@@ -15,8 +15,7 @@ import Testing
 /// When a node asks for timestamps, what it keeps, and what happens while none come. The authority
 /// is `openssl ts`; between it and the node stands, in place of a network, a line that can be cut.
 @Suite(
-    .features,
-    "Timestamps", .timeLimit(.minutes(5)), .serialized,
+    "Timestamps", .features, .timeLimit(.minutes(5)), .serialized,
     .enabled(if: StampingAuthority.isThere, Comment(rawValue: StampingAuthority.absence)))
 struct TimestampTests {
     private func open(

@@ -1,4 +1,4 @@
-package import ClientKit
+import ClientKit
 package import LedgerCore
 
 /// `URL#INVITATION`, as `cairn network invite` prints it.

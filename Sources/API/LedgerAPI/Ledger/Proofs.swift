@@ -6,6 +6,7 @@ import HTTPTypes
 import Hummingbird
 import Identity
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
 import Proofs
 

@@ -103,7 +103,7 @@ enum SubmissionReader {
     /// Whether an intent changes a person's keys or recovery plan, or enrols a patient, which
     /// the ledger itself authorises.
     private static func isAboutKeys(_ intent: Intent) -> Bool {
-        guard intent.contract == LedgerContract.people,
+        guard intent.contract == ContractNames.people,
             let command = try? Wire.decode(
                 WirePeopleCommand.self, from: intent.command, what: "command",
                 limitBytes: GatewayLimits.submitBodyBytesMax)
@@ -120,7 +120,7 @@ enum SubmissionReader {
     /// Whether an intent is a break-glass event. The ledger accepts any number from anybody, and
     /// each makes work for the officers and nodes of two members.
     private static func isGlass(_ intent: Intent) -> Bool {
-        guard intent.contract == LedgerContract.emergency,
+        guard intent.contract == ContractNames.emergency,
             let command = try? Wire.decode(
                 WireEmergencyCommand.self, from: intent.command, what: "command",
                 limitBytes: GatewayLimits.submitBodyBytesMax)
@@ -142,7 +142,7 @@ enum SubmissionReader {
         if isStamped, intent.author == caller.person, isAboutKeys(intent) { return nil }
         // Without a role, a person may only approve, as for a friend's key recovery. Otherwise a
         // policy that names them would count them for as long as they have a key.
-        guard !caller.roles.isEmpty || intent.contract == LedgerContract.approvals else {
+        guard !caller.roles.isEmpty || intent.contract == ContractNames.approvals else {
             return NodeError(
                 .forbidden, "you have no role at this member", hint: "ask an administrator")
         }
@@ -153,17 +153,17 @@ enum SubmissionReader {
                     + "record it first",
                 hint: "use cairn emergency or POST /api/v1/emergencies")
         }
-        if LedgerContract.byAuthors.contains(intent.contract) {
+        if ContractNames.byAuthors.contains(intent.contract) {
             let isTheirs =
                 intent.author == caller.person
-                || !LedgerContract.byAuthorsAlone.contains(intent.contract)
+                || !ContractNames.byAuthorsAlone.contains(intent.contract)
             return isStamped && isTheirs
                 ? nil
                 : NodeError(
                     .forbidden, "commands of this contract require the author's own signature",
                     hint: "sign the intent with its author's key")
         }
-        let governs = LedgerContract.governing.contains(intent.contract)
+        let governs = ContractNames.governing.contains(intent.contract)
         let roles: Set<Role> = governs ? [.administrator] : Permissions.authors
         guard caller.roles.contains(where: roles.contains) else {
             return NodeError(

@@ -73,7 +73,7 @@ package struct TransactionReport: Codable, APIDescribed {
         holder = try (chain?.holder).flatMap { try reader.state.keyState($0) }.map {
             Hex.encode($0.person)
         }
-        let isWrite = intent.contract == LedgerContract.records
+        let isWrite = intent.contract == ContractNames.records
         writes = (isWrite ? try RecordsCommand.writes(intent.command) : []).map {
             Write(record: $0.record, previous: Int($0.previous), commitment: $0.commitment.value)
         }

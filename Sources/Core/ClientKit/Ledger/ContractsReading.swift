@@ -151,7 +151,7 @@ extension CairnHTTPClient {
     }
 
     /// Posts a JSON body.
-    func post(json body: [UInt8], to target: String) async throws -> ClientResponse {
+    package func post(json body: [UInt8], to target: String) async throws -> ClientResponse {
         let headers = [("Content-Type", "application/json")]
         return try await send(
             ClientRequest(.post, target, headers: headers, body: .bytes(body, digest: nil)))

@@ -76,9 +76,7 @@ package struct ProofVerifier: Sendable {
         {
             report.checkpointSeconds = min(report.checkpointSeconds, seconds)
         }
-        if let notBeforeMs,
-            CosignedTime.milliseconds(report.checkpointSeconds) < notBeforeMs
-        {
+        if let notBeforeMs, CosignedTime.milliseconds(report.checkpointSeconds) < notBeforeMs {
             throw ProofRefusal(
                 .stale, "the checkpoint is too old: no quorum cosigned it since the required time")
         }

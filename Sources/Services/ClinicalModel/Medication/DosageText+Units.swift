@@ -4,7 +4,7 @@ import Localization
 /// packs, and unit symbols are never translated.
 extension DosageText {
     /// "2 tablets", "2 mg".
-    static func count(_ number: String, _ unit: String) -> String {
+    package static func count(_ number: String, _ unit: String) -> String {
         DecimalText.shown(number) { counted($0, unit) ?? "\($0) \(unit)" }
     }
 

@@ -78,7 +78,7 @@ package final class ClockGuard: Sendable {
     /// Takes up an operator's confirmation, and saves the time now and then. Blocking.
     package func refresh() throws {
         var file = try Saved(directory)
-        var now = clock()
+        let now = clock()
         let before = saved.withLock { exchange(&$0, with: file) }
         let age = Self.distance(now, file.trustedMs)
         if file.trustedMs != before.trustedMs, age < Self.savedEveryMs {

@@ -3,8 +3,17 @@ import AuditReports
 import Backup
 import Bridges
 import Channels
+import Corrections
+import EPCIS
 import FHIROperations
+import Formulary
+import Inbox
+import Orders
+import PatientHome
 import Portal
+import Prescriptions
+import SupplyChain
+import Terminology
 import Testing
 
 @testable import NodeTestSupport
@@ -13,12 +22,21 @@ extension Trait where Self == InstalledFeatures {
     static var features: Self {
         InstalledFeatures(adding: [
             BackupFeature.self,
+            InboxFeature.self,
+            OrdersFeature.self,
             AuditReportsFeature.self,
             FHIROperationsFeature.self,
+            PatientHomeFeature.self,
             PortalFeature.self,
+            CorrectionsFeature.self,
             ChannelsFeature.self,
             BridgesFeature.self,
             AbroadFeature.self,
+            EPCISFeature.self,
+            SupplyChainFeature.self,
+            FormularyFeature.self,
+            PrescriptionsFeature.self,
+            TerminologyFeature.self,
         ])
     }
 }

@@ -11,6 +11,7 @@ import Foundation
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+@testable import ChannelTestSupport
 @testable import NodeTestSupport
 import RecordStore
 import Testing

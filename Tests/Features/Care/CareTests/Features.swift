@@ -1,11 +1,14 @@
 import AuditReports
 import Care
 import Channels
+import Corrections
 import EPCIS
 import FHIROperations
 import Formulary
+import Inbox
 import Insurance
 import Orders
+import PatientHome
 import PatientIdentity
 import Portal
 import Prescriptions
@@ -18,11 +21,14 @@ import Testing
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
         InstalledFeatures(adding: [
+            InboxFeature.self,
             OrdersFeature.self,
             AuditReportsFeature.self,
             FHIROperationsFeature.self,
+            PatientHomeFeature.self,
             PortalFeature.self,
             CareFeature.self,
+            CorrectionsFeature.self,
             PatientIdentityFeature.self,
             ChannelsFeature.self,
             EPCISFeature.self,

@@ -1,3 +1,4 @@
+import AuditReports
 import Backup
 import Inbox
 import Receivers
@@ -11,6 +12,7 @@ extension Trait where Self == InstalledFeatures {
             BackupFeature.self,
             ReceiversFeature.self,
             InboxFeature.self,
+            AuditReportsFeature.self,
         ])
     }
 }

@@ -1,3 +1,4 @@
+import ClinicalModel
 import ConsoleKit
 import FHIR
 import NodeSupport

@@ -1,5 +1,21 @@
+import AuditReports
+import Care
+import Channels
+import Corrections
+import EPCIS
+import FHIROperations
+import Formulary
+import HL7v2
+import Imaging
 import Inbox
+import Insurance
+import IntakeQueue
 import Orders
+import PatientHome
+import PatientIdentity
+import Portal
+import Prescriptions
+import SupplyChain
 import Terminology
 import Testing
 
@@ -10,6 +26,22 @@ extension Trait where Self == InstalledFeatures {
         InstalledFeatures(adding: [
             InboxFeature.self,
             OrdersFeature.self,
+            AuditReportsFeature.self,
+            FHIROperationsFeature.self,
+            PatientHomeFeature.self,
+            PortalFeature.self,
+            CareFeature.self,
+            CorrectionsFeature.self,
+            PatientIdentityFeature.self,
+            ChannelsFeature.self,
+            EPCISFeature.self,
+            SupplyChainFeature.self,
+            FormularyFeature.self,
+            PrescriptionsFeature.self,
+            InsuranceFeature.self,
+            IntakeQueueFeature.self,
+            HL7v2Feature.self,
+            ImagingFeature.self,
             TerminologyFeature.self,
         ])
     }

@@ -161,9 +161,6 @@ import Testing
             let technician = try await site.staff(.laboratoryTechnician, "Wilk")
             let radiographer = try await site.staff(.radiographer, "Tamura")
             let remote = try await stage.clinic.staff(.laboratoryTechnician, "De Wit")
-            func loinc(_ code: String) -> String {
-                #""code":{"coding":[{"system":"http://loinc.org","code":"\#(code)"}]}"#
-            }
             let active = #""status":"active","intent":"order","#
             let sugar = loinc("4548-4")
             let cases: [(id: String, json: String, laboratory: Bool, radiology: Bool)] = [
@@ -236,4 +233,8 @@ extension OrderStage {
             }.count { $0.row.version == versions } == parts
         }
     }
+}
+
+private func loinc(_ code: String) -> String {
+    #""code":{"coding":[{"system":"http://loinc.org","code":"\#(code)"}]}"#
 }

@@ -1,6 +1,20 @@
+import AuditReports
+import Care
+import Channels
+import Corrections
+import EPCIS
+import FHIROperations
+import Formulary
+import Inbox
+import Insurance
 import Orders
+import PatientHome
+import PatientIdentity
+import Portal
+import Prescriptions
 import Profiles
 import Questionnaires
+import SupplyChain
 import Terminology
 import Testing
 
@@ -9,8 +23,22 @@ import Testing
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
         InstalledFeatures(adding: [
+            InboxFeature.self,
             OrdersFeature.self,
+            AuditReportsFeature.self,
+            FHIROperationsFeature.self,
             QuestionnairesFeature.self,
+            PatientHomeFeature.self,
+            PortalFeature.self,
+            CareFeature.self,
+            CorrectionsFeature.self,
+            PatientIdentityFeature.self,
+            ChannelsFeature.self,
+            EPCISFeature.self,
+            SupplyChainFeature.self,
+            FormularyFeature.self,
+            PrescriptionsFeature.self,
+            InsuranceFeature.self,
             TerminologyFeature.self,
             ProfilesFeature.self,
         ])

@@ -1,10 +1,22 @@
 import ClinicalDocuments
+import Corrections
+import IntakeQueue
+import Orders
+import PatientIdentity
+import Terminology
 import Testing
 
 @testable import NodeTestSupport
 
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
-        InstalledFeatures(adding: [ClinicalDocumentsFeature.self])
+        InstalledFeatures(adding: [
+            OrdersFeature.self,
+            CorrectionsFeature.self,
+            PatientIdentityFeature.self,
+            IntakeQueueFeature.self,
+            ClinicalDocumentsFeature.self,
+            TerminologyFeature.self,
+        ])
     }
 }

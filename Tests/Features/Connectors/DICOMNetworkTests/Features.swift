@@ -1,6 +1,12 @@
+import AuditReports
 import DICOMNetwork
+import HL7v2
 import Imaging
+import IntakeQueue
+import Offline
 import Orders
+import PatientIdentity
+import Receivers
 import Terminology
 import Testing
 
@@ -9,10 +15,16 @@ import Testing
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
         InstalledFeatures(adding: [
+            ReceiversFeature.self,
             OrdersFeature.self,
+            AuditReportsFeature.self,
+            PatientIdentityFeature.self,
+            IntakeQueueFeature.self,
+            HL7v2Feature.self,
             ImagingFeature.self,
             DICOMNetworkFeature.self,
             TerminologyFeature.self,
+            OfflineFeature.self,
         ])
     }
 }

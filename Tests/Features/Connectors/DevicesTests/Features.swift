@@ -1,10 +1,36 @@
+import AuditReports
+import Channels
 import Devices
+import EPCIS
+import FHIROperations
+import Formulary
+import Inbox
+import Offline
+import PatientHome
+import Portal
+import Prescriptions
+import SupplyChain
+import Terminology
 import Testing
 
 @testable import NodeTestSupport
 
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
-        InstalledFeatures(adding: [DevicesFeature.self])
+        InstalledFeatures(adding: [
+            InboxFeature.self,
+            AuditReportsFeature.self,
+            FHIROperationsFeature.self,
+            PatientHomeFeature.self,
+            PortalFeature.self,
+            ChannelsFeature.self,
+            EPCISFeature.self,
+            SupplyChainFeature.self,
+            FormularyFeature.self,
+            PrescriptionsFeature.self,
+            DevicesFeature.self,
+            TerminologyFeature.self,
+            OfflineFeature.self,
+        ])
     }
 }

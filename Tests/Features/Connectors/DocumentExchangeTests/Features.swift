@@ -1,5 +1,6 @@
 import ClinicalDocuments
 import DocumentExchange
+import IntakeQueue
 import PatientIdentity
 import Testing
 
@@ -9,6 +10,7 @@ extension Trait where Self == InstalledFeatures {
     static var features: Self {
         InstalledFeatures(adding: [
             PatientIdentityFeature.self,
+            IntakeQueueFeature.self,
             ClinicalDocumentsFeature.self,
             DocumentExchangeFeature.self,
         ])

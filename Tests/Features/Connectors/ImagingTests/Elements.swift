@@ -36,7 +36,7 @@ extension SampleCT {
     /// - Parameter other: the study whose slices it names, if not this one.
     func note(_ title: String, slices: [Int], of other: SampleCT? = nil) -> [UInt8] {
         var writer = attributes
-        var named = other ?? self
+        let named = other ?? self
         let code = Elements.text(0x0008_0100, .sh, title) + Elements.text(0x0008_0102, .sh, "DCM")
         let uids = slices.map { Elements.text(0x0008_1155, .ui, "\(named.series).\($0)") }
         let evidence =

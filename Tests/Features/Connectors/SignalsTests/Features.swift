@@ -1,3 +1,6 @@
+import AuditReports
+import IntakeQueue
+import PatientIdentity
 import Signals
 import Testing
 
@@ -5,6 +8,11 @@ import Testing
 
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
-        InstalledFeatures(adding: [SignalsFeature.self])
+        InstalledFeatures(adding: [
+            AuditReportsFeature.self,
+            PatientIdentityFeature.self,
+            IntakeQueueFeature.self,
+            SignalsFeature.self,
+        ])
     }
 }

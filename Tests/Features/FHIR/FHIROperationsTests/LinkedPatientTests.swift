@@ -1,5 +1,6 @@
 import AccessPolicy
 import ClientKit
+import ClinicalModel
 import Consent
 import Contracts
 import FHIR

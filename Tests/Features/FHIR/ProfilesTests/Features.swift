@@ -1,4 +1,6 @@
+import FHIROperations
 import Profiles
+import Replicas
 import Terminology
 import Testing
 
@@ -6,6 +8,11 @@ import Testing
 
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
-        InstalledFeatures(adding: [TerminologyFeature.self, ProfilesFeature.self])
+        InstalledFeatures(adding: [
+            ReplicasFeature.self,
+            FHIROperationsFeature.self,
+            TerminologyFeature.self,
+            ProfilesFeature.self,
+        ])
     }
 }

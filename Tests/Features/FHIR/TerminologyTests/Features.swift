@@ -1,3 +1,16 @@
+import AuditReports
+import Care
+import Channels
+import EPCIS
+import FHIROperations
+import Formulary
+import Insurance
+import Orders
+import PatientIdentity
+import Portal
+import Prescriptions
+import Profiles
+import SupplyChain
 import Terminology
 import Testing
 
@@ -5,6 +18,21 @@ import Testing
 
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
-        InstalledFeatures(adding: [TerminologyFeature.self])
+        InstalledFeatures(adding: [
+            OrdersFeature.self,
+            AuditReportsFeature.self,
+            FHIROperationsFeature.self,
+            PortalFeature.self,
+            CareFeature.self,
+            PatientIdentityFeature.self,
+            ChannelsFeature.self,
+            EPCISFeature.self,
+            SupplyChainFeature.self,
+            FormularyFeature.self,
+            PrescriptionsFeature.self,
+            InsuranceFeature.self,
+            TerminologyFeature.self,
+            ProfilesFeature.self,
+        ])
     }
 }

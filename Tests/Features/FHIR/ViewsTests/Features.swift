@@ -1,3 +1,4 @@
+import AuditReports
 import Testing
 import Views
 
@@ -5,6 +6,6 @@ import Views
 
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
-        InstalledFeatures(adding: [ViewsFeature.self])
+        InstalledFeatures(adding: [AuditReportsFeature.self, ViewsFeature.self])
     }
 }

@@ -69,12 +69,12 @@ import Vault
     private func writeAsReleased(_ id: Identifier, _ stage: Stage) async throws -> [Identifier] {
         let provider = stage.hospital.node.insurance
         let insurer = stage.network[1].node.insurance
-        let entry = try await insurer.entry(id, revision: 2)
-        var file = try #require(try await insurer.file(id, entry))
+        let entry = try await insurer.ledger.entry(id, revision: 2)
+        var file = try #require(try await insurer.decider.file(id, entry))
         var openings = [Opening]()
         for (type, name) in [("Claim", "\(id)"), ("Condition", "viral"), ("Encounter", "visit")] {
             let row = try #require(try provider.records.index.current(type: type, fhirID: name))
-            openings.append(try provider.opening(row, try await provider.open(row)))
+            openings.append(try provider.sender.opening(row, try await provider.sender.open(row)))
         }
         file.submission.claim = openings[0]
         file.submission.cited = Array(openings[1...])
@@ -83,8 +83,8 @@ import Vault
         let name = id.fileName(isInsurers: true)
         let officer = try stage.officer.caller
         try await insurer.store.write([try insurer.store.file(name, file)], by: officer)
-        let (named, written) = try insurer.nextVersion(of: file, id, entry, by: officer)
-        try await insurer.act(.appeal(named), on: id, for: officer.person, writing: written)
+        let (named, written) = try insurer.decider.nextVersion(of: file, id, entry, by: officer)
+        try await insurer.ledger.act(.appeal(named), on: id, for: officer.person, writing: written)
         try await provider.disclosures.end(topic: stage.record("Claim", "\(id)"), because: "test")
         try await stage.insurerLoses("Encounter", "visit")
         let record = try #require(try insurer.store.row(name)).record

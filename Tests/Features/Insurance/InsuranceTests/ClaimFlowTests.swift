@@ -303,7 +303,7 @@ import Testing
             let provider = stage.hospital.node.insurance
             let cancelled = try #require(Identifier(hex: first.id))
             provider.submitting.withLock { _ = $0.insert(cancelled) }
-            try await provider.act(.cancel(true), on: cancelled, for: stage.clerk.id)
+            try await provider.ledger.act(.cancel(true), on: cancelled, for: stage.clerk.id)
             try await network.restart(stage.hospital)
             try await stage.clerk.wait("/fhir/ClaimResponse/\(first.id)", for: "cancelled")
             #expect(try await stage.clerk.find("ClaimResponse").count == 2)

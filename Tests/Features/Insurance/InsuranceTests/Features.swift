@@ -1,10 +1,34 @@
+import AuditReports
+import Channels
+import EPCIS
+import FHIROperations
+import Formulary
+import Inbox
 import Insurance
+import PatientHome
+import Portal
+import Prescriptions
+import SupplyChain
+import Terminology
 import Testing
 
 @testable import NodeTestSupport
 
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
-        InstalledFeatures(adding: [InsuranceFeature.self])
+        InstalledFeatures(adding: [
+            InboxFeature.self,
+            AuditReportsFeature.self,
+            FHIROperationsFeature.self,
+            PatientHomeFeature.self,
+            PortalFeature.self,
+            ChannelsFeature.self,
+            EPCISFeature.self,
+            SupplyChainFeature.self,
+            FormularyFeature.self,
+            PrescriptionsFeature.self,
+            InsuranceFeature.self,
+            TerminologyFeature.self,
+        ])
     }
 }

@@ -58,8 +58,8 @@ final class BridgeContractTests {
             abroad.timeMs += 200
         }
         try relay(ids)
-        let received = abroad.log
-        let ended = home.log
+        let received = try abroad.log
+        let ended = try home.log
         #expect(Set(received).count == received.count && (1..<20).contains(received.count))
         let late = [String](repeating: "timedOut", count: 20 - received.count)
         #expect(ended.sorted() == received.map { "acknowledged(\($0))" }.sorted() + late)

@@ -28,7 +28,7 @@ struct CrossBorderContractTests {
             #expect(try world.entry.status(atMs: laterMs) != .lockedAbroad, "\(one)")
             let isCut = world.draw(4) == 0
             if isCut { try world.cut() } else { try world.drain() }
-            let entry = world.entry
+            let entry = try world.entry
             let locks = try world.ids.compactMap(world.lock)
             let unknown = locks.filter { $0.stage == .unknown }.map(\.quantity).reduce(0, +)
             #expect(!locks.contains { $0.stage == .pending } && entry.lockedUntilMs == 0, "\(one)")

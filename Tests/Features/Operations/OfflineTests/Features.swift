@@ -1,11 +1,44 @@
+import AuditReports
+import Backup
+import Care
+import Channels
+import EPCIS
+import FHIROperations
+import Formulary
 import Inbox
+import Insurance
 import Offline
+import Orders
+import PatientIdentity
+import Portal
+import Prescriptions
+import Setup
+import SupplyChain
+import Terminology
 import Testing
 
 @testable import NodeTestSupport
 
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
-        InstalledFeatures(adding: [InboxFeature.self, OfflineFeature.self])
+        InstalledFeatures(adding: [
+            SetupFeature.self,
+            BackupFeature.self,
+            InboxFeature.self,
+            OrdersFeature.self,
+            AuditReportsFeature.self,
+            FHIROperationsFeature.self,
+            PortalFeature.self,
+            CareFeature.self,
+            PatientIdentityFeature.self,
+            ChannelsFeature.self,
+            EPCISFeature.self,
+            SupplyChainFeature.self,
+            FormularyFeature.self,
+            PrescriptionsFeature.self,
+            InsuranceFeature.self,
+            TerminologyFeature.self,
+            OfflineFeature.self,
+        ])
     }
 }

@@ -1,3 +1,4 @@
+import Channels
 import Programs
 import Testing
 
@@ -5,6 +6,6 @@ import Testing
 
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
-        InstalledFeatures(adding: [ProgramsFeature.self])
+        InstalledFeatures(adding: [ChannelsFeature.self, ProgramsFeature.self])
     }
 }

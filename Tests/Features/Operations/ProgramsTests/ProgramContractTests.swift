@@ -1,3 +1,4 @@
+import CLIKit
 import ChainStore
 import Contracts
 import LedgerCore

@@ -96,9 +96,7 @@ import Testing
         ]
         let more = depth.map { ["--anchor-confirmations=\($0)"] } ?? []
         do {
-            try await Installation.$current.withValue([PublicAnchorFeature.self]) {
-                try await VerifyCommand.parse(arguments + more).run()
-            }
+            try await VerifyCommand.parse(arguments + more).run()
             return "valid"
         } catch { return CommandFailure(error).code }
     }

@@ -1,8 +1,10 @@
+import AuditReports
 import Bridges
 import Channels
 import CrossBorder
 import EPCIS
 import Formulary
+import Inbox
 import Insurance
 import Prescriptions
 import SupplyChain
@@ -14,6 +16,8 @@ import Testing
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
         InstalledFeatures(adding: [
+            InboxFeature.self,
+            AuditReportsFeature.self,
             ChannelsFeature.self,
             BridgesFeature.self,
             EPCISFeature.self,

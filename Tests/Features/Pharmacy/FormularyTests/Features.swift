@@ -1,4 +1,15 @@
+import AuditReports
+import Care
+import Channels
+import EPCIS
+import FHIROperations
 import Formulary
+import Insurance
+import Orders
+import PatientIdentity
+import Portal
+import Prescriptions
+import SupplyChain
 import Terminology
 import Testing
 
@@ -6,6 +17,20 @@ import Testing
 
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
-        InstalledFeatures(adding: [FormularyFeature.self, TerminologyFeature.self])
+        InstalledFeatures(adding: [
+            OrdersFeature.self,
+            AuditReportsFeature.self,
+            FHIROperationsFeature.self,
+            PortalFeature.self,
+            CareFeature.self,
+            PatientIdentityFeature.self,
+            ChannelsFeature.self,
+            EPCISFeature.self,
+            SupplyChainFeature.self,
+            FormularyFeature.self,
+            PrescriptionsFeature.self,
+            InsuranceFeature.self,
+            TerminologyFeature.self,
+        ])
     }
 }

@@ -1,6 +1,11 @@
+import AuditReports
 import Channels
 import EPCIS
+import FHIROperations
 import Formulary
+import Inbox
+import PatientHome
+import Portal
 import Prescriptions
 import SupplyChain
 import Terminology
@@ -11,6 +16,11 @@ import Testing
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
         InstalledFeatures(adding: [
+            InboxFeature.self,
+            AuditReportsFeature.self,
+            FHIROperationsFeature.self,
+            PatientHomeFeature.self,
+            PortalFeature.self,
             ChannelsFeature.self,
             EPCISFeature.self,
             SupplyChainFeature.self,

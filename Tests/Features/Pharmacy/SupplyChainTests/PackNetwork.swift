@@ -21,7 +21,9 @@ struct PackNetwork {
     private(set) var anchors: [String: [SealedState]] = [:]
     private let key = SigningKey.ed25519(.init())
 
-    subscript(name: String) -> StateOverlay { ledgers[name]?.state ?? .empty }
+    subscript(name: String) -> StateOverlay {
+        ledgers[name]?.state ?? StateOverlay(emptyWith: .standard)
+    }
 
     /// Lot `P` has the packs 0 to 3 on main, and lot `Q` the packs 4 and 5 in channel `a`.
     init() throws {
@@ -41,7 +43,7 @@ struct PackNetwork {
             terms.members = members.map(\.bytes.field)
             main.state.set(.channel(name), terms)
             channel.name = name
-            channel.state = .empty
+            channel.state = StateOverlay(emptyWith: .standard)
             channel.state.set(.lightClient, client)
             for member in members { channel.state.set(.member(member), WireMemberState()) }
             ledgers[name] = channel

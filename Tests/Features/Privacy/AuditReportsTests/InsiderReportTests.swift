@@ -12,6 +12,7 @@ import LedgerCore
 @testable import NodeTestSupport
 import RecordStore
 @testable import SampleData
+import Releases
 import Testing
 
 /// Detection of staff who read records without a work reason.

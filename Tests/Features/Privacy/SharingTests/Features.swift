@@ -1,7 +1,20 @@
 import AuditReports
 import Backup
+import Channels
+import EPCIS
+import FHIROperations
+import Formulary
 import Inbox
+import IntakeQueue
+import KeyEscrow
+import PatientHome
+import PatientIdentity
+import Portal
+import Prescriptions
 import Releases
+import Setup
+import SupplyChain
+import Terminology
 import Testing
 
 @testable import NodeTestSupport
@@ -9,10 +22,23 @@ import Testing
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
         InstalledFeatures(adding: [
+            SetupFeature.self,
             BackupFeature.self,
+            KeyEscrowFeature.self,
             ReleasesFeature.self,
             InboxFeature.self,
             AuditReportsFeature.self,
+            FHIROperationsFeature.self,
+            PatientHomeFeature.self,
+            PortalFeature.self,
+            PatientIdentityFeature.self,
+            ChannelsFeature.self,
+            EPCISFeature.self,
+            SupplyChainFeature.self,
+            FormularyFeature.self,
+            PrescriptionsFeature.self,
+            IntakeQueueFeature.self,
+            TerminologyFeature.self,
         ])
     }
 }

@@ -1,6 +1,8 @@
 import AuditReports
 import Cohorts
 import Genomes
+import IntakeQueue
+import PatientIdentity
 import Studies
 import Terminology
 import Testing
@@ -11,9 +13,11 @@ extension Trait where Self == InstalledFeatures {
     static var features: Self {
         InstalledFeatures(adding: [
             AuditReportsFeature.self,
+            PatientIdentityFeature.self,
             StudiesFeature.self,
             CohortsFeature.self,
             GenomesFeature.self,
+            IntakeQueueFeature.self,
             TerminologyFeature.self,
         ])
     }

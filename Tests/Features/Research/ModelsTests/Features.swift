@@ -1,6 +1,7 @@
 import AuditReports
 import Cohorts
 import Models
+import PatientIdentity
 import Studies
 import Terminology
 import Testing
@@ -11,6 +12,7 @@ extension Trait where Self == InstalledFeatures {
     static var features: Self {
         InstalledFeatures(adding: [
             AuditReportsFeature.self,
+            PatientIdentityFeature.self,
             StudiesFeature.self,
             CohortsFeature.self,
             ModelsFeature.self,

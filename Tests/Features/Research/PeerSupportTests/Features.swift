@@ -1,10 +1,17 @@
 import AuditReports
 import Backup
+import Channels
 import Corrections
+import EPCIS
 import FHIROperations
+import Formulary
+import Inbox
 import Orders
+import PatientHome
 import PeerSupport
 import Portal
+import Prescriptions
+import SupplyChain
 import Terminology
 import Testing
 
@@ -14,11 +21,18 @@ extension Trait where Self == InstalledFeatures {
     static var features: Self {
         InstalledFeatures(adding: [
             BackupFeature.self,
+            InboxFeature.self,
             OrdersFeature.self,
             AuditReportsFeature.self,
             FHIROperationsFeature.self,
+            PatientHomeFeature.self,
             PortalFeature.self,
             CorrectionsFeature.self,
+            ChannelsFeature.self,
+            EPCISFeature.self,
+            SupplyChainFeature.self,
+            FormularyFeature.self,
+            PrescriptionsFeature.self,
             PeerSupportFeature.self,
             TerminologyFeature.self,
         ])

@@ -1,11 +1,38 @@
+import AuditReports
 import Backup
+import Channels
+import EPCIS
+import FHIROperations
+import Formulary
+import Inbox
+import PatientHome
+import PeerSupport
+import Portal
+import Prescriptions
 import PublicHealth
+import SupplyChain
+import Terminology
 import Testing
 
 @testable import NodeTestSupport
 
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
-        InstalledFeatures(adding: [BackupFeature.self, PublicHealthFeature.self])
+        InstalledFeatures(adding: [
+            BackupFeature.self,
+            InboxFeature.self,
+            AuditReportsFeature.self,
+            FHIROperationsFeature.self,
+            PatientHomeFeature.self,
+            PortalFeature.self,
+            ChannelsFeature.self,
+            EPCISFeature.self,
+            SupplyChainFeature.self,
+            FormularyFeature.self,
+            PrescriptionsFeature.self,
+            PeerSupportFeature.self,
+            PublicHealthFeature.self,
+            TerminologyFeature.self,
+        ])
     }
 }

@@ -34,7 +34,7 @@ import Testing
     }
 }
 
-struct SubstanceUseTests {
+@Suite(.features) struct SubstanceUseTests {
     @Test func aSubstanceUseCaseIsWithheldAndStaffAreTold() async throws {
         try await TestNetwork.with(["Hospital", "Clinic", "Office"]) { network in
             let story = try await ReportingStory(network)

@@ -1,6 +1,15 @@
 import AuditReports
+import Channels
 import Cohorts
+import EPCIS
+import FHIROperations
+import Formulary
+import Inbox
+import PatientHome
+import Portal
+import Prescriptions
 import Studies
+import SupplyChain
 import Terminology
 import Testing
 import Trials
@@ -10,7 +19,16 @@ import Trials
 extension Trait where Self == InstalledFeatures {
     static var features: Self {
         InstalledFeatures(adding: [
+            InboxFeature.self,
             AuditReportsFeature.self,
+            FHIROperationsFeature.self,
+            PatientHomeFeature.self,
+            PortalFeature.self,
+            ChannelsFeature.self,
+            EPCISFeature.self,
+            SupplyChainFeature.self,
+            FormularyFeature.self,
+            PrescriptionsFeature.self,
             StudiesFeature.self,
             CohortsFeature.self,
             TrialsFeature.self,

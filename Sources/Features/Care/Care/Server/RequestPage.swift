@@ -72,7 +72,7 @@ struct RequestPage: CareHandler {
                 Self.answers(all, isVisible: isOwn || request.isCopy, &html)
             }
             if let letter {
-                Letters(care: care).letter(&html)
+                letter(&html)
                 html.element("p", [("class", "buttons")]) { $0.printButton("Print the letter") }
             }
             guard isOwn, all.contains(where: \.isOpen) else { return }

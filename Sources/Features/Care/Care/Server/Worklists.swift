@@ -20,7 +20,7 @@ struct Worklists: CareHandler {
         let requests =
             isDoctor ? try await received().filter(\.isWaiting).map(\.item) + sent() : nil
         return { html in
-            PatientQueue(care: care).queue(&html)
+            queue(&html)
             html.section("Unsigned consultations", id: "drafts", listing: drafts)
             html.section(
                 "Today's appointments", id: "appointments", listing: booked,
@@ -89,7 +89,7 @@ struct Worklists: CareHandler {
             if !page.unread.isEmpty { gap = CareReader.unreadable.message }
             if page.nextCursor != nil { gap = "only the newest \(CareReader.listMax) are listed" }
         }
-        requests = requests.filter(isRecipient)
+        requests = requests.filter(RequestPage(care: care).isRecipient)
         var items: [(item: WorkItem, isWaiting: Bool)] = []
         for one in try await RequestPage(care: care).consultations(
             requests.filter(\.isUrgent) + requests.filter { !$0.isUrgent })

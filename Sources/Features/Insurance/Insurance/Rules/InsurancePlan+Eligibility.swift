@@ -70,7 +70,7 @@ extension InsurancePlan {
         return JSONObject([
             "category": product == nil ? category : nil, "productOrService": product,
             "excluded": service.coverage == .excluded,
-            "name": ServiceCode.words(of: concept) ?? service.parties.name ?? codes.first?.code,
+            "name": ServiceCode.words(of: concept) ?? service.name ?? codes.first?.code,
             "description": words(service), "authorizationRequired": service.needsAuthorisation,
         ])
     }

@@ -99,7 +99,7 @@ package struct InsurancePlan: Sendable {
         }
         terms += services.map { service in
             let names = service.codes.map(\.code) + service.categories.map { $0.code.lowercased() }
-            return "\(service.parties.name ?? names.joined(separator: ", ")): \(words(service))."
+            return "\(service.name ?? names.joined(separator: ", ")): \(words(service))."
         }
         let others = services.isEmpty ? localized("All services") : localized("Other services")
         return terms + ["\(others): \(words(Service(coverage: otherServices)))."]

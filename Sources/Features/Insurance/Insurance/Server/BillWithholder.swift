@@ -37,7 +37,7 @@ struct BillWithholder: InsurancePart {
     /// Asks a provider whether each bill is still permitted. Unanswered ids are left out.
     private func ask(_ provider: Data, aboutBills ids: [String]) async -> [String: Bool] {
         var answer = [String: Bool]()
-        do { answer = try await ask(provider, .bills, ids) } catch {
+        do { answer = try await insurance.calls.ask(provider, .bills, ids) } catch {
             // A node of release 0.5.0 does not implement this call, and never withdraws a bill.
             if (error as? NodeError)?.code == .notFound { for id in ids { answer[id] = true } }
         }
@@ -57,7 +57,7 @@ struct BillWithholder: InsurancePart {
     }
 
     private func permitsBill(_ text: String, to asker: Identifier) async throws -> Bool {
-        let (_, entry) = try self.ledger.claim(text, sentTo: asker)
+        let (_, entry) = try ledger.claim(text, sentTo: asker)
         guard let record = try Identifier(entry.record).flatMap(records.index.found(record:))
         else { throw InsuranceLedger.missing(isPolicy: false) }
         try insurance.disclosures.requireAllObjections()

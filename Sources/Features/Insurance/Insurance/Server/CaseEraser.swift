@@ -107,7 +107,7 @@ struct CaseEraser: InsurancePart {
     /// legal hold waits for the transaction that lifts it.
     func eraseFiles() async throws {
         var files = [WireInsuranceErasure]()
-        for (id, entry) in try ledger.entries(where: isErased) {
+        for (id, entry) in try ledger.entries(where: ledger.isErased) {
             for isInsurers in [false, true] {
                 // Wait for the lock: a step that began before the erasure may still be writing.
                 await insurance.turns.take([id.fileName(isInsurers: isInsurers)]).end()
@@ -132,7 +132,9 @@ struct CaseEraser: InsurancePart {
 extension CaseEraser: RemainderSource {
 
     func remainders(after erased: ErasedSet) async throws -> [Remainder] {
-        let cases = try entries { Identifier($0.record).map(erased.records.contains) == true }
+        let cases = try ledger.entries {
+            Identifier($0.record).map(erased.records.contains) == true
+        }
         let files = try cases.flatMap { id, _ in
             try [id.fileName(isInsurers: false), id.fileName(isInsurers: true), id.refiledName]
                 .compactMap { try store.row($0)?.record }
@@ -154,10 +156,10 @@ extension CaseEraser: RemainderSource {
         func isErased(_ record: Data) -> Bool {
             Identifier(record).map(erased.records.contains) == true
         }
-        let claims = command.erase.claims.count { ledger.isErased($0.source) }
+        let claims = command.erase.claims.count { isErased($0.source) }
         let files = try command.erase.files.compactMap {
             try Identifier($0.id).flatMap(state.overlay.insurance)
-        }.count { ledger.isErased($0.record) }
+        }.count { isErased($0.record) }
         let parts = [(claims, "claim"), (files, "insurance file")].filter { $0.0 > 0 }
         return parts.isEmpty ? nil : parts.map { Counted.text($0, $1) }.joined(separator: " and ")
     }

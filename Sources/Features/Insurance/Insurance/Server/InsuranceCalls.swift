@@ -69,7 +69,7 @@ struct InsuranceCalls: InsurancePart, MemberCallHandler {
             try await insurance.exchange.take(call.question(as: [Data].self), from: asker)
             return true
         case .submit:
-            return try await insurance.decider.receive(
+            return try await insurance.batcher.receive(
                 call.question(as: [ClaimSubmission].self), from: asker)
         case .report:
             let (id, entry) = try await addressed(call.question(as: String.self), by: asker)

@@ -1,4 +1,4 @@
-package import ChannelsContract
+import ChannelsContract
 package import Contracts
 package import LedgerCore
 import SwiftProtobuf

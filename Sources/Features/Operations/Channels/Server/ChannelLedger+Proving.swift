@@ -1,5 +1,5 @@
 package import CairnKit
-package import ChannelsContract
+import ChannelsContract
 
 /// The parts of proofs between ledgers.
 extension ChannelLedger {

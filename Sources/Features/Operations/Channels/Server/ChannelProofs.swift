@@ -1,5 +1,5 @@
 package import CairnKit
-package import ChannelsContract
+import ChannelsContract
 
 /// Anchors channels on main, and proves entries of one ledger to the contracts of another.
 package struct ChannelProofs: Sendable {

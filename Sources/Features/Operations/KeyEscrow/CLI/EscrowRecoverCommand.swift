@@ -20,7 +20,7 @@ struct EscrowRecoverCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func validate() throws {
-        for text in holder where HTTPURL(base: text)?.scheme != "https" {
+        for text in holder where HTTPURL(base: text)?.isSecure != true {
             throw ValidationError("\(text) is not a valid https address")
         }
     }

@@ -47,7 +47,7 @@ extension CairnHTTPClient {
             "record": record, "card": String(decoding: card.bytes, as: UTF8.self),
         ])
         let answer = try await post(json: body.bytes, to: "/api/v1/releases")
-        guard let root = answer.json,
+        guard let root = try? JSONDocument(parsing: answer.body).root,
             let holder = root["holder"]?.string.flatMap({ Identifier(hex: $0) }),
             let terms = root["terms"]?.string.flatMap({ Digest(hex: $0) })
         else { throw ClientError.unexpected(what: "the release terms are missing") }

@@ -101,7 +101,7 @@ final class StolenKeys: BlockObserver {
                     report.ended.append(grant + when)
                 } else {
                     report.toReview.append(
-                        Self.words(transaction.proposed ?? transaction.intent) + when)
+                        words(transaction.proposed ?? transaction.intent) + when)
                 }
             }
         }
@@ -122,9 +122,9 @@ final class StolenKeys: BlockObserver {
             + "\(try sender.state.member(grantee)?.description_p.name ?? "a member")"
     }
 
-    private static func words(_ intent: Intent) -> String {
+    private func words(_ intent: Intent) -> String {
         guard intent.contract == Contracts.Name.basis.rawValue else {
-            return ActWords.text(intent, contracts: state.registry)
+            return ActWords.text(intent, contracts: sender.state.registry)
         }
         return switch WireBasisCommand(command: intent.command)?.command {
         case .open: "an objection"

@@ -59,7 +59,7 @@ package final class StudyService: Sendable {
     /// All studies of the network, the newest first.
     package func all() throws -> [Study] {
         var found = [Study]()
-        var nowMs = nowMs
+        let nowMs = nowMs
         try state.entries(prefix: StateKey.studyPrefix) { key, value in
             let entry = try Wire.decode(
                 WireStudyState.self, from: value, what: "study",

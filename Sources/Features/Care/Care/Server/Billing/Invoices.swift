@@ -39,9 +39,11 @@ extension Chart {
         }
         let named = try handler.parameters.value("visit").map { [("_id", searchLiteral($0))] }
         let billed =
-            try await handler.ownRecords("Encounter", of: patient, named ?? handler.recentVisits)
+            try await handler.ownRecords(
+                "Encounter", of: patient, named ?? CashDesk(care: handler).recentVisits
+            )
             .first ?? visit
-        if let billed, try handler.isInvoiced(billed) {
+        if let billed, try CashDesk(care: handler).isInvoiced(billed) {
             confirm(["This visit already has an invoice."])
         }
         let amounts = lines.map { Money(minor: $0.amount.minor * Int64($1), currency: currency) }

@@ -198,10 +198,10 @@ struct ConsultationHandler: CareHandler {
     func consult(isDraft: Bool) async throws -> Response {
         try parameters.requireOnly(["patient"])
         let values = try await FormValues(call)
-        let id = try await call.resourceID(0)
+        let id = try call.resourceID(0)
         let turn = await care.service.turns.take(["Encounter/\(id)"])
         defer { turn.end() }
-        let panel = try await ConsultationPanel(care.read("Encounter", id), self)
+        let panel = try await ConsultationPanel(care.read("Encounter", id), care)
         guard try parameters.value("patient") ?? panel.chart.patient.id == panel.chart.patient.id
         else {
             throw NodeError(
@@ -222,10 +222,10 @@ struct ConsultationHandler: CareHandler {
                     records.index.current(record: draft.visit)?.reference),
                 visit.patientID.map(linked.ids.contains) == true
             else { continue }
-            return try await ConsultationPanel(visit, self).section(
+            return try await ConsultationPanel(visit, care).section(
                 FormValues(draft.values.merging(["base": [draft.version]]) { $1 }))
         }
         guard let visit = try await care.openVisit(of: patient) else { return nil }
-        return try await ConsultationPanel(visit, self).section(FormValues([:]))
+        return try await ConsultationPanel(visit, care).section(FormValues([:]))
     }
 }

@@ -201,7 +201,7 @@ struct RegistrationPage: CareHandler {
         var entries = [JSONObject.entry("POST", "Patient", resource: patient, fullURL: url)]
         if values["clinician"] != nil {
             let visit = try await Visit.members(
-                self, values, subject: .reference(url), start: care.now)
+                care, values, subject: .reference(url), start: care.now)
             entries.append(.creating("Encounter", visit))
         }
         guard let row = try await save(entries, values).first?.row else {

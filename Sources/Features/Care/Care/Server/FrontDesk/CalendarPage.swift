@@ -79,7 +79,7 @@ struct CalendarPage: CareHandler {
 
     private func columns(_ day: LocalTime, weekOf person: Identifier?) async throws -> [Column] {
         let first = person == nil ? day : day.adding(.days(-((day.date.weekday + 6) % 7)))
-        let agenda = try await Agenda(fromMs: first.ms, days: person == nil ? 1 : 7, self)
+        let agenda = try await Agenda(fromMs: first.ms, days: person == nil ? 1 : 7, care)
         let slots = (agenda.booked + agenda.freeSlots(afterMs: nowMs)).sorted {
             $0.start.ms < $1.start.ms
         }

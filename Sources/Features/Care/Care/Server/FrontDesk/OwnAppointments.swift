@@ -78,7 +78,7 @@ struct OwnAppointments: CareHandler {
     /// POST /patients/{id}/appointments/{appointment}
     func cancelOwnAppointment() async throws -> Response {
         _ = try await FormValues(call)
-        let account = try await Account(context)
+        let account = try Account(context)
         guard try await mayAct(for: account),
             let booked = try await coming(account).first(where: { $0.id == call.argument(1) }),
             isCancellable(booked)
@@ -143,7 +143,7 @@ struct OwnAppointments: CareHandler {
     }
 
     private func onlineSlots() async throws -> [Agenda.Slot] {
-        try await Agenda(fromMs: nowMs, days: Self.daysAhead + 1, self).freeSlots(afterMs: nowMs)
+        try await Agenda(fromMs: nowMs, days: Self.daysAhead + 1, care).freeSlots(afterMs: nowMs)
             .filter {
                 $0.record.json.extensions(Agenda.online).first?["valueBoolean"]?.bool == true
                     && $0.endMs < nowMs + Duration.days(Self.daysAhead).signedMs

@@ -39,7 +39,7 @@ struct PatientQueue: CareHandler {
             "reason": booked.json["description"]?.filled,
         ]
         var visit = try await Visit.members(
-            self, FormValues(typed.compactMapValues { $0.map { [$0] } }),
+            care, FormValues(typed.compactMapValues { $0.map { [$0] } }),
             subject: .reference(patient.reference, display: patient.name),
             start: zone.local(LocalTime(ms: nowMs)).text)
         visit["status"] = "arrived"

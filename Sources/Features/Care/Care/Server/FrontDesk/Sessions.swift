@@ -10,7 +10,7 @@ struct SessionsPage: CareHandler {
     /// GET and POST /care/sessions
     func sessionsPage() async throws -> Response {
         try requireNoQuery()
-        let sessions = try await Agenda(fromMs: nowMs, days: 7 * Self.weeksMax, self).sessions
+        let sessions = try await Agenda(fromMs: nowMs, days: 7 * Self.weeksMax, care).sessions
             .filter { $0.endMs > nowMs }
         var rows = [[Cell]]()
         for session in sessions {

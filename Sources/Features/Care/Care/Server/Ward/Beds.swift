@@ -81,7 +81,8 @@ struct WardPages: CareHandler {
     }
 
     private func row(of stay: CareRecord?) async throws -> [Cell]? {
-        guard let stay = try stay.flatMap(shown), let patient = try await care.patient(of: stay)
+        guard let stay = try stay.flatMap(care.shown),
+            let patient = try await care.patient(of: stay)
         else {
             return nil
         }
@@ -146,7 +147,9 @@ extension EntryForm {
         roles: CareRoles.clinicians,
         isDeskWork: true, isTranslated: false, next: { _ in "/care/ward" },
         fields: { chart in
-            let free = try await chart.handler.ward().beds.filter { $0.stay == nil }.map {
+            let free = try await WardPages(care: chart.handler).ward().beds.filter {
+                $0.stay == nil
+            }.map {
                 ($0.location.id, $0.name)
             }
             let bed = Field(
@@ -162,7 +165,7 @@ extension EntryForm {
             let handler = chart.handler
             let now = chart.handler.now
             guard
-                let bed = try await handler.ward().beds.first(where: {
+                let bed = try await WardPages(care: handler).ward().beds.first(where: {
                     $0.location.id == values["bed"] && $0.stay == nil
                 })
             else {

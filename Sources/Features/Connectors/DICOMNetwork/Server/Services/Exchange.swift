@@ -85,7 +85,7 @@ struct Exchange: Sendable {
         sendingTo title: String? = nil, _ body: (RecordReader) async throws -> Value
     ) async throws -> Value {
         var reader = try reader()
-        var start = ContinuousClock.now
+        let start = ContinuousClock.now
         if request.kind != .store,
             let refusal = try reader.access.refusal(of: Receiver(.dicom, requester.title))
         {

@@ -29,7 +29,7 @@ struct ItemLabels {
     func scope(of table: String, _ whole: MappingScope) -> MappingScope {
         guard !segments.isEmpty else { return whole }
         var scope = whole
-        var name = Self.items[table] ?? ""
+        let name = Self.items[table] ?? ""
         scope.segments["ZCL"] = nil
         let code = scope.segments[name]?.first?.fields.dropFirst(3).first ?? []
         guard let own = segments[[ArraySlice(name.utf8), code]],

@@ -51,25 +51,7 @@ struct MessageMapper {
             restriction = "\(scope.segments["ARV"]?.count ?? 0) \(visit)"
         }
         guard message.isMapped else { return try keepAsDocument() }
-        if message["PV1"] != nil {
-            var visit = try evaluator.draft("Encounter", scope)
-            visit.mode = message.type == "ADT" ? .merge : .create
-            if visit.mode == .create, visit.elements["meta"] != nil {
-                // The label of a result or a document is not that of its whole visit.
-                var own = scope
-                own.segments = scope.segments.filter {
-                    ["ARV", "PD1", "PV1", "PV2"].contains($0.key)
-                }
-                if try evaluator.draft("Encounter", own).elements["meta"] == nil {
-                    visit.mode = .mention
-                }
-            }
-            if visit.identifierValues.contains(where: { !$0.isEmpty }) {
-                scope.links["Encounter"] = [.draft(try add(visit))]
-            } else if message.type == "ADT", message["PV1"]?[2].first != "N" {
-                evaluator.warn("PV1-19 has no visit number, and the visit was left out")
-            }
-        }
+        if message["PV1"] != nil { try addVisit() }
         try addItems()
         var observations = groups.general.observations
         if message.type == "MDM" {
@@ -114,6 +96,27 @@ struct MessageMapper {
             }
         }
         try keepUnmappedSegments()
+    }
+
+    /// The encounter that PV1 describes, if it has a visit number.
+    private mutating func addVisit() throws(HL7Error) {
+        var visit = try evaluator.draft("Encounter", scope)
+        visit.mode = message.type == "ADT" ? .merge : .create
+        if visit.mode == .create, visit.elements["meta"] != nil {
+            // The label of a result or a document is not that of its whole visit.
+            var own = scope
+            own.segments = scope.segments.filter {
+                ["ARV", "PD1", "PV1", "PV2"].contains($0.key)
+            }
+            if try evaluator.draft("Encounter", own).elements["meta"] == nil {
+                visit.mode = .mention
+            }
+        }
+        if visit.identifierValues.contains(where: { !$0.isEmpty }) {
+            scope.links["Encounter"] = [.draft(try add(visit))]
+        } else if message.type == "ADT", message["PV1"]?[2].first != "N" {
+            evaluator.warn("PV1-19 has no visit number, and the visit was left out")
+        }
     }
 
     /// The segments that are a resource each, with the notes that follow them.

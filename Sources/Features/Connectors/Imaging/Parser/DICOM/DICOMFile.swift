@@ -98,7 +98,7 @@ package struct DICOMFile: Sendable {
 
     func littleEndian(_ element: DICOMElement) -> [UInt8] {
         var value = Array(bytes[element.range])
-        var size = element.type.wordBytes
+        let size = element.type.wordBytes
         guard element.isBigEndian, size > 1 else { return value }
         for word in 0..<value.count / size { value[word * size..<(word + 1) * size].reverse() }
         return value

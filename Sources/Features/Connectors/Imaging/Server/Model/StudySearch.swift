@@ -59,7 +59,7 @@ struct StudySearch {
         var page = Page(skipping: query.offset, room: query.limit)
         var seen = Set<String>()
         var opened = 0
-        var scope = reader.scope
+        let scope = reader.scope
         repeat {
             let rows = try reader.records.index.page([index], in: scope)
             for found in rows.found where !page.hasMore {

@@ -1,4 +1,4 @@
-import CairnKit
+package import CairnKit
 
 extension SummaryExtract {
     /// The titles of all sections that a summary can have, in order.

@@ -75,7 +75,7 @@ struct CitedCopies: InsurancePart {
             return try JSONDocument(parsing: try await records.open(row).content).root
         }
         var all = [JSONView]()
-        if let claim = try await insurance.sender.open(evidence.claim) {
+        if let claim = try await open(evidence.claim) {
             guard Identifier(hex: evidence.claim?.record ?? "") == Identifier(entry.record),
                 evidence.claim?.version == entry.version,
                 try claim.bill.compact == bill.content.json.compact
@@ -83,7 +83,7 @@ struct CitedCopies: InsurancePart {
             all = claim.items("contained")
         }
         for citation in evidence.cited {
-            if let one = try await insurance.sender.open(citation) { all.append(one) }
+            if let one = try await open(citation) { all.append(one) }
         }
         return all
     }

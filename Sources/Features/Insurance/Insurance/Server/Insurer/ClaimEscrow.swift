@@ -29,8 +29,8 @@ package struct ClaimPayment: Sendable {
 extension CairnNode {
     /// What this insurer has to pay on a claim.
     package func duePayment(onClaim text: String) async throws -> ClaimPayment {
-        let (id, entry) = try insurance.entry(text, isPolicy: false)
-        guard let file = try await insurance.file(id, entry) else {
+        let (id, entry) = try insurance.ledger.entry(text, isPolicy: false)
+        guard let file = try await insurance.decider.file(id, entry) else {
             throw InsuranceLedger.missing(isPolicy: false)
         }
         guard entry.isPayable else { throw ClaimDecider.conflict(entry, "nothing is due") }

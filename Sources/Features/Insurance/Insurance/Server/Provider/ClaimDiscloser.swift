@@ -39,7 +39,7 @@ struct ClaimDiscloser: InsurancePart {
             }
             return try reader.referenced(type: type, id: id)
         }
-        let subject = try ledger.find(claim.reference("patient")?.literal)?.data.subject
+        let subject = try find(claim.reference("patient")?.literal)?.data.subject
         let texts = claim.members.filter { !$0.key.isString("contained") }
             .flatMap(\.value.references)
         var all = [Cited]()
@@ -51,7 +51,7 @@ struct ClaimDiscloser: InsurancePart {
                 throw NodeError(
                     .tooLarge, "a claim may cite \(Self.citedMax) records", hint: "split the claim")
             }
-            guard let found = try ledger.find(text), found.data.share == nil,
+            guard let found = try find(text), found.data.share == nil,
                 try reader.judge(found, .export).decision.isPermitted
             else {
                 all.append((text, nil))

@@ -80,7 +80,7 @@ struct BackupLog {
         guard let rows = vault.catalogue.changes.take() else { throw Self.overflow }
         var hasAll = true
         var seen = Set<[UInt8]>()
-        var vault = vault
+        let vault = vault
         for row in rows.reversed() where seen.insert(row.key).inserted {
             if let record = row.value {
                 if try await !writer.add(pack: record, of: vault) { hasAll = false }

@@ -17,7 +17,6 @@ package import Foundation
 #endif
 package import SwiftProtobuf
 
-package import Contracts
 package import LedgerCore
 
 // If the compiler emits an error on this type, it is because this file
@@ -44,8 +43,8 @@ package nonisolated struct WireBridgeTerms: Sendable {
   package var urls: [String] = []
 
   /// absent: an existing bridge keeps its own
-  package var validators: Contracts.WireValidatorSet {
-    get {_validators ?? Contracts.WireValidatorSet()}
+  package var validators: LedgerCore.WireValidatorSet {
+    get {_validators ?? LedgerCore.WireValidatorSet()}
     set {_validators = newValue}
   }
   /// Returns true if `validators` has been explicitly set.
@@ -57,7 +56,7 @@ package nonisolated struct WireBridgeTerms: Sendable {
 
   package init() {}
 
-  fileprivate var _validators: Contracts.WireValidatorSet? = nil
+  fileprivate var _validators: LedgerCore.WireValidatorSet? = nil
 }
 
 package nonisolated struct WireBridgeProof: Sendable {
@@ -68,8 +67,8 @@ package nonisolated struct WireBridgeProof: Sendable {
   /// whose entries these are
   package var network: Data = Data()
 
-  package var head: Contracts.WireFinalHeader {
-    get {_head ?? Contracts.WireFinalHeader()}
+  package var head: LedgerCore.WireFinalHeader {
+    get {_head ?? LedgerCore.WireFinalHeader()}
     set {_head = newValue}
   }
   /// Returns true if `head` has been explicitly set.
@@ -94,8 +93,8 @@ package nonisolated struct WireBridgeProof: Sendable {
   package var entries: [LedgerCore.WireProvenState] = []
 
   /// evidence of a fork: `since` is from its size, with another root
-  package var rival: Contracts.WireFinalHeader {
-    get {_rival ?? Contracts.WireFinalHeader()}
+  package var rival: LedgerCore.WireFinalHeader {
+    get {_rival ?? LedgerCore.WireFinalHeader()}
     set {_rival = newValue}
   }
   /// Returns true if `rival` has been explicitly set.
@@ -107,9 +106,9 @@ package nonisolated struct WireBridgeProof: Sendable {
 
   package init() {}
 
-  fileprivate var _head: Contracts.WireFinalHeader? = nil
+  fileprivate var _head: LedgerCore.WireFinalHeader? = nil
   fileprivate var _since: LedgerCore.WireConsistency? = nil
-  fileprivate var _rival: Contracts.WireFinalHeader? = nil
+  fileprivate var _rival: LedgerCore.WireFinalHeader? = nil
 }
 
 package nonisolated struct WireBridgeKeyChange: Sendable {
@@ -243,8 +242,8 @@ package nonisolated struct WireBridgeEnd: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var validators: Contracts.WireValidatorSet {
-    get {_validators ?? Contracts.WireValidatorSet()}
+  package var validators: LedgerCore.WireValidatorSet {
+    get {_validators ?? LedgerCore.WireValidatorSet()}
     set {_validators = newValue}
   }
   /// Returns true if `validators` has been explicitly set.
@@ -264,7 +263,7 @@ package nonisolated struct WireBridgeEnd: Sendable {
 
   package init() {}
 
-  fileprivate var _validators: Contracts.WireValidatorSet? = nil
+  fileprivate var _validators: LedgerCore.WireValidatorSet? = nil
 }
 
 package nonisolated struct WireBridgePacket: Sendable {

@@ -76,7 +76,7 @@ struct PrivateChannelHandler: RouteHandler {
 
     /// POST /ledgers/{id}
     func agree() async throws -> Response {
-        let list = try await list()
+        let list = try list()
         let values = try await FormValues(call)
         let name = call.argument(0)
         let action = values["change"].flatMap(PrivateChannel.Action.init(rawValue:))

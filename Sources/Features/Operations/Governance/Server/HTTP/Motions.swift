@@ -43,10 +43,10 @@ extension VoteHandler {
                 contractVersion: try node.version(of: motion.contract, least: motion.version),
                 command: try motion.command(values))
             let isAlone = try node.peers.members().count { $0.until == nil } == 1
+            let act = try await named(ActWords.text(intent, contracts: node.engine.state.registry))
             let request = SignatureRequest(
                 title: motion.title,
-                sentence:
-                    "Propose to \(try await named(ActWords.text(intent, contracts: state.registry))).",
+                sentence: "Propose to \(act).",
                 detail: isAlone
                     ? "Yours is the only member, so this takes effect at once."
                     : "It takes effect once administrators of more than half of the members have "

@@ -201,17 +201,7 @@ extension PrescriptionHandler {
                 if isOpen, own.blocking != nil { html.alert(Self.awaitsReview.sentences) }
             }
             html.element("div", [("class", "rx")]) { html in
-                if let token {
-                    html.element("figure", [("class", "rx-code")]) { html in
-                        html.qrCode(token, label: localized("QR code of the prescription"))
-                        html.element("figcaption", [("class", "quiet")]) { html in
-                            html.text(localized("Show this code at any pharmacy of the network."))
-                            html.text(" ")
-                            html.text(localized("Anyone who has it can collect the medicine."))
-                            html.element("code", [("id", "token")], token)
-                        }
-                    }
-                }
+                if let token { Self.writeCode(token, to: &html) }
                 html.element("div", [("class", "rx-details")]) { html in
                     html.prescription(view)
                     if token != nil { html.printButton(localized("Print")) }
@@ -228,6 +218,18 @@ extension PrescriptionHandler {
                 empty: view.entry.dispensed == 0
                     ? localized("Nothing has been dispensed yet.")
                     : localized("The pharmacy's record goes to the prescriber and the patient."))
+        }
+    }
+
+    private static func writeCode(_ token: String, to html: inout HTML) {
+        html.element("figure", [("class", "rx-code")]) { html in
+            html.qrCode(token, label: localized("QR code of the prescription"))
+            html.element("figcaption", [("class", "quiet")]) { html in
+                html.text(localized("Show this code at any pharmacy of the network."))
+                html.text(" ")
+                html.text(localized("Anyone who has it can collect the medicine."))
+                html.element("code", [("id", "token")], token)
+            }
         }
     }
 
