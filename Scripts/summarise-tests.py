@@ -3,50 +3,33 @@
 
 Says nothing about numbers where there is no report: a run that was cut short has none.
 
-usage: Scripts/summarise-tests.py REPORT.xml | --failed REPORT.xml EVENTS.jsonl
-  --failed  only print a filter for `swift test` that takes the tests that failed, where they are few.
-            A suite that failed in its set-up is taken whole, and named on standard error
+usage: Scripts/summarise-tests.py REPORT.xml [EVENTS.jsonl]
+  EVENTS.jsonl  Swift Testing's event stream, from which suites that failed in their set-up are named
 """
 
 import json
-import re
 import sys
 import xml.etree.ElementTree as ElementTree
 
 
-# More than these are no matter of a busy machine.
-FEW = 5
 # How many of the slowest tests are named.
 SLOWEST: int = 20
 
 
-def failed_outside_tests(events: str) -> set[str]:
-    """The suites with an issue of their own, which the report omits; "" stands for no suite."""
-    suites: set[str] = set()
+def suite_failures(events: str) -> list[str]:
+    """The issues that suites had outside their tests, which the report omits."""
+    failures: list[str] = []
     with open(events, encoding="utf-8") as lines:
         for line in lines:
             event = json.loads(line)["payload"]
             suite = event.get("testID", "")
             if event.get("kind") == "issueRecorded" and "(" not in suite:
-                suites.add(suite)
                 cause = " ".join(message["text"] for message in event["messages"])
-                print(f"failed: {suite} {cause[:600]}", file=sys.stderr)
-    return suites
+                failures.append(f"{suite} {cause[:600]}")
+    return failures
 
 
-def filter_of_failed(path: str, events: str) -> int:
-    cases = [case for case in ElementTree.parse(path).getroot().iter("testcase")
-             if case.find("failure") is not None]
-    names = {f"{case.get('classname')}/{case.get('name').split('(')[0]}" for case in cases}
-    suites = failed_outside_tests(events)
-    if len(names | suites) > FEW or "" in suites:
-        return 1
-    prefixes = [name + "(" for name in names] + [suite + "/" for suite in suites]
-    print("|".join(re.escape(prefix) for prefix in sorted(prefixes)))
-    return 0
-
-
-def main(path):
+def main(path: str, events: str | None = None) -> int:
     try:
         cases = list(ElementTree.parse(path).getroot().iter("testcase"))
     except (OSError, ElementTree.ParseError):
@@ -56,6 +39,8 @@ def main(path):
     skipped = [case for case in cases if case.find("skipped") is not None]
     for case in failed:
         print(f"failed: {case.get('classname')} {case.get('name')}")
+    for failure in suite_failures(events) if events else []:
+        print(f"failed: {failure}")
     slowest = sorted(cases, key=lambda case: -float(case.get("time") or 0))[:SLOWEST]
     for case in slowest:
         if float(case.get("time") or 0) >= 1:
@@ -66,6 +51,4 @@ def main(path):
 
 
 if __name__ == "__main__":
-    if sys.argv[1] == "--failed":
-        sys.exit(filter_of_failed(*sys.argv[2:]))
-    sys.exit(main(sys.argv[1]))
+    sys.exit(main(*sys.argv[1:]))

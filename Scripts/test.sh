@@ -76,29 +76,23 @@ width=--experimental-maximum-parallelization-width
 # failure as well.
 run_tests() {
     local report=${xunit:-.build/test-report.xml} code summary
-    rm -f "$report"
+    local events=${report%.xml}.jsonl
+    rm -f "$report" "$events"
     # `swift test` would first load the package graph again, for up to 17 seconds.
     "$products/cairnPackageTests.xctest" --testing-library swift-testing \
-        --xunit-output "$report" "$@" </dev/null
+        --xunit-output "$report" --event-stream-version 0 --event-stream-output-path "$events" \
+        "$@" </dev/null
     code=$?
     step "result"
-    Scripts/summarise-tests.py "$report" | tee -a "$results"
+    Scripts/summarise-tests.py "$report" "$events" | tee -a "$results"
     summary=$?
     [ "$code" -ne 0 ] || code=$summary
     return "$code"
 }
 
 # Nodes and browsers that have to come to something in time: eight tests at once keep two cores busy and
-# starve nobody. What fails all the same runs once more, alone, and counts if it fails again. It is
-# named in any case: find out why it needs the machine for itself.
-run_timed_tests() {
-    local again events=.build/test-events.jsonl
-    run_tests "$width" 8 --event-stream-version 0 --event-stream-output-path "$events" "$@" && return
-    again=$(Scripts/summarise-tests.py --failed .build/test-report.xml "$events" 2>>"$results") &&
-        [ -n "$again" ] || return 1
-    step "once more, alone: $again"
-    run_tests "$width" 1 --filter "$again"
-}
+# starve nobody.
+run_timed_tests() { run_tests "$width" 8 "$@"; }
 
 # The suites below a folder that divide their long version: the first part runs all others. Each is
 # named as its file; Tests/TidyTests sees to that.

@@ -180,7 +180,7 @@ package struct ServeCommand: AsyncParsableCommand {
         let peerServer = try peers.server(node, logger)
         let service = try NodeService(
             node, listening: peers, partners: urls, outside: outside, logger: logger)
-        let imaging = try await dicom.services(files.dicom, node, logger)
+        let imaging = try dicom.services(files.dicom, node, logger)
         let hl7 = try await mllp.services(files.hl7, node, logger)
         try await serve(service, imaging + hl7 + [gateway, ready], peerServer)
         await keepers.shutdown()

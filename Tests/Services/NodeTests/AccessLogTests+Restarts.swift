@@ -1,4 +1,5 @@
 import AccessAudit
+import AccessPolicy
 import ClientKit
 import Contracts
 import FeatureKit

@@ -1,5 +1,6 @@
 import CairnServer
 import Contracts
+import FeatureKit
 import LedgerCore
 import StandardContracts
 import Testing

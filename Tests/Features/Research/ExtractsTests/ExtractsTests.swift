@@ -105,7 +105,9 @@ import Testing
         for file in try extract.manifest.files {
             let text = String(decoding: extract.files[file.name] ?? [], as: UTF8.self)
             #expect(file.rows >= 3 && text.contains("resourceType") && text.contains(#""'=1+1""#))
-            for secret in ["secret", "2020-03-01", "1980-05-06", "-05:00", "versionid"] {
+            // A shift of ten days moves the observation to the real date of the condition.
+            let date = file.name == "observation.csv" ? "2020-03-11" : "2020-03-01"
+            for secret in ["secret", date, "1980-05-06", "-05:00", "versionid"] {
                 #expect(!text.lowercased().contains(secret), "\(file.name) has \(secret)")
             }
         }
