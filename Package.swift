@@ -191,7 +191,7 @@ let features = [
         settings: unoptimised),
     Feature(
         .privacy, "Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests],
-        testsUse: ["IntakeQueue", "KeyEscrow", "PatientHome", "Releases", "Setup"]),
+        testsUse: ["Accounts", "KeyEscrow", "PatientHome", "Releases", "Setup", "Spreadsheets"]),
     Feature(
         .care, "Care",
         uses: [
@@ -206,7 +206,7 @@ let features = [
     Feature(.care, "Directory", [.tests], settings: unoptimised),
     Feature(
         .care, "Inbox", uses: ["BreakGlass", "Consent", "Erasure"], [.tests],
-        testsUse: ["AuditReports", "Backup", "Receivers"]),
+        testsUse: ["AuditReports", "Backup", "Receivers", "Terminology"]),
     Feature(
         .care, "Orders", uses: ["Directory", "Terminology"], [.assets, .tests],
         testsUse: ["Care", "Corrections", "HL7v2", "IntakeQueue", "PatientHome"],
@@ -221,7 +221,7 @@ let features = [
         settings: unoptimised),
     Feature(
         .care, "PatientHome", uses: ["FHIROperations", "Inbox", "Portal", "Prescriptions"],
-        [.assets, .tests], settings: unoptimised),
+        [.assets, .tests], testsUse: ["Orders"], settings: unoptimised),
     Feature(
         .care, "PatientIdentity", uses: ["Consent"], [.assets, .tests], testsUse: ["SampleData"]),
     Feature(
@@ -269,7 +269,7 @@ let features = [
         testsUse: ["PatientIdentity"]),
     Feature(
         .research, "PeerSupport", uses: ["AuditReports"], [.assets, .tests],
-        testsUse: ["Backup", "Corrections", "PatientHome"],
+        testsUse: ["Backup", "Corrections", "PatientHome", "Trials"],
         settings: unoptimised),
     Feature(
         .research, "PublicHealth", uses: ["Sharing"], [.assets, .tests],
@@ -285,7 +285,7 @@ let features = [
         testsUse: ["PatientHome"], settings: unoptimised),
     Feature(
         .connectors, "ClinicalDocuments", [.parser, .assets, .tests],
-        testsUse: ["Corrections", "IntakeQueue"]),
+        testsUse: ["Corrections", "DocumentExchange", "IntakeQueue"]),
     Feature(
         .connectors, "DICOMNetwork", uses: ["CDCMTK", "Imaging", "Orders"], [.tests],
         testsUse: ["AuditReports", "HL7v2", "IntakeQueue", "LocalEtcd", "Offline", "Receivers"],
@@ -307,7 +307,10 @@ let features = [
         testsUse: ["AuditReports", "Corrections", "IntakeQueue"]),
     Feature(
         .connectors, "IntakeQueue", uses: ["Erasure", "PatientIdentity"], [.tests],
-        testsUse: ["Corrections", "HL7v2", "PatientHome", "Spreadsheets"],
+        testsUse: [
+            "Corrections", "DocumentExchange", "Genomes", "HL7v2", "PatientHome", "Signals",
+            "Spreadsheets",
+        ],
         settings: unoptimised),
     Feature(
         .connectors, "Signals", [.parser, .assets, .tests],
@@ -350,7 +353,7 @@ let features = [
     Feature(.operations, "NetworkStatus", [.tests], settings: unoptimised),
     Feature(
         .operations, "Offline", uses: ["Consent", "Erasure"], [.assets, .tests],
-        testsUse: ["Care", "ChannelTestSupport", "LocalEtcd", "Setup"],
+        testsUse: ["Accounts", "Care", "ChannelTestSupport", "LocalEtcd", "Programs", "Setup"],
         settings: unoptimised),
     Feature(
         .operations, "Programs", uses: ["CFeatureFiles", "Wasm"],

@@ -79,12 +79,6 @@ struct TestPerson: Sendable {
         let reply = TestReply(
             status: Int(response.status.code), headers: response.headers,
             bytes: [UInt8](buffer: try await response.body.collect(upTo: Self.replyBytesMax)))
-        if [404, 400, 405].contains(reply.status),
-            reply.shows("nothing exists at this path") || reply.shows("Nothing exists at this path")
-                || reply.shows("operation is not supported")
-        {
-            print("NOROUTE", method, target.prefix(60))
-        }  // TEMP
         if reply.header("content-type")?.hasPrefix("text/html") == true {
             #expect(!reply.text.contains(TestPerson.markup), "\(target)")
         }

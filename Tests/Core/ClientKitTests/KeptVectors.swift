@@ -17,7 +17,10 @@ enum KeptVectors {
     static let areAskedFor = ProcessInfo.processInfo.environment["CAIRN_WRITE_VECTORS"] == "1"
 
     /// Every vector there is.
-    static func all() throws -> [ProofVector] {
+    static func all() throws -> [ProofVector] { try made.get() }
+
+    /// Made once, since that takes several seconds.
+    private static let made = Result {
         try ValidVectors.all() + TamperedVectors.all() + ForgedVectors.all()
             + ForgedMembership.all() + CheckpointVectors.all() + StateVectors.all()
             + VersionVectors.all() + HandOverVectors.all() + SchemeVectors.all()

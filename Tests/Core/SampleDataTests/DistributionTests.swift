@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import SampleData
@@ -6,7 +7,8 @@ import Testing
 /// Compares what is drawn with the tables that it reads from docs/guides/sample-data.md.
 @Suite("The population is as documented")
 struct DistributionTests {
-    private static let count = 2_000
+    private static let count = Soak.times(50, long: 2_000)
+    private static let inSoak = ConditionTrait.enabled(if: Soak.isOn, "only make soak runs it")
 
     /// The cast stands before them.
     private static let patients: [SamplePatient] = {
@@ -52,7 +54,7 @@ struct DistributionTests {
         #expect(try numbers(try #require(try table("visits").first)) == rates)
     }
 
-    @Test func agesAreAsDocumented() throws {
+    @Test(inSoak) func agesAreAsDocumented() throws {
         let shares = try numbers(try #require(try table("age").first))
         for (band, percent) in shares.enumerated() {
             let found = Self.patients.filter { SamplePerson.band(ofAge: $0.person.age) == band }
@@ -62,7 +64,7 @@ struct DistributionTests {
         #expect(Self.patients.allSatisfy { (0...95).contains($0.person.age) })
     }
 
-    @Test func sexesAndMembersAreAsDocumented() throws {
+    @Test(inSoak) func sexesAndMembersAreAsDocumented() throws {
         let shares = try numbers(try #require(try table("share").first))
         let people = Self.patients.map(\.person)
         let found = [
@@ -75,7 +77,7 @@ struct DistributionTests {
         }
     }
 
-    @Test func diseasesAreAsFrequentAsDocumented() throws {
+    @Test(inSoak) func diseasesAreAsFrequentAsDocumented() throws {
         let rows = try table("disease")
         #expect(rows.map { $0[0] } == Disease.allCases.map(\.rawValue))
         for row in rows {
@@ -92,7 +94,7 @@ struct DistributionTests {
         }
     }
 
-    @Test func visitsAYearAreAsDocumented() throws {
+    @Test(inSoak) func visitsAYearAreAsDocumented() throws {
         let rates = try numbers(try #require(try table("visits").first))
         let adults = Self.patients.filter { $0.person.age(on: $0.person.recordsBegin) >= 18 }
         let children = Self.patients.filter { $0.person.age < 18 }

@@ -1,3 +1,4 @@
+import Foundation
 import Glibc
 import LedgerCore
 import TestSupport
@@ -33,7 +34,7 @@ struct InnerPackTests {
     ) async throws {
         var read: [UInt8] = []
         for try await piece in try vault.openStream(version.locator, range) { read += piece }
-        let isRight = read == Array(version.content[range])
+        let isRight = Data(read) == Data(version.content[range])
         #expect(isRight, "\(range)", sourceLocation: place)
     }
 

@@ -1,4 +1,5 @@
 import Crypto
+import Foundation
 import LedgerCore
 import TestSupport
 import Testing
@@ -62,8 +63,9 @@ private let mebibyte = 1024 * 1024
             ranges.append(low..<Int.random(in: low...size, using: &random))
         }
         for range in ranges {
-            #expect(
-                try await vault.openRange(version.locator, range) == Array(version.content[range]))
+            // Unoptimised code compares Data far faster than arrays.
+            let read = try await vault.openRange(version.locator, range)
+            #expect(Data(read) == Data(version.content[range]))
         }
         for range in ranges.suffix(4) + [0..<size, 0..<0] {
             var streamed: [UInt8] = []
@@ -71,7 +73,7 @@ private let mebibyte = 1024 * 1024
                 #expect(piece.count <= Limits.streamPieceBytes)
                 streamed += piece
             }
-            #expect(streamed == Array(version.content[range]))
+            #expect(Data(streamed) == Data(version.content[range]))
         }
         await #expect(throws: VaultError.self) {
             try await vault.openRange(version.locator, 0..<size + 1)

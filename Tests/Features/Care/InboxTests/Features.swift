@@ -2,6 +2,7 @@ import AuditReports
 import Backup
 import Inbox
 import Receivers
+import Terminology
 import Testing
 
 @testable import NodeTestSupport
@@ -13,6 +14,7 @@ extension Trait where Self == InstalledFeatures {
             ReceiversFeature.self,
             InboxFeature.self,
             AuditReportsFeature.self,
+            TerminologyFeature.self,
         ])
     }
 }

@@ -4,6 +4,7 @@ import EPCIS
 import FHIROperations
 import Formulary
 import Inbox
+import Orders
 import PatientHome
 import Portal
 import Prescriptions
@@ -17,6 +18,7 @@ extension Trait where Self == InstalledFeatures {
     static var features: Self {
         InstalledFeatures(adding: [
             InboxFeature.self,
+            OrdersFeature.self,
             AuditReportsFeature.self,
             FHIROperationsFeature.self,
             PatientHomeFeature.self,

@@ -1,5 +1,6 @@
 import ClinicalDocuments
 import Corrections
+import DocumentExchange
 import IntakeQueue
 import Orders
 import PatientIdentity
@@ -16,6 +17,7 @@ extension Trait where Self == InstalledFeatures {
             PatientIdentityFeature.self,
             IntakeQueueFeature.self,
             ClinicalDocumentsFeature.self,
+            DocumentExchangeFeature.self,
             TerminologyFeature.self,
         ])
     }

@@ -1,9 +1,13 @@
 import AuditReports
 import Channels
+import ClinicalDocuments
+import Cohorts
 import Corrections
+import DocumentExchange
 import EPCIS
 import FHIROperations
 import Formulary
+import Genomes
 import HL7v2
 import Imaging
 import Inbox
@@ -13,7 +17,9 @@ import PatientHome
 import PatientIdentity
 import Portal
 import Prescriptions
+import Signals
 import Spreadsheets
+import Studies
 import SupplyChain
 import Terminology
 import Testing
@@ -36,10 +42,16 @@ extension Trait where Self == InstalledFeatures {
             SupplyChainFeature.self,
             FormularyFeature.self,
             PrescriptionsFeature.self,
+            StudiesFeature.self,
+            CohortsFeature.self,
+            GenomesFeature.self,
             IntakeQueueFeature.self,
             SpreadsheetsFeature.self,
             HL7v2Feature.self,
             ImagingFeature.self,
+            ClinicalDocumentsFeature.self,
+            DocumentExchangeFeature.self,
+            SignalsFeature.self,
             TerminologyFeature.self,
         ])
     }

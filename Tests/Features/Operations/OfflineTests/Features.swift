@@ -1,3 +1,4 @@
+import Accounts
 import AuditReports
 import Backup
 import Care
@@ -5,6 +6,7 @@ import Channels
 import EPCIS
 import FHIROperations
 import Formulary
+import Governance
 import Inbox
 import Insurance
 import Offline
@@ -12,6 +14,7 @@ import Orders
 import PatientIdentity
 import Portal
 import Prescriptions
+import Programs
 import Setup
 import SupplyChain
 import Terminology
@@ -39,6 +42,9 @@ extension Trait where Self == InstalledFeatures {
             InsuranceFeature.self,
             TerminologyFeature.self,
             OfflineFeature.self,
+            GovernanceFeature.self,
+            AccountsFeature.self,
+            ProgramsFeature.self,
         ])
     }
 }

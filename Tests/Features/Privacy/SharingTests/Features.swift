@@ -1,9 +1,11 @@
+import Accounts
 import AuditReports
 import Backup
 import Channels
 import EPCIS
 import FHIROperations
 import Formulary
+import Governance
 import Inbox
 import IntakeQueue
 import KeyEscrow
@@ -13,6 +15,7 @@ import Portal
 import Prescriptions
 import Releases
 import Setup
+import Spreadsheets
 import SupplyChain
 import Terminology
 import Testing
@@ -38,7 +41,10 @@ extension Trait where Self == InstalledFeatures {
             FormularyFeature.self,
             PrescriptionsFeature.self,
             IntakeQueueFeature.self,
+            SpreadsheetsFeature.self,
             TerminologyFeature.self,
+            GovernanceFeature.self,
+            AccountsFeature.self,
         ])
     }
 }

@@ -1,6 +1,7 @@
 import AuditReports
 import Backup
 import Channels
+import Cohorts
 import Corrections
 import EPCIS
 import FHIROperations
@@ -11,9 +12,11 @@ import PatientHome
 import PeerSupport
 import Portal
 import Prescriptions
+import Studies
 import SupplyChain
 import Terminology
 import Testing
+import Trials
 
 @testable import NodeTestSupport
 
@@ -33,6 +36,9 @@ extension Trait where Self == InstalledFeatures {
             SupplyChainFeature.self,
             FormularyFeature.self,
             PrescriptionsFeature.self,
+            StudiesFeature.self,
+            CohortsFeature.self,
+            TrialsFeature.self,
             PeerSupportFeature.self,
             TerminologyFeature.self,
         ])
