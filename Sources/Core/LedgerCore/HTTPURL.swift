@@ -50,7 +50,8 @@ package struct HTTPURL: Hashable, Sendable, CustomStringConvertible {
         }
         let isIPv6 = host.hasPrefix("[") && host.hasSuffix("]") && host.contains(":")
         if isIPv6 { host = host.dropFirst().dropLast() }
-        let signs = isIPv6 ? ":.%" : "-._"
+        // An IPv6 address may end with its zone, which is an interface's name such as `br-0`.
+        let signs = isIPv6 ? (host.contains("%") ? ":.%-_~" : ":.") : "-._~"
         guard !host.isEmpty, host.allSatisfy({ $0.isLetter || $0.isNumber || signs.contains($0) })
         else { return nil }
         return (String(host), port)

@@ -188,6 +188,9 @@ import Testing
         let address = try #require(HTTPURL(base: "http://Localhost:8080/"))
         #expect(address.authority == "localhost:8080")
         #expect(HTTPURL(base: "https://a:443/x/")?.description == "https://a/x")
+        for text in ["http://[fe80::1%25br-0]:8080", "http://a~b"] {
+            #expect(HTTPURL(base: text)?.description == text)
+        }
         for text in [
             "localhost:8080", "ftp://a", "http://", "http://a b", "http://a?b", "http://u@a",
         ] {

@@ -295,7 +295,8 @@ extension ProvidersFile.Entry {
         else {
             throw ProvidersFile.problem("\(name) must be only one of peer, directory and bucket")
         }
-        guard let peer, HTTPURL(base: peer)?.isSecure == true,
+        // The rest of the URL is checked when it is dialled, so that one bad peer stops no node.
+        guard let peer, peer.hasPrefix("https://"),
             let member = member.flatMap(Identifier.init(hex:))
         else {
             throw ProvidersFile.problem(
