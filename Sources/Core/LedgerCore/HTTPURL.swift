@@ -45,7 +45,7 @@ package struct HTTPURL: Hashable, Sendable, CustomStringConvertible {
         if !host.hasSuffix("]"), let colon = host.lastIndex(of: ":") {
             let digits = host[colon...].dropFirst()
             port = UInt16(digits).map(Int.init)
-            guard digits.isEmpty || port ?? 0 > 0 else { return nil }
+            guard digits.isEmpty || port ?? 0 > 0, !digits.hasPrefix("+") else { return nil }
             host = host[..<colon]
         }
         let isIPv6 = host.hasPrefix("[") && host.hasSuffix("]") && host.contains(":")

@@ -193,6 +193,7 @@ import Testing
         }
         for text in [
             "localhost:8080", "ftp://a", "http://", "http://a b", "http://a?b", "http://u@a",
+            "http://a:+80",
         ] {
             #expect(HTTPURL(base: text) == nil, "\(text)")
         }
