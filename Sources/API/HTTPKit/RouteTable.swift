@@ -4,8 +4,7 @@ package import HTTPTypes
 package final class RouteTable: Sendable {
     /// In the order of their registration.
     package let routes: [Endpoint]
-    /// The named schemas of the OpenAPI document.
-    let schemas: [(String, JSONSchema)]
+    private let providers: [any EndpointProvider.Type]
     private let tree: RouteTree
     /// Paths open to any CORS origin; `applicationPaths` are open to registered applications.
     let openPaths: Set<String>
@@ -24,13 +23,16 @@ package final class RouteTable: Sendable {
             Set(routes.map { $0.operation }).count == routes.count,
             "two endpoints have the same name")
         self.routes = routes
-        schemas = providers.flatMap { $0.schemas }
+        self.providers = providers
         standardAPIs = providers.compactMap { $0.standardAPI }
         tree = RouteTree(routes)
         openPaths = Set(routes.filter { $0.traits.contains(.anyOrigin) }.map { $0.pattern })
         applicationPaths = Set(
             routes.filter { $0.traits.contains(.applicationOrigins) }.map { $0.pattern })
     }
+
+    /// The named schemas of the OpenAPI document. Deriving them would slow every start.
+    var schemas: [(String, JSONSchema)] { providers.flatMap { $0.schemas } }
 
     /// The API under whose root a path lies, if any.
     package func standardAPI(at path: String) -> StandardAPI? {

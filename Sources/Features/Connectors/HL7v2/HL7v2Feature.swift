@@ -27,8 +27,9 @@ package enum HL7v2Feature: NodeFeature, SiteFileOwner, StoreOwner {
         let site =
             FileSystem.exists(path) ? try FileSystem.read(path, limitBytes: mappingBytesMax) : []
         do throws(HL7Error) {
-            let tables = try MappingTables(overriding: String(decoding: site, as: UTF8.self))
-            context.services.add(HL7Importer(tables: tables), as: (any Importer).self)
+            let text = String(decoding: site, as: UTF8.self)
+            let tables = site.isEmpty ? nil : try MappingTables(overriding: text)
+            context.services.add(HL7Importer(siteTables: tables), as: (any Importer).self)
         } catch {
             throw NodeError(
                 .conflict, "\(path): \(error)",

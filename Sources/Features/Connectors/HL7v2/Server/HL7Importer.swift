@@ -3,7 +3,8 @@ import HL7v2Parser
 
 /// Reads HL7 v2 messages for the intake.
 struct HL7Importer: Importer {
-    let tables: MappingTables
+    /// `nil` if the site has no tables of its own.
+    let siteTables: MappingTables?
     let format = ImportFormat(
         name: "hl7v2", title: "HL7 v2 message", mediaType: HL7Importer.mediaType, isText: true)
 
@@ -11,6 +12,8 @@ struct HL7Importer: Importer {
     private static let settings = [
         "authority", "charset", "processing", "sender", "snapshot", "timezone",
     ]
+
+    var tables: MappingTables { siteTables ?? .standard }
 
     func recognises(_ head: [UInt8]) -> Bool { HL7File.recognises(head) }
 

@@ -6,36 +6,49 @@ import Terminology
 final class CatalogueStore: HealthSource, TermSource {
     static let fileName = "test-catalogue.txt"
     static var starterBytes: [UInt8] { PackageResources.test_catalogue_txt }
-    private static let starter = Result { try CatalogueFile.read(starterBytes) }
+    /// Read at its first use.
+    private static let starter: Catalogue = {
+        do { return try CatalogueFile.read(starterBytes) } catch {
+            preconditionFailure("the built-in test catalogue is invalid: \(error)")
+        }
+    }()
+
+    private struct SiteCatalogue {
+        var version: [Int]
+        /// `nil` if the site has no file.
+        var catalogue: Catalogue?
+        var isStale = false
+    }
 
     private let path: String
-    private let state: Mutex<(version: [Int], catalogue: Catalogue, isStale: Bool)>
+    private let site: Mutex<SiteCatalogue>
 
     /// - Throws: `NodeError` if the site's file is invalid.
     init(_ directory: DataDirectory) throws {
         path = directory.path + "/" + Self.fileName
-        state = Mutex((Self.version(path), try Self.read(path), false))
+        site = Mutex(SiteCatalogue(version: Self.version(path), catalogue: try Self.readSite(path)))
     }
 
     /// After an invalid edit this stays the last valid catalogue, so that results are still
     /// flagged.
-    var current: Catalogue {
-        state.withLock { state in
-            let version = Self.version(path)
-            guard version != state.version else { return state.catalogue }
-            do { state = (version, try Self.read(path), false) } catch {
-                FailureLog.note("reading the test catalogue", error)
-                state.version = version
-                state.isStale = true
-            }
-            return state.catalogue
-        }
-    }
+    var current: Catalogue { refreshed().catalogue ?? Self.starter }
 
     var healthWarnings: [String] {
-        _ = current
-        return state.withLock { $0.isStale }
-            ? ["the test catalogue is invalid, so the previous one is in use"] : []
+        refreshed().isStale ? ["the test catalogue is invalid, so the previous one is in use"] : []
+    }
+
+    private func refreshed() -> SiteCatalogue {
+        site.withLock { site in
+            let version = Self.version(path)
+            guard version != site.version else { return site }
+            do { site = SiteCatalogue(version: version, catalogue: try Self.readSite(path)) } catch
+            {
+                FailureLog.note("reading the test catalogue", error)
+                site.version = version
+                site.isStale = true
+            }
+            return site
+        }
     }
 
     func terms(of kind: TermKind) -> [Term] {
@@ -54,9 +67,11 @@ final class CatalogueStore: HealthSource, TermSource {
         return [inode, status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec]
     }
 
-    static func read(_ path: String) throws -> Catalogue {
+    static func read(_ path: String) throws -> Catalogue { try readSite(path) ?? starter }
+
+    private static func readSite(_ path: String) throws -> Catalogue? {
         try FileSystem.readIfPresent(path, limitBytes: CatalogueFile.bytesMax)
-            .map { try CatalogueFile.read($0, named: path) } ?? starter.get()
+            .map { try CatalogueFile.read($0, named: path) }
     }
 }
 

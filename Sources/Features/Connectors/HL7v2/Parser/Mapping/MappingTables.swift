@@ -42,16 +42,19 @@ package struct MappingTables: Sendable {
     /// The limit on tables that apply other tables. Deeper nesting is taken to be a cycle.
     private static let depthMax = 8
 
-    private static let standard = Result { () throws(HL7Error) in
-        try MappingTables(text: StandardTables.text)
-    }
+    /// The tables that Cairn ships, read at their first use.
+    package static let standard: MappingTables = {
+        do { return try MappingTables(text: StandardTables.text) } catch {
+            preconditionFailure("the built-in HL7 tables are invalid: \(error)")
+        }
+    }()
 
     private init(text: String) throws(HL7Error) { try read(text, firstLine: 0) }
 
     /// The standard tables, with a site's text over them. Its rules for an element replace all
     /// standard rules for that element, and its codes replace the same codes.
     package init(overriding site: String = "") throws(HL7Error) {
-        self = try Self.standard.get()
+        self = .standard
         let known = Set(rules.keys)
         try read(site, firstLine: -site.utf8.count)
         var used = Set<String>()
