@@ -33,7 +33,8 @@ install_tools() {
     Scripts/axe.sh >/dev/null || code=1
     Scripts/icd-10-cm.sh >/dev/null || code=1
     Scripts/storage-tools.sh >/dev/null || code=1
-    for tool in check-openapi check-smart check-fhirclient check-extract s3-server; do
+    [ -z "${CAIRN_SOAK:-}" ] || Scripts/check-openapi.sh --prepare || code=1
+    for tool in check-smart check-fhirclient check-extract s3-server; do
         "Scripts/$tool.sh" --prepare || code=1
     done
     return "$code"

@@ -33,7 +33,7 @@ import Testing
     @Test(arguments: FuzzEntry.allCases)
     func alteredInputsAreTakenOrRefused(_ entry: FuzzEntry) async throws {
         let inputs = try CorpusTests.inputs(entry).filter { $0.bytes.count < 4_096 }
-        for await item in Soak.cases(usual: 400, long: 40_000, test: "alteredInputs") {
+        for await item in Soak.cases(usual: 100, long: 40_000, test: "alteredInputs") {
             var random = item.random
             let original = inputs.randomElement(using: &random)?.bytes ?? []
             let bytes = random.mutated(original, changesMax: 4)

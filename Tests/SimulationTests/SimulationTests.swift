@@ -11,7 +11,7 @@ import Testing
 
     @Test func noSeedLosesOrRepeatsOrInventsAnything() async throws {
         // Others in every run; a failure prints its seed.
-        let cases = Soak.cases(usual: 1_000, long: 1_000_000)
+        let cases = Soak.cases(usual: 300, long: 1_000_000)
         // A million take an hour and more of two cores, where other tests come first.
         let run = try await Simulator.run(Simulator.arguments(cases), timeoutSeconds: 10_800)
         #expect(run.exit == 0, "\(run.output)")

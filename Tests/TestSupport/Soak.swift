@@ -28,6 +28,11 @@ package enum Soak {
     /// How often something is done. Where it cannot be divided, it is done in the first part.
     package static func times(_ usual: Int, long: Int) -> Int { isOn ? long : usual }
 
+    /// The arguments of a test: the usual ones, and in the long version more variants of them.
+    package static func variants<Value>(_ usual: [Value], more: [Value]) -> [Value] {
+        isOn ? usual + more : usual
+    }
+
     /// Whether a numbered case belongs to this part.
     package static func takes(_ number: Int) -> Bool { number % part.count == part.index }
 

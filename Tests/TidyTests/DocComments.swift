@@ -1,3 +1,5 @@
+import Foundation
+
 /// Declarations for other targets that nobody documented.
 enum DocComments {
     private static let kinds: Set<String> = [
@@ -27,6 +29,7 @@ enum DocComments {
 
     /// Names of functions declared in protocols.
     static func requirements(in file: SourceFile) -> Set<String> {
+        guard file.mentions("protocol") else { return [] }
         var names: Set<String> = []
         var isInside = false
         for line in SwiftCode(blanked: file.code).lines {
@@ -42,6 +45,10 @@ enum DocComments {
 
     /// The name that a `package` or `public` line declares, or `nil`.
     private static func declaration(_ line: String) -> String? {
+        guard line.withCString({ strstr($0, "package ") != nil || strstr($0, "public ") != nil })
+        else {
+            return nil
+        }
         let parts = line.replacing(" func < ", with: " func == ")
             .split { $0 == " " || $0 == "(" || $0 == "<" || $0 == ":" }.map(String.init)
         guard let kind = parts.firstIndex(where: kinds.contains), kind + 1 < parts.count,

@@ -63,7 +63,8 @@ enum Documents {
 
     /// `docs/NAME.md` named in a comment of source, schema or script.
     static func mentioned(in file: SourceFile) -> [Finding] {
-        file.lines.enumerated().flatMap { index, line in
+        guard file.mentions("docs/") else { return [] }
+        return file.lines.enumerated().flatMap { index, line in
             line.components(separatedBy: "docs/").dropFirst().compactMap { rest in
                 let name = rest.prefix { $0.isLetter || $0.isNumber || "/-._".contains($0) }
                 guard let end = name.range(of: ".md")?.upperBound else { return nil }

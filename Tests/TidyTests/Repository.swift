@@ -52,7 +52,10 @@ struct SourceFile: Sendable {
         return (inTarget.first ?? "") + (isFeatureContract ? "Contract" : "")
     }
 
-    var lines: [Substring] { text.split(separator: "\n", omittingEmptySubsequences: false) }
+    var lines: [Substring] {
+        text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+            .map { Substring($0) }
+    }
 
     /// Whether the text has these bytes: far cheaper than a look at each line's characters.
     func mentions(_ token: String) -> Bool {

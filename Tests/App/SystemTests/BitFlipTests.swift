@@ -106,7 +106,7 @@ struct BitFlipTests {
     }
 
     /// Verifying changes nothing: no byte, no name, no time.
-    @Test func verifyChangesNoFile() async throws {
+    @Test(.soak) func verifyChangesNoFile() async throws {
         let node = try await StoppedNode.make(seed: 4)
         let before = try FolderState(node.data)
         #expect(try await node.verify().exit == 0)

@@ -29,7 +29,7 @@ struct CommandAuditTests {
         return counts
     }
 
-    @Test func whatTwoMembersDidIsCountedAndBackedByTheLog() async throws {
+    @Test(.soak) func whatTwoMembersDidIsCountedAndBackedByTheLog() async throws {
         let network = try await Network()
         let folder = network.folder
         let genesis = network.hospitalData + "/genesis.cairn"

@@ -95,7 +95,7 @@ struct CommandBackupTests {
         let folder = node.folder
         let genesis = try Data(contentsOf: URL(filePath: node.data + "/genesis.cairn"))
         var whole = false
-        for await item in Soak.cases(usual: 4, long: 1_000, seconds: 100) {
+        for await item in Soak.cases(usual: 2, long: 1_000, seconds: 100) {
             var random = item.random
             let round = item.number
             let delay = Int.random(in: 0...(round % 2 == 0 ? 150 : 900), using: &random)

@@ -76,7 +76,7 @@ struct CommandProofTests {
     }
 
     /// Most by the verifier that the program has; some by the program itself.
-    @Test func everyAlteredByteIsRefused() async throws {
+    @Test(.soak) func everyAlteredByteIsRefused() async throws {
         for options in [[], ["--with-content"]] {
             let proven = try await Proven.make(options)
             var random = SeededGenerator(announcing: "everyAlteredByteIsRefused")

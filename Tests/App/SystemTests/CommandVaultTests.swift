@@ -97,7 +97,7 @@ struct CommandVaultTests {
     }
 
     /// The fragments hold everything that the catalogue does.
-    @Test func lostCatalogueIsRebuiltFromFragments() async throws {
+    @Test(.soak) func lostCatalogueIsRebuiltFromFragments() async throws {
         let folder = try TempFolder("rebuild")
         let data = folder.path + "/data"
         let command = ["vault", "rebuild", "--data", data]
@@ -127,7 +127,7 @@ struct CommandVaultTests {
     }
 
     /// Buckets that deny access are not empty: the command names them and writes no catalogue.
-    @Test(.enabled(if: S3Service.isThere, Comment(rawValue: S3Service.absence)))
+    @Test(.soak, .enabled(if: S3Service.isThere, Comment(rawValue: S3Service.absence)))
     func aRebuildFailsWhileBucketsDenyAccess() async throws {
         let service = try S3Service.shared.get()
         let folder = try TempFolder("denied")

@@ -19,7 +19,7 @@ struct DeploymentTests {
         return try await check("--prepare").exit != 3
     }
 
-    @Test(.enabled("needs etcd, and micromamba for Helm and Compose", isPossible))
+    @Test(.soak, .enabled("needs etcd, and micromamba for Helm and Compose", isPossible))
     func theirCommandsStartNetworksThatExposeTheAlertsMetrics() async throws {
         let result = try await Self.check(try CairnBinary.path())
         #expect(result.exit == 0, "\(result)")

@@ -141,7 +141,7 @@ import Testing
         #expect(try await !RunningServer.start(data).stop().stderr.contains("To set up"))
     }
 
-    @Test func aRenamedMemberAdmitsOthersAndProvesItsRecords() async throws {
+    @Test(.soak) func aRenamedMemberAdmitsOthersAndProvesItsRecords() async throws {
         let network = try await Network()
         let server = network.hospital
         let wallet = try WalletFile.read(server.wallet).unlock(passphrase: nil)

@@ -29,7 +29,7 @@ struct IPFSAndRcloneTests {
         try files.setAttributes([.posixPermissions: 0o600], ofItemAtPath: folder.path + "/account")
     }
 
-    @Test func recordsSurviveLossesAndErasureClaimsOnlyTheKeys() async throws {
+    @Test(.soak) func recordsSurviveLossesAndErasureClaimsOnlyTheKeys() async throws {
         var node = try await RunningServer.start(data)
         try await write("Okafor", node)
         try kubo.run("kill")

@@ -125,7 +125,7 @@ struct InteropTests {
     }
 
     /// Over HTTP, more than one tile: the second node's log, whose leaves the first one ordered.
-    @Test(.enabled(if: OtherTools.goIsThere, OtherTools.goAbsence))
+    @Test(.soak, .enabled(if: OtherTools.goIsThere, OtherTools.goAbsence))
     func goWalksTheTilesOfBothNodes() async throws {
         let spoken = try await Spoken.make()
         let interop = try await OtherTools.buildInterop(in: spoken.folder)

@@ -87,7 +87,9 @@ struct NetworkJoinTests {
 
     /// The clinic's own authority issues a certificate for a key that is not on the ledger: the
     /// clinic's node with another transport key.
-    @Test func aKeyThatIsNotOnTheLedgerIsRefusedByNameThoughItsAuthorityIsKnown() async throws {
+    @Test(.soak) func aKeyThatIsNotOnTheLedgerIsRefusedByNameThoughItsAuthorityIsKnown()
+        async throws
+    {
         let network = try await Network.pair()
         try await network.agree()
         _ = try await network.second().stop()

@@ -107,7 +107,7 @@ struct NetworkRestoreTests {
         #expect(try await !client.warnsOfLoss("/patients/ada"))
     }
 
-    @Test func copiesReturnAndTheirHolderWarns() async throws {
+    @Test(.soak) func copiesReturnAndTheirHolderWarns() async throws {
         let network = try await Network.pair()
         var client = try await network.hospital.client()
         let clinic = try await network.second().client()
@@ -160,7 +160,7 @@ struct NetworkRestoreTests {
         #expect(verified.exit == 0 && !verified.stdout.contains("version is lost"), "\(verified)")
     }
 
-    @Test func copiesThatCannotReturnAreDestroyedAndLostLabelsHoldTheShare() async throws {
+    @Test(.soak) func copiesThatCannotReturnAreDestroyedAndLostLabelsHoldTheShare() async throws {
         let network = try await Network.pair()
         var client = try await network.hospital.client()
         let clinic = try await network.second().client()

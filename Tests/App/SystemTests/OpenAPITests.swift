@@ -7,6 +7,7 @@ import Testing
 @Suite("The API as described")
 struct OpenAPITests {
     @Test(
+        .soak,
         .enabled("schemathesis needs python3 with venv, pip and a network", Schemathesis.isWanted))
     func answersAreAsTheDocumentSays() async throws {
         var random = SeededGenerator(announcing: "schemathesis")

@@ -215,7 +215,7 @@ struct OutsideWitnessTests {
     }
 
     /// A log that Go's packages make, witnessed by a node; and what Go says of a witnessed note.
-    @Test(.enabled(if: OtherTools.goIsThere, OtherTools.goAbsence))
+    @Test(.soak, .enabled(if: OtherTools.goIsThere, OtherTools.goAbsence))
     func goAndTheNodeAgreeAboutWitnessing() async throws {
         let log = try await WitnessedLog()
         try await log.write()

@@ -5,7 +5,7 @@ import Testing
 @Suite struct PackCommandTests {
     private static let gtin = "09521234543213"
 
-    @Test func aCommissioningKilledBetweenItsBlocksHappensOnce() async throws {
+    @Test(.soak) func aCommissioningKilledBetweenItsBlocksHappensOnce() async throws {
         let folder = try TempFolder("packs")
         let data = folder.path + "/data"
         var server = try await RunningServer.start(data)

@@ -62,7 +62,7 @@ struct PatientMatchTests {
         #expect(events.count { "\($0)".contains("sent to Clinic") } == 1, "\(log)")
     }
 
-    @Test func staffFindReviewAndLinkAcrossMembers() async throws {
+    @Test(.soak) func staffFindReviewAndLinkAcrossMembers() async throws {
         let network = try await Network.pair()
         let hospital = try await network.hospital.client()
         let clinic = try await network.second().client()

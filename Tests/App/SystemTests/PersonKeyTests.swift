@@ -283,7 +283,7 @@ struct PersonKeyTests {
 
     /// A nurse has lost their only wallet. Their own member's administrator and another member's,
     /// each at their own node, give them a new key, and neither can do it alone.
-    @Test func twoMembersGiveSomebodyANewKeyForALostWallet() async throws {
+    @Test(.soak) func twoMembersGiveSomebodyANewKeyForALostWallet() async throws {
         let clock = try await SetClock()
         let network = try await Network.pair(
             hospitalEnvironment: clock.environment, clinicEnvironment: clock.environment)

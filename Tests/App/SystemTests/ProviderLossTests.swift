@@ -14,7 +14,7 @@ struct ProviderLossTests {
 
     /// Two of six providers may lose everything: all records read, and reading brings the
     /// fragments back.
-    @Test func anyTwoProvidersMayBeEmptied() async throws {
+    @Test(.soak) func anyTwoProvidersMayBeEmptied() async throws {
         let node = try await StoppedNode.make(seed: 21, kinds: Self.readable)
         let before = try node.files("providers")
         let pairs = (1...6).flatMap { first in
@@ -79,7 +79,7 @@ struct ProviderLossTests {
     }
 
     /// Files that nobody put there are told, and do no harm.
-    @Test func strayFilesAmongFragmentsAreWarnings() async throws {
+    @Test(.soak) func strayFilesAmongFragmentsAreWarnings() async throws {
         let node = try await StoppedNode.make(seed: 24)
         let place = node.data + "/providers/3"
         try FileManager.default.createDirectory(

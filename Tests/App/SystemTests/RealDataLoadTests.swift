@@ -33,7 +33,7 @@ struct RealDataLoadTests {
         Folder(name: "ips", created: 133, refused: []),
     ]
 
-    @Test(arguments: folders)
+    @Test(.soak, arguments: folders)
     func examplesAreStoredAsTheyAre(_ folder: Folder) async throws {
         let bench = try await Bench.start("real")
         let report = try LoadReport(

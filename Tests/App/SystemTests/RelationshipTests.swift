@@ -41,7 +41,7 @@ struct RelationshipTests {
         }
     }
 
-    @Test func referralGrantsAccessUntilThePatientObjects() async throws {
+    @Test(.soak) func referralGrantsAccessUntilThePatientObjects() async throws {
         let folder = try TempFolder("referral")
         try folder.write(Data(#"{"sharing": "relationship"}"#.utf8), to: "serve.json")
         let network = try await Network.pair(

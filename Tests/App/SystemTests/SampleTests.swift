@@ -21,7 +21,7 @@ struct SampleTests {
         try await CairnBinary.run(["sample", "--out", folder] + more)
     }
 
-    @Test func theSameOptionsGiveTheSameFiles() async throws {
+    @Test(.soak) func theSameOptionsGiveTheSameFiles() async throws {
         let folder = try TempFolder("sample")
         let paths = ["a", "b", "c"].map { folder.url($0).path }
         for (path, seed) in zip(paths, ["5", "5", "6"]) {
@@ -66,7 +66,7 @@ struct SampleTests {
     }
 
     /// Both members' files are accepted by a node, entry by entry; loaded again nothing changes.
-    @Test func everythingIsAccepted() async throws {
+    @Test(.soak) func everythingIsAccepted() async throws {
         let bench = try await Bench.start("sample")
         let path = bench.folder.url("files").path
         let patients = Soak.times(24, long: 60)

@@ -138,7 +138,7 @@ struct SecretsTests {
     }
 
     /// The node is killed while it goes over to another storage key; its next start goes on.
-    @Test func aStorageKeyIsReplacedThoughTheNodeIsKilled() async throws {
+    @Test(.soak) func aStorageKeyIsReplacedThoughTheNodeIsKilled() async throws {
         let folder = try TempFolder("secrets")
         let data = folder.path + "/data"
         var server = try await RunningServer.start(data)

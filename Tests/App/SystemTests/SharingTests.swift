@@ -95,7 +95,7 @@ struct SharingTests {
 
     /// A member that is cut off does not learn that a share has ended: it reads on for as long as
     /// the network's founder has said, and no longer.
-    @Test func copiesRestWhileNobodyElseIsHeard() async throws {
+    @Test(.soak) func copiesRestWhileNobodyElseIsHeard() async throws {
         let folder = try TempFolder("silence")
         try folder.write(Data(#"{"silenceSeconds": 4}"#.utf8), to: "serve.json")
         let network = try await Network.pair(

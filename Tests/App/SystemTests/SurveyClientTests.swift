@@ -14,7 +14,7 @@ import Testing
         return result.stdout.trimmingCharacters(in: .whitespacesAndNewlines)
     }
 
-    @Test func bothResumeARequestAndAnswerWithoutCredentials() async throws {
+    @Test(.soak) func bothResumeARequestAndAnswerWithoutCredentials() async throws {
         let made = try await run("wallet", "new", "--out", wallet, "--json")
         let person = try #require(try JSONText(Data(made.utf8))["person"]?.text)
         try await run("person", "enrol", "--wallet-public", wallet, "--role", "patient")

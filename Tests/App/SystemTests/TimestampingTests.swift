@@ -179,7 +179,9 @@ struct TimestampingTests {
         try await writesGoOn()
     }
 
-    @Test(arguments: ["nonce", "error"] + (Soak.isOn ? ["imprint", "expired", "foreign"] : []))
+    @Test(
+        .soak,
+        arguments: ["nonce", "error"] + (Soak.isOn ? ["imprint", "expired", "foreign"] : []))
     func invalidOptionalTimestampsOnlyWarn(mode: String) async throws {
         let stamped = try await StampedNode(required: false)
         try stamped.authority.set(mode)

@@ -1,11 +1,12 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// A server that dies between a file's last byte and the answer.
 @Suite("The end of an upload", .serialized)
 struct UploadCrashTests {
     /// Sealed and not handed in; in the chain and not applied; everywhere and not answered.
-    @Test(arguments: ["after-vault", "after-chain-sync", "after-index"])
+    @Test(arguments: Soak.variants(["after-chain-sync"], more: ["after-vault", "after-index"]))
     func theFileIsThereOnceWhereverTheServerDies(_ place: String) async throws {
         let folder = try TempFolder("upload")
         let file = folder.url("note").path

@@ -5,6 +5,7 @@ import Foundation
 import LedgerCore
 import StandardContracts
 import SwiftProtobuf
+import TestSupport
 import Testing
 
 import struct LedgerCore.Digest
@@ -128,9 +129,8 @@ import struct LedgerCore.Digest
     }
 
     /// As above, but the altered file's own digest is made to hold again.
-    @Test(arguments: [UInt8(0x01), 0x80]) func everyAlteredByteIsRefusedUnderItsOwnDigest(
-        _ flip: UInt8
-    ) throws {
+    @Test(arguments: Soak.variants([UInt8(0x01)], more: [0x80]))
+    func everyAlteredByteIsRefusedUnderItsOwnDigest(_ flip: UInt8) throws {
         let scenario = try ProofScenario(memberCount: 1)
         let body = Array(ProofFile.bytes(scenario.proof).dropLast(Digest.size))
         for position in body.indices {

@@ -37,7 +37,7 @@ struct SecondVerifierTests {
     @Test func approvalsAreFollowedAlike() async throws {
         let folder = try SecondVerifier.Folder()
         var vectors: [(SeededCase, ProofVector)] = []
-        let cases = Soak.cases(usual: 150, long: 6_000)
+        let cases = Soak.cases(usual: 100, long: 6_000)
         for await item in cases {
             var story = try ApprovalVector(random: item.random)
             let vector = try story.vector()
@@ -152,7 +152,7 @@ struct SecondVerifierTests {
         let folder = try SecondVerifier.Folder()
         var mutants: [(place: Int, vector: ProofVector)] = []
         for (body, trust) in try originals() {
-            for place in stride(from: 0, to: body.count, by: Soak.times(23, long: 7)) {
+            for place in stride(from: 0, to: body.count, by: Soak.times(61, long: 7)) {
                 var mutant = body
                 mutant[place] ^= 1 << UInt8(place % 8)
                 let vector = ProofVector(

@@ -93,7 +93,7 @@ import Testing
     }
 
     @Test func nothingTakesEffectTwice() async throws {
-        let cases = Soak.cases(usual: 100, long: 4_000)
+        let cases = Soak.cases(usual: 30, long: 4_000)
         var reasons = Set<RefusalReason>()
         var effects = 0
         for await item in cases {

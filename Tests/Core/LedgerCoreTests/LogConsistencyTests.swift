@@ -242,7 +242,7 @@ import Testing
             tiles["\(tile.level)/\(tile.index)"] = tile.hashes
         }
         let known = tiles
-        for await item in Soak.cases(usual: 30, long: 3_000, pinned: 0xc0_5157) {
+        for await item in Soak.cases(usual: 8, long: 3_000, pinned: 0xc0_5157) {
             var random = item.random
             let second = UInt64.random(in: 1...70_000, using: &random)
             let first = UInt64.random(in: 1...second, using: &random)

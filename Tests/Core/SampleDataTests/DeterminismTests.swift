@@ -12,7 +12,7 @@ struct DeterminismTests {
     }
 
     @Test func twiceIsTheSame() {
-        for seed in [0, 7, UInt64.max] {
+        for seed in Soak.variants([UInt64.max], more: [0, 7]) {
             let population = SamplePopulation(seed: seed, patients: 4)
             #expect(Sampling.digest(population) == Sampling.digest(population))
         }

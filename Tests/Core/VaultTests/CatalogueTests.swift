@@ -92,7 +92,7 @@ import Testing
         let frames = try frames(good)
         let last = frames[frames.count - 2]
         // The append of the last record cut anywhere; the lookup store does not have it yet.
-        for end in stride(from: last + 1, to: good.count, by: 7) {
+        for end in stride(from: last + 1, to: good.count, by: Soak.times(43, long: 7)) {
             try FileManager.default.removeItem(atPath: "\(fixture.directory)/index")
             try fixture.write(Self.file, Array(good[..<end]))
             let vault = try fixture.open()

@@ -52,7 +52,7 @@ struct InnerPackTests {
         for lost in [[], [1, 4], [3, 6]] {
             for provider in lost { try fixture.empty("providers/\(provider)") }
             try await expect(0..<all, of: version, in: vault)
-            for _ in 0..<5 {
+            for _ in 0..<Soak.times(1, long: 5) {
                 let start = Int.random(in: 0..<all - (2 << 20), using: &random)
                 let end = Int.random(in: start + (1 << 20) + 1...all, using: &random)
                 try await expect(start..<end, of: version, in: vault)

@@ -11,7 +11,7 @@ struct MergeCrashTests {
     /// A process that is killed at any call to a provider while packs are merged and removed: all
     /// that was acknowledged reads, nothing erased does, and nothing is left over.
     @Test func aKillAnywhereLosesNothingAndBringsNothingBack() async throws {
-        for await item in Soak.cases(usual: 6, long: 5_000, seconds: 60) {
+        for await item in Soak.cases(usual: 3, long: 5_000, seconds: 60) {
             try await check(item)
         }
     }

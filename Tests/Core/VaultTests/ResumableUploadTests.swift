@@ -49,10 +49,13 @@ struct ResumableUploadTests {
         #expect(vault.incoming.withLock { $0 } == [])
     }
 
-    @Test(arguments: [
-        0, 1, chunk - 1, chunk, chunk + 1, pack - chunk, pack - 1, pack, pack + 1, pack + chunk,
-        pack + chunk + 1, 2 * pack,
-    ])
+    @Test(
+        arguments: Soak.variants(
+            [0, chunk + 1, pack - 1, pack],
+            more: [
+                1, chunk - 1, chunk, pack - chunk, pack + 1, pack + chunk, pack + chunk + 1,
+                2 * pack,
+            ]))
     func uploadResumesAtTheSavedOffset(_ cut: Int) async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
@@ -125,7 +128,7 @@ struct ResumableUploadTests {
     }
 
     /// Without `keep` whole packs survive; what was acknowledged before is never less.
-    @Test(arguments: [1, chunk, pack, pack + chunk])
+    @Test(arguments: Soak.variants([1, pack + chunk], more: [chunk, pack]))
     func aCrashTakesNothingBackThatWasKept(_ kept: Int) async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()

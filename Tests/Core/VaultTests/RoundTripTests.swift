@@ -9,10 +9,10 @@ import Testing
 private let mebibyte = 1024 * 1024
 
 @Suite(.ownThreads) struct RoundTripTests {
-    @Test(arguments: [
-        0, 1, 3000, 65_535, 65_536, 65_537, 131_072, 8 * mebibyte - 1, 8 * mebibyte,
-        8 * mebibyte + 1, 16 * mebibyte, 20 * mebibyte,
-    ])
+    @Test(
+        arguments: Soak.variants(
+            [0, 1, 3000, 65_535, 65_536, 65_537, 131_072, 8 * mebibyte, 8 * mebibyte + 1],
+            more: [8 * mebibyte - 1, 16 * mebibyte, 20 * mebibyte]))
     func whatIsPutOrUploadedComesBackAndSurvivesReopening(_ size: Int) async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()

@@ -37,7 +37,9 @@ struct NodeLifeTests {
         #expect(report.versions == 1)
     }
 
-    @Test(.enabled(if: SharedData.isPresent, Comment(rawValue: SharedData.absence)))
+    @Test(
+        .enabled(if: Soak.isOn, "only make soak runs it"),
+        .enabled(if: SharedData.isPresent, Comment(rawValue: SharedData.absence)))
     func syntheaBundlesLoadAndVerify() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)

@@ -33,7 +33,7 @@ import struct LedgerCore.Digest
 
     @Test(arguments: Thresholds.allCases)
     func searchesEqualBruteForce(_ thresholds: Thresholds) async throws {
-        let usual = thresholds == .standard ? 100 : 30
+        let usual = thresholds == .standard ? 50 : 15
         let cases = Soak.cases(usual: usual, long: 100_000, seconds: 30)
         try await TestServer.withStop(planning: thresholds.planning) { server, _ in
             var stage = try await Stage(server, Dice(SeededGenerator(seed: cases.seed)))

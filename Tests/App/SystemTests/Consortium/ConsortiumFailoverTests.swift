@@ -161,7 +161,7 @@ struct ConsortiumFailoverTests {
         #expect(try await network.agree().height >= before + count)
     }
 
-    @Test func aMissingClientCertificateIsNamed() async throws {
+    @Test(.soak) func aMissingClientCertificateIsNamed() async throws {
         let network = try await EtcdNetwork(members: 1, etcdCount: 1)
         let options = ["--etcd", network.etcd.endpoints[0], "--etcd-ca", network.etcd.authority]
         let child = try RunningServer.spawn(network.folder.path + "/new", arguments: options)

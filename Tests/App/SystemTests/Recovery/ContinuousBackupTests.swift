@@ -115,7 +115,7 @@ import Testing
         #expect(try await site.node.client().warnsOfLoss("/patients/a"))
     }
 
-    @Test(.enabled(if: S3Service.isThere, "\(S3Service.absence)"))
+    @Test(.soak, .enabled(if: S3Service.isThere, "\(S3Service.absence)"))
     func aBucketBringsBackFilesWhoseBackendsAreLostToo() async throws {
         try folder.write(Data(S3Service.credentials.utf8), to: "credentials")
         chmod(folder.path + "/credentials", 0o600)

@@ -6,8 +6,8 @@ import Testing
 @Suite(.serialized, .enabled(if: EtcdNetwork.isPossible, "etcd is missing"))
 struct DiskLossTests {
     @Test(
-        arguments: [(false, false), (true, true)]
-            + (Soak.isOn ? [(false, true), (true, false)] : []))
+        arguments: Soak.variants(
+            [(false, false), (true, true)], more: [(false, true), (true, false)]))
     func everyAcknowledgedWriteIsPresentOrFlagged(onEtcd: Bool, waits: Bool) async throws {
         let network = try await EtcdNetwork(members: 2, etcdCount: 1, onEtcd: onEtcd) {
             _, settings, _ in

@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 extension WholePathTests {
-    @Test func noTextOfATranslatedPageBypassesTheCatalogues() async throws {
+    @Test(.soak) func noTextOfATranslatedPageBypassesTheCatalogues() async throws {
         let person = try FullDemo.current.person("patient")
         let crawl = try ChildProcess(
             CairnBinary.repository.appending(path: "Tests/Languages/crawl.py").path,

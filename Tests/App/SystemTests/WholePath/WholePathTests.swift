@@ -44,7 +44,7 @@ struct WholePathTests {
     }
 
     /// Packs of the demo's private lot go to main, while one of the channel's members is killed.
-    @Test func aPackLeavesThePrivateChannelOnceDespiteAKill() async throws {
+    @Test(.soak) func aPackLeavesThePrivateChannelOnceDespiteAKill() async throws {
         let demo = try demo
         var moved = 0
         for await seeded in Soak.cases(usual: 1, long: 20, pinned: 1, seconds: 100) {

@@ -1,10 +1,11 @@
 import FHIR
 import HL7v2
 @testable import NodeTestSupport
+import TestSupport
 import Testing
 
 @Suite(.features) struct OfflineInterfaceTests {
-    @Test(arguments: ["lab", MLLPSettings.implicitName])
+    @Test(arguments: Soak.variants(["lab"], more: [MLLPSettings.implicitName]))
     func aSystemOnSiteGetsEachChangeOnce(name: String) async throws {
         try await TestNetwork.with(["Laboratory"]) { other in
             let laboratory = other[0].administrator

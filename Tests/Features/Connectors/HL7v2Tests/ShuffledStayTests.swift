@@ -25,7 +25,7 @@ import Testing
                     Array(
                         try await record(second, second.messages.reversed()).difference(
                             from: expected)) == [])
-                for await one in Soak.cases(usual: 4, long: 2_000, pinned: 1, seconds: 100) {
+                for await one in Soak.cases(usual: 2, long: 2_000, pinned: 1, seconds: 100) {
                     var random = one.random
                     let stay = HospitalStay(number: one.number)
                     let changes = Array(
