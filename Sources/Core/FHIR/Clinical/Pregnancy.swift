@@ -24,11 +24,41 @@ package enum Pregnancy {
     }
 
     /// The position of a current Condition that says so, or else of the newest Observation if that
-    /// does.
+    /// does. Neither counts if a Condition or Procedure records a later delivery.
     package static func evidence(in records: [JSONView], nowMs: Int64) -> Int? {
         func time(_ place: Int) -> Int64 { records[place].clinicalDate?.timeMs ?? nowMs }
+        func datedMs(_ record: JSONView) -> Int64? {
+            record.clinicalDate?.timeMs
+                ?? record["meta"]?["lastUpdated"]?.string.flatMap(FHIRTime.range)?.lowMs
+        }
+        // A delivery or a loss counts by its whole wording: "previous caesarean" is none. Without a
+        // time of its own it may be her history, unless it speaks of the time after a birth.
+        let births: Set = [
+            "birth", "caesarean", "cesarean", "childbirth", "delivery", "miscarriage", "stillbirth",
+        ]
+        let qualifiers: Set = [
+            "elective", "emergency", "live", "normal", "procedure", "section", "spontaneous",
+            "vaginal",
+        ]
+        let deliveredMs = records.compactMap { record -> Int64? in
+            let words = Set(
+                (record["code"]?.concept ?? "").lowercased().split { !$0.isLetter }.map(String.init)
+            ).subtracting(qualifiers)
+            let codes = record.codes("code")
+            let isAfter =
+                [["delivered"], ["postpartum", "care"], ["postnatal", "care"]].contains(words)
+                || codes.contains { ["Z37", "Z39", "O80", "O81", "O82"].contains($0.prefix(3)) }
+            let isBirth = !words.isEmpty && words.isSubset(of: births)
+            let hasOwnTime = record.choice("onset") != nil || record.choice("performed") != nil
+            if case .void = ClinicalState(record, nowMs: nowMs) { return nil }
+            guard isAfter || isBirth && hasOwnTime,
+                record["status"]?.string ?? "completed" == "completed"
+            else { return nil }
+            return datedMs(record)
+        }.filter { $0 <= nowMs }.max()
         let recent = records.indices.filter {
             ClinicalState(records[$0], nowMs: nowMs).isCurrent && time($0) > nowMs - lastsMs
+                && datedMs(records[$0]) ?? nowMs > deliveredMs ?? .min
         }
         let problem = recent.first { place in
             records[place].resourceType == "Condition"

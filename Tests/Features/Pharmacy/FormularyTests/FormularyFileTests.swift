@@ -11,7 +11,7 @@ import Testing
         }
         let others = """
             fosinopril nimodipine prednislone dapoxetine lormetazepam ganciclovir metolazone
-            tiagabine azacitidine sufentanil esmolol trandolapril
+            tiagabine azacitidine sufentanil betaxolol trandolapril
             """
         for name in Vocabulary.set(others) {
             #expect(starter.product(name).ingredients == [], "\(name)")

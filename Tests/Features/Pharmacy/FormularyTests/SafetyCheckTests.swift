@@ -151,7 +151,7 @@ import Testing
             methotrexate | 15 mg | - | how often
             methotrexate | 15 mg biweekly | - | biweekly
             methotrexate | 15 mg/m2 weekly | - | could not be read
-            methotrexate | 12 mg intrathecally once | - | no dose limit
+            methotrexate | 12 mg rectally once | - | no dose limit
             paracetamol | 1g q.d.s. | - | -
             paracetamol | 1,000 mg q4h | dose! | -
             paracetamol | 2 000 mg stat | dose! | -
@@ -189,8 +189,8 @@ import Testing
             levothyroxine | 100 mg mane | dose! | -
             levothyroxine | 100 µg mane | - | -
             morphine | 60 mg IV as a single dose | dose! | -
-            morphine | 60 mg by mouth twice a day for 7 days; with food | - | -
-            morphine | 60 mg bd | - | No route
+            morphine | 30 mg by mouth twice a day for 7 days; with food | - | -
+            morphine | 30 mg bd | - | No route
             morphine | 10 mg/h iv | dose! | -
             Insulin glargine 100 units/mL pen | Inject 10 units under the skin at bedtime | - | -
             Augmentin 500/125 | 625 mg tds | - | -

@@ -11,38 +11,43 @@ struct DoseCheck {
     var used: [Identifier] = []
     /// The current medicines that have the ingredient too.
     var others: [SafetyCheck.Taken] = []
+    /// Whether the directions have an amount such as "10U".
+    var abbreviatesUnits = false
 
     /// The adult age whose limits still apply to a child for whom the formulary has none.
     private static let adultMonths = 30.0 * 12
     /// A dose by weight is rounded to what can be measured.
-    private static let rounding = 1.1
+    static let rounding = 1.1
     /// Times `heaviestKg`: a weight above this is taken for an error, such as pounds for kg.
     private static let implausible = 1.25
 
     mutating func run(_ all: [DoseLimit]) {
-        var routes = directions.routes.union([product.route].compactMap(\.self))
-        if routes.count > 1 { routes.remove("injected") }
-        let bounds = all.filter { !$0.maxima.isEmpty }
-        if routes.isEmpty {
-            let usual = bounds.first.flatMap { $0.covers("oral") ? nil : $0.routes.first } ?? "oral"
-            routes = [usual]
-            let age = patient.ageMonths ?? Self.adultMonths
-            if bounds.contains(where: { $0.fits("month", age) && !$0.covers(usual) }) {
-                report.skip(
-                    "No route is given. Only the \(usual) limits of \(ingredient) were used.")
-            }
-        }
+        let hasBounds = all.contains { !$0.maxima.isEmpty }
+        let routes = routes(all)
+        checkRoutes(routes, all)
         for route in routes.sorted() {
             let limits = applicable(
-                all.filter { $0.covers(route) }, bounds.isEmpty ? "" : " by the \(route) route")
-            if limits.contains(where: \.isAvoided) {
-                report.alert(
-                    .dose, .severe, "Dose: \(ingredient) should not be given at this age or weight."
-                )
-            }
+                all.filter { $0.covers(route) }, hasBounds ? " by the \(route) route" : "")
+            checkPreparation(by: route, limits)
             for step in directions.steps { compare(step, with: limits) }
             if !others.isEmpty { compareSum(with: limits.flatMap(\.maxima)) }
         }
+    }
+
+    /// Those that the directions and the name give, or else the usual one.
+    mutating func routes(_ all: [DoseLimit]) -> Set<String> {
+        var routes = directions.routes.union([product.route].compactMap(\.self))
+        if routes.count > 1 { routes.remove("injected") }
+        guard routes.isEmpty else { return routes }
+        let bounds = all.filter { !$0.maxima.isEmpty }
+        let usual = bounds.first.flatMap { $0.covers("oral") ? nil : $0.routes.first } ?? "oral"
+        let age = patient.ageMonths ?? Self.adultMonths
+        // Nobody leaves out a spinal route.
+        let likely = bounds.filter { !Set($0.routes).isSubset(of: ["intrathecal", "epidural"]) }
+        if likely.contains(where: { $0.fits("month", age) && !$0.covers(usual) }) {
+            report.skip("No route is given. Only the \(usual) limits of \(ingredient) were used.")
+        }
+        return [usual]
     }
 
     /// Adds what the patient already takes, unless the new order is too much by itself.
@@ -88,13 +93,13 @@ struct DoseCheck {
     }
 
     /// The most that any step gives in a limit's span and unit.
-    private mutating func most(in maximum: DoseLimit.Maximum) -> Double? {
+    mutating func most(in maximum: DoseLimit.Maximum) -> Double? {
         directions.steps.compactMap {
             total($0, maximum.span, maximum.amount.unit, kg: patient.weight?.kg)
         }.max()
     }
 
-    private mutating func applicable(_ limits: [DoseLimit], _ byRoute: String) -> [DoseLimit] {
+    mutating func applicable(_ limits: [DoseLimit], _ byRoute: String) -> [DoseLimit] {
         guard !limits.isEmpty else {
             report.skip("The formulary has no dose limit for \(ingredient)\(byRoute).")
             return []
@@ -120,7 +125,7 @@ struct DoseCheck {
             }
             return kept
         }
-        if found.allSatisfy(\.maxima.isEmpty) {
+        if found.allSatisfy({ $0.maxima.isEmpty && $0.perHour == nil }) {
             report.skip("The formulary has no dose limit for \(ingredient) at this age or weight.")
         }
         guard !found.flatMap(\.maxima).contains(where: { !$0.isPerKg }) else { return found }
@@ -137,7 +142,7 @@ struct DoseCheck {
     }
 
     /// The newest weight. Asking for it notes if it is missing or old.
-    private mutating func weightKg() -> Double? {
+    mutating func weightKg() -> Double? {
         guard let weight = patient.weight else {
             report.skip("Dose by weight: there is no weight in the records that you may read.")
             return nil
@@ -174,10 +179,11 @@ struct DoseCheck {
                 "Dose: \(ingredient) is taken once a week, and these directions give it more often."
             )
         }
+        let maxima = limits.flatMap { limit in limit.maxima.map { ($0, limit.remark) } }
         // Of the limits that are exceeded, the lowest for each span.
         for span in DoseLimit.Span.allCases {
-            var exceeded = [(most: Double, text: String)]()
-            for maximum in limits.flatMap(\.maxima) where maximum.span == span {
+            var exceeded = [(most: Double, text: String, remark: String)]()
+            for (maximum, remark) in maxima where maximum.span == span {
                 let unit = maximum.amount.unit
                 let amounts = step.parts.flatMap(\.amounts)
                 guard !amounts.isEmpty else { continue }
@@ -200,11 +206,11 @@ struct DoseCheck {
                     (
                         most.value,
                         "\(Measure(given, unit).words)\(per) of \(ingredient) a \(span) "
-                            + "is above the limit of \(most.words)\(per)\(basis)"
+                            + "is above the limit of \(most.words)\(per)\(basis)", remark
                     ))
             }
             if let lowest = exceeded.min(by: <) {
-                return report.alert(.dose, .severe, "Dose: \(lowest.text).", used)
+                return report.alert(.dose, .severe, "Dose: \(lowest.text)." + lowest.remark, used)
             }
         }
     }
@@ -240,10 +246,9 @@ struct DoseCheck {
         return span == .dose || totals.isEmpty ? totals.max() : totals.reduce(0, +)
     }
 
-    private mutating func value(_ amount: Directions.Amount, _ unit: String, kg: Double?) -> Double?
-    {
+    mutating func value(_ amount: Directions.Amount, _ unit: String, kg: Double?) -> Double? {
         var measure = amount.measure
-        if unit == "puff" { return measure.unit == unit ? measure.value : nil }
+        if !Measure(1, unit).isSubstance { return measure.unit == unit ? measure.value : nil }
         // A combination's tablet goes by its first strength or their sum: 500/125 is 500 or 625 mg.
         let strengths = product.strengths.map(\.amount.value)
         if product.ingredients.count > 1, measure.unit == "mg", !amount.isPerKg,

@@ -19,6 +19,10 @@ package struct MedicationProfile: Sendable {
     package internal(set) var medicines: [Entry] = []
     /// Medicines that have run out or were stopped, and may still act.
     var finished: [(entry: Entry, endMs: Int64)] = []
+    /// Current orders that the one being checked renews. They are no duplicates of it.
+    var renewed: [Entry] = []
+    /// Whether a problem has only a code, from a system that the rules do not use.
+    var hasUnreadProblem = false
     /// Why there may be more, as sentences. None depends on a record that is hidden.
     package internal(set) var gaps: [String] = []
     var death: (sentence: String, record: Identifier)?

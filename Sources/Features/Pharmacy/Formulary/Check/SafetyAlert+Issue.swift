@@ -7,17 +7,26 @@ extension SafetyAlert {
         .contraindication: "COND",
     ]
 
+    /// Its DetectedIssue's code.
+    package var issueCode: String? { Self.codes[kind] }
+
     /// The elements of the DetectedIssue that do not depend on where it is stored.
+    package func raised(atMs: UInt64) -> JSONObject { issue("preliminary", atMs: atMs) }
+
+    /// The same, once a clinician has decided to go ahead.
     package func overridden(reason: String, by author: JSONObject, atMs: UInt64)
         -> JSONObject
     {
-        JSONObject([
-            "status": "final",
-            "code": Self.codes[kind].map { JSONObject.concept(Self.actCodes, $0) },
-            "severity": "high", "identifiedDateTime": Instant.format(Int64(clamping: atMs)),
-            "detail": text,
-            "mitigation": [JSONObject(["action": JSONObject(["text": reason]), "author": author])],
+        issue("final", atMs: atMs).adding([
+            "mitigation": [JSONObject(["action": JSONObject(["text": reason]), "author": author])]
         ])
     }
 
+    private func issue(_ status: String, atMs: UInt64) -> JSONObject {
+        JSONObject([
+            "status": status, "code": issueCode.map { JSONObject.concept(Self.actCodes, $0) },
+            "severity": "high", "identifiedDateTime": Instant.format(Int64(clamping: atMs)),
+            "detail": text,
+        ])
+    }
 }

@@ -18,7 +18,7 @@ extension SafetyCheck {
     /// What the rules about a product ask of the records.
     func factors(of product: Product) -> Set<String> {
         let isRenal = product.ingredients.contains {
-            knowledge.limits[$0]?.contains { $0.bands["egfr"] != nil } == true
+            knowledge.allLimits(of: $0).contains { $0.bands["egfr"] != nil }
         }
         return Set(
             product.substances.flatMap { knowledge.cautions(about: $0.tags) }.map(\.trigger.factor)

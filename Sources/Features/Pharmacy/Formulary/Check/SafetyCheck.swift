@@ -25,9 +25,19 @@ struct SafetyCheck {
         noteDoubts(
             product, "The medicine", medicine, "Allergies, interactions, duplicates and dose",
             &report)
+        if medicine.text.isEmpty, !medicine.codings.isEmpty, !product.isRecognised {
+            report.alert(
+                .unreadable, .severe,
+                "Unreadable: the medicine has only the code \(medicine.codings[0].code.quoted), "
+                    + "so nothing was checked.")
+        }
+        report.hasUnreadRecords = patient.hasUnreadProblem
         for entry in patient.allergies where !entry.item.deniesAllergies {
             let allergen = resolve(allergy: entry.item)
             noteDoubts(allergen, "The allergy", entry.item, nil, &report)
+            if entry.item.text.isEmpty, !allergen.isRecognisedAllergen {
+                report.hasUnreadRecords = true
+            }
             if let (severity, reason) = reaction(
                 to: product, allergen, isSameCode: medicine.sharesCode(with: entry.item))
             {
@@ -39,14 +49,12 @@ struct SafetyCheck {
         for (entry, current) in taken {
             noteDoubts(
                 current, "The current medicine", entry.item, "Interactions and duplicates", &report)
+            if entry.item.text.isEmpty, !current.isRecognised { report.hasUnreadRecords = true }
             if let reason = overlap(
                 product, current, isSameCode: medicine.sharesCode(with: entry.item),
                 isAllergy: false)
             {
-                let isRisky = product.substances.contains {
-                    current.ingredients.contains($0.name)
-                        && !$0.tags.isDisjoint(with: knowledge.highRisk)
-                }
+                let isRisky = isRiskyDuplicate(medicine, product, of: (entry, current))
                 report.alert(
                     .duplicate, isRisky ? .severe : .moderate,
                     "Duplicate therapy: \(entry.sentence) \(reason)", [entry.record])
@@ -60,7 +68,7 @@ struct SafetyCheck {
         while let last = named.substances.popLast() {
             noteInteractions(named, Product(substances: [last]), nil, &report)
         }
-        checkDose(medicine.dose, of: product, beside: taken, &report)
+        checkDose(medicine, of: product, beside: taken, &report)
         noteCautions(product, &report)
         noteEarlierStops(product, &report)
         noteQuantity(medicine, product, &report)
@@ -177,7 +185,8 @@ struct SafetyCheck {
         }
         if product.substances.allSatisfy({ !$0.tags.isDisjoint(with: knowledge.local) }) {
             let routes = Directions(Tokens(item.dose ?? "")).routes
-            product.staysLocal = routes.union([product.route].compactMap(\.self)) == ["topical"]
+                .union([product.route].compactMap(\.self))
+            product.staysLocal = !routes.isEmpty && routes.isSubset(of: Vocabulary.localRoutes)
         }
         return product
     }
@@ -270,75 +279,8 @@ struct SafetyCheck {
             report.alert(
                 .interaction, isTopical && worst == .severe ? .moderate : worst,
                 "Interaction of \(one.name) with \(two.name): \(effects).\(origin)\(proviso)"
-                    + (isTopical ? " Less is absorbed through the skin." : ""),
+                    + (isTopical ? " Little is absorbed by this route." : ""),
                 entry.map { [$0.record] } ?? [], source: gravest.last?.origin.source)
-        }
-    }
-
-    private func checkDose(
-        _ dose: String?, of product: Product, beside taken: [Taken], _ report: inout SafetyReport
-    ) {
-        guard !product.ingredients.isEmpty else { return }
-        var tokens = Tokens(dose ?? "")
-        var directions = Directions(tokens)
-        let inName = Directions(product.rest)
-        let isInName = product.form != "patch" && inName.parts.contains { $0.timesPerDay != nil }
-        if isInName, !tokens.items.isEmpty {
-            compare(inName, product, taken, &report)
-            report.skip("The medicine's name has directions too, which may differ from the dose.")
-        }
-        if directions.parts.allSatisfy(\.amounts.isEmpty) {
-            // The name may hold the dose, as in "methotrexate 250 mg daily". Otherwise one tablet
-            // is the least that can be meant.
-
-            if tokens.items.isEmpty, isInName {
-                directions = inName
-            } else {
-                report.skip(
-                    dose.map { "The dose \($0.quoted) has no amount that could be read." }
-                        ?? "No dose is given.")
-                if [nil, "tablet", "capsule", "suppository"].contains(product.form),
-                    product.strengths.contains(where: { $0.per == nil })
-                {
-                    tokens.items = ["1", "tablet", ","] + tokens.items
-                }
-                return compare(Directions(tokens), product, taken, &report)
-            }
-        }
-        let unread = directions.parts.flatMap(\.unread)
-        if !unread.isEmpty {
-            report.skip(
-                "Part of the dose could not be read: \(unread.joined(separator: " ").quoted).")
-        }
-        for step in directions.steps {
-            for part in step.parts {
-                if part.amounts.allSatisfy({ $0.measure.value == 0 }) {
-                    report.skip("Part of the dose has no amount that could be read.")
-                } else if part.timesPerDay == nil, part.amounts.contains(where: \.isPerDay) {
-                    report.skip("The single dose: the directions give only a day's amount.")
-                } else if part.timesPerDay == nil, step.dailyMax == nil {
-                    report.skip("The daily dose: the directions do not say how often.")
-                }
-            }
-        }
-        if directions.steps.count > 1 {
-            report.skip("The total dose on a day when one step follows another.")
-        }
-        compare(directions, product, taken, &report)
-    }
-
-    private func compare(
-        _ directions: Directions, _ product: Product, _ taken: [Taken], _ report: inout SafetyReport
-    ) {
-        for ingredient in product.ingredients {
-            var check = DoseCheck(
-                ingredient: ingredient, product: product, directions: directions, patient: patient,
-                report: report)
-            check.others = taken.filter {
-                $0.product.ingredients.contains(ingredient) && !$0.product.staysLocal
-            }
-            check.run(knowledge.limits[ingredient] ?? [])
-            report = check.report
         }
     }
 }

@@ -9,6 +9,8 @@ package struct SafetyAlert: Codable, Hashable, Sendable {
         case contraindication
         /// Only at a pharmacy: another member reports the medicine as stopped.
         case stopped
+        /// A code without text, which the formulary cannot read.
+        case unreadable
     }
 
     /// Only `severe` interrupts.
@@ -26,6 +28,9 @@ package struct SafetyAlert: Codable, Hashable, Sendable {
     package internal(set) var source: String?
     /// The patient's records that the text tells of. Not encoded.
     package internal(set) var records: [Identifier] = []
+
+    /// Whether nobody may override it. Not encoded.
+    package internal(set) var isFatal = false
 
     private enum CodingKeys: CodingKey { case kind, severity, text, source }
 
@@ -52,6 +57,14 @@ package struct SafetyReport: Codable, Sendable {
     package var scope =
         "Only the formulary's rules and the records that you may read are used. "
         + "Excipients, low doses and whatever stands only in a note are never checked."
+
+    /// Whether one of the patient's records has only a code, which the formulary cannot read. Not
+    /// encoded.
+    package internal(set) var hasUnreadRecords = false
+
+    private enum CodingKeys: CodingKey {
+        case recognised, alerts, notChecked, checkedAs, source, scope
+    }
 
     /// Whether going on needs a reason.
     package var interrupts: Bool { alerts.contains { $0.severity == .severe } }
@@ -81,6 +94,15 @@ package struct SafetyReport: Codable, Sendable {
         alert.records = records
         alert.source = source
         alerts.insert(alert, at: alerts.count { $0.severity.rank <= severity.rank })
+    }
+
+    mutating func fatal(_ text: String, source: String? = nil) {
+        let whole = "Fatal route: \(text). This cannot be overridden."
+        guard !alerts.contains(where: { $0.text == whole }) else { return }
+        var alert = SafetyAlert(kind: .dose, severity: .severe, text: whole)
+        alert.isFatal = true
+        alert.source = source
+        alerts.insert(alert, at: 0)
     }
 
     mutating func skip(_ text: String) {

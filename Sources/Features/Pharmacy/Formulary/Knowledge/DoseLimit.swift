@@ -17,8 +17,24 @@ struct DoseLimit: Sendable {
     private(set) var isWeekly = false
     /// Whether these patients should not get it at all.
     private(set) var isAvoided = false
+    /// Whether these routes can kill.
+    private(set) var isFatal = false
+    /// Whether a bolus can kill.
+    private(set) var mustBeDiluted = false
+    /// Whether "U" and "IU", which are misread as digits, must not stand for its units.
+    private(set) var needsUnitsInFull = false
+    /// The highest rate, as of a patch.
+    private(set) var perHour: Measure?
+    /// The strongest solution.
+    private(set) var perMillilitre: Measure?
+    /// It applies only to patients who do not take this medicine or group yet.
+    private(set) var naiveTo: String?
 
-    init(routes: String, patients: String, maxima: String, _ origin: DrugKnowledge.Origin) throws {
+    /// - Parameter declared: the formulary's name of a medicine or group.
+    init(
+        routes: String, patients: String, maxima: String, _ origin: DrugKnowledge.Origin,
+        declared: (String) throws -> String
+    ) throws {
         self.origin = origin
         let known = Set(Vocabulary.routes.values).sorted()
         self.routes =
@@ -34,6 +50,10 @@ struct DoseLimit: Sendable {
             )
         }
         for text in DrugKnowledge.list(patients) where !["any", "all"].contains(text.lowercased()) {
+            if text.lowercased().hasPrefix("new to ") {
+                naiveTo = try declared(String(text.dropFirst("new to ".count)))
+                continue
+            }
             guard let band = Self.band(text) else {
                 throw FormularyFault(
                     "\(text.quoted) is not all, or a range such as 3-12 months, 18+ years, "
@@ -42,6 +62,10 @@ struct DoseLimit: Sendable {
             }
             bands[band.unit, default: []].append(band.range)
         }
+        try read(maxima: maxima)
+    }
+
+    private mutating func read(maxima: String) throws {
         let ungrouped =
             maxima.utf8.split(separator: 0x2c).dropFirst().contains { $0.first != 0x20 }
             ? maxima.replacing(/\b[1-9]\d{0,2}(?:,\d{3})+(?!\d| ?g)/) { $0.0.filter(\.isNumber) }
@@ -53,6 +77,11 @@ struct DoseLimit: Sendable {
             }
             var tokens = Tokens(text).canonical
             tokens.take("avoid") { _, _ in isAvoided = true }
+            tokens.take("fatal") { _, _ in isFatal = true }
+            tokens.take("diluted") { _, _ in mustBeDiluted = true }
+            tokens.take("unit in full") { _, _ in needsUnitsInFull = true }
+            tokens.take("# \(Measure.units) / hour") { perHour = Measure($0[0], $1[1]) }
+            tokens.take("# \(Measure.units) / ml") { perMillilitre = Measure($0[0], $1[1]) }
             tokens.replace("# \(Measure.units)|puff / kg? /? dose|day|week") { numbers, words in
                 guard numbers[0] > 0, let span = Span(rawValue: words[5]) else { return nil }
                 self.maxima.append(

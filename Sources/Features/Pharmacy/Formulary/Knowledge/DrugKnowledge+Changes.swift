@@ -75,15 +75,15 @@ extension DrugKnowledge {
     }
 
     private func weakenedDoses(_ name: String, in new: DrugKnowledge) -> [String] {
-        let before = limits[name] ?? []
-        let after = new.limits[name] ?? []
+        let before = allLimits(of: name)
+        let after = new.allLimits(of: name)
         let added = after.filter { !before.map(\.origin.line).contains($0.origin.line) }
         return before.filter { old in
             let same = after.filter {
-                $0.bands == old.bands && Set($0.routes).isSuperset(of: old.routes)
+                $0.bands == old.bands && $0.naiveTo == old.naiveTo
+                    && Set($0.routes).isSuperset(of: old.routes)
             }
-            return old.isWeekly && !same.contains(where: \.isWeekly)
-                || old.isAvoided && !same.contains(where: \.isAvoided)
+            return old.losesARule(in: same)
                 || old.maxima.contains { most in
                     func holds(_ limit: DoseLimit) -> Bool {
                         limit.maxima.contains {
@@ -102,6 +102,22 @@ extension DrugKnowledge {
 }
 
 extension DoseLimit {
+    /// Whether it has a rule beside its maxima that none of these keeps.
+    fileprivate func losesARule(in others: [DoseLimit]) -> Bool {
+        let flags: [KeyPath<DoseLimit, Bool>] = [
+            \.isWeekly, \.isAvoided, \.isFatal, \.mustBeDiluted, \.needsUnitsInFull,
+        ]
+        if flags.contains(where: { flag in
+            self[keyPath: flag] && !others.contains { $0[keyPath: flag] }
+        }) {
+            return true
+        }
+        return [\DoseLimit.perHour, \.perMillilitre].contains { bound in
+            guard let most = self[keyPath: bound]?.value else { return false }
+            return !others.contains { $0[keyPath: bound]?.value ?? .infinity <= most }
+        }
+    }
+
     fileprivate func overlaps(_ other: DoseLimit) -> Bool {
         routes.contains(where: other.routes.contains)
             && bands.allSatisfy { unit, ranges in

@@ -16,6 +16,7 @@ extension DrugKnowledge {
     private static let fieldCounts: [String: ClosedRange<Int>] = [
         "formulary": 1...1, "class": 1...2, "group": 1...2, "medicine": 1...2, "product": 2...2,
         "allergen": 1...1, "unlisted": 1...1, "cross": 4...4, "interaction": 4...4, "dose": 4...4,
+        "breakthrough": 1...1, "combined": 1...1,
         "high-risk": 1...1, "local": 1...1, "long-acting": 1...1, "source": 1...1,
         "condition": 1...3, "result": 4...4, "genotype": 4...4, "caution": 4...4, "supply": 2...2,
     ]
@@ -146,17 +147,24 @@ extension DrugKnowledge {
             if kind == "medicine", known == nil { ingredientCount += 1 }
         case "product": try declare(list, .medicine, try declared(fields[1], as: [.medicine]))
         case "high-risk": highRisk.formUnion(try declared(fields[0], as: [.medicine, .group]))
+        case "breakthrough":
+            breakthrough.formUnion(try declared(fields[0], as: [.medicine, .group]))
+        case "combined": combined.formUnion(try declared(fields[0], as: [.medicine, .group]))
         case "long-acting": longActing.formUnion(try declared(fields[0], as: [.medicine, .group]))
         case "local": local.formUnion(try declared(fields[0], as: [.medicine, .group]))
         case "allergen": try declare(list, .allergen, [])
         case "unlisted": try declare(list, .unlisted, [])
-        case "dose":
-            let limit = try DoseLimit(
-                routes: fields[1], patients: fields[2], maxima: fields[3], origin)
-            for name in try declared(fields[0], as: [.medicine]) {
-                limits[name, default: []].append(limit)
-            }
+        case "dose": try add(limit: fields)
         default: try add(rule: kind, fields)
+        }
+    }
+
+    private mutating func add(limit fields: [String]) throws {
+        let limit = try DoseLimit(
+            routes: fields[1], patients: fields[2], maxima: fields[3], origin
+        ) { try declared($0, as: [.medicine, .group])[0] }
+        for name in try declared(fields[0], as: [.medicine, .group]) {
+            limits[name, default: []].append(limit)
         }
     }
 

@@ -51,9 +51,13 @@ package struct DrugKnowledge: Sendable {
     var classes: Set<String> = []
     /// Medicines and groups of which a second order interrupts.
     var highRisk: Set<String> = []
+    /// Those of them that may have one regular order and one single or as-needed one.
+    var breakthrough: Set<String> = []
+    /// Those of them whose dose is made up of several strengths.
+    var combined: Set<String> = []
     /// What still interacts for weeks after it is stopped.
     var longActing: Set<String> = []
-    /// Medicines and groups of which little is absorbed through the skin.
+    /// Medicines and groups of which little is absorbed through the skin, an eye or an ear.
     var local: Set<String> = []
     /// Beginnings and endings of names, such as `cef-` and `-cillin`.
     var stems: [(stem: String, group: String)] = []
@@ -81,6 +85,11 @@ package struct DrugKnowledge: Sendable {
 
     /// The set that Cairn ships: model-written and not clinically validated.
     package static func starter() throws -> DrugKnowledge { try parsedStarter.get() }
+
+    /// The limits of a medicine or group, followed by those of the groups that it is in.
+    func allLimits(of name: String) -> [DoseLimit] {
+        ([name] + (tags[name] ?? []).subtracting([name]).sorted()).flatMap { limits[$0] ?? [] }
+    }
 
     /// A name without its spaces and hyphens.
     static func key(_ tokens: some Sequence<String>) -> String {

@@ -24,7 +24,8 @@ package struct Product: Sendable {
     var salts: Set<String> = []
     var strengths: [Strength] = []
     var route: String?
-    /// Whether it goes on the skin, and the formulary says that little of it is absorbed.
+    /// Whether it goes on the skin or into an eye or ear, and the formulary says that little of it
+    /// is absorbed.
     var staysLocal = false
     var isModifiedRelease = false
     var namesAllergen = false

@@ -10,8 +10,8 @@ package struct RecordCheck {
     private let knowledge: DrugKnowledge
     private var conditions: [StoredVersion]?
 
-    /// How many results of each test are read, since the newest may be unusable. Checking a hold
-    /// raises this, to reach back to the time of the prescription.
+    /// How many results of each test are read, since the newest may be unusable. Checking a stored
+    /// order raises this, to reach back to the time of the prescription.
     private var resultsMax = 4
     /// LOINC's codes for a genotype, haplotype, variant and effect on metabolism, of any gene.
     private static let geneticCodes = ["84413-4", "84414-2", "69548-6", "53040-2", "51961-1"]
@@ -38,9 +38,11 @@ package struct RecordCheck {
             try known.finished.removeAll { try isLeftOut($0.entry.order ?? $0.entry.record) }
             try known.stopped.removeAll { try isLeftOut($0.entry.record) }
             // A renewal often arrives before the end of its predecessor.
-            known.medicines.removeAll {
-                $0.item.text == medicine.text && $0.item.dose == medicine.dose
+            func isRenewed(_ entry: MedicationProfile.Entry) -> Bool {
+                entry.item.text == medicine.text && entry.item.dose == medicine.dose
             }
+            known.renewed = known.medicines.filter(isRenewed)
+            known.medicines.removeAll(where: isRenewed)
             if known.isWeightImplausible, try known.weight.map({ try isLeftOut($0.record) }) == true
             {
                 known.weight = nil
@@ -152,16 +154,21 @@ package struct RecordCheck {
     {
         var all = try await problems(withPast: isLifelong)
         if name == PatientFact.pregnancy {
+            let procedures = try reader.list("Procedure", of: reader.combined(patient.row.record))
             let more =
                 try await problems(withPast: true)
                 + observations(Pregnancy.observationCodes, ["pregnancy"])
+                + profile.open(profile.isFemale == false ? [] : procedures, reader)
             if let place = Pregnancy.evidence(
                 in: try more.map { try $0.parsed() }, nowMs: profile.nowMs)
             {
                 return [try fact(name, "Pregnancy", more[place].row.record)]
             }
-            try all.removeAll {
-                try $0.parsed().clinicalDate?.timeMs ?? .max < profile.nowMs - Pregnancy.lastsMs
+            // A problem that only the formulary's codes recognise ends as any other pregnancy does.
+            let others = try more.map { try $0.parsed() }
+            try all.removeAll { stored in
+                let named = try stored.parsed().setting(["code": JSONObject(["text": "Pregnancy"])])
+                return !Pregnancy.isCurrent(in: [try named.parsed()] + others, nowMs: profile.nowMs)
             }
         } else if name == "breastfeeding" {
             all += try await observations([Self.breastfeedingCode]).prefix(1)
@@ -175,7 +182,13 @@ package struct RecordCheck {
             let ancestry = try item.codings.map {
                 try terms.ancestry(system: $0.system, code: $0.code)
             }
-            let own = (item.codings.map(\.code) + ancestry.joined().map(\.code)).map {
+            let readable = item.codings.filter { Self.isDiagnosisSystem($0.system) }
+            if item.text.isEmpty, readable.isEmpty, let code = item.codings.first?.code {
+                profile.hasUnreadProblem = true
+                let gap = "A problem has only the code \(code.quoted), which cannot be read."
+                if !profile.gaps.contains(gap) { profile.gaps.append(gap) }
+            }
+            let own = (readable.map(\.code) + ancestry.joined().map(\.code)).map {
                 $0.replacing(".", with: "")
             }
             let texts =
@@ -187,6 +200,14 @@ package struct RecordCheck {
             return try isCoded || texts.contains { PatientFactor.text($0, names: wordings) }
                 ? fact(name, item.name, stored.row.record) : nil
         }
+    }
+
+    /// Whether a system is SNOMED CT or an edition of ICD-10, whose codes the rules use. ICPC-2 has
+    /// the same codes with other meanings. A code without a system may be of either.
+    private static func isDiagnosisSystem(_ system: String) -> Bool {
+        let name = system.lowercased().filter { $0 != "-" }
+        return name.isEmpty || name.contains("icd10") || name.contains("snomed")
+            || ["3", "90", "96"].contains { name.hasSuffix("2.16.840.1.113883.6." + $0) }
     }
 
     private static func testWords(_ name: String) -> [String] {

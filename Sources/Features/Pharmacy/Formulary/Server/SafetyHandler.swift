@@ -63,6 +63,17 @@ package struct SafetyHandler: RouteHandler {
         return report
     }
 
+    /// Checks a dose that is about to be given, together with earlier ones.
+    package func safetyCheck(
+        giving dose: GivenDose, after earlier: [GivenDose], prescribed: ProposedMedicine,
+        for patient: StoredVersion
+    ) async throws -> SafetyReport {
+        var check = try await RecordCheck(of: patient, reader)
+        try await check.read(for: [prescribed])
+        return try SafetyCheck(prescribed, check.profile, services).report(
+            giving: dose, after: earlier, prescribed: prescribed)
+    }
+
     /// Checks a new allergy against the current medicines.
     package func safetyCheck(allergy: ProposedMedicine, for patient: StoredVersion) async throws
         -> SafetyReport
@@ -125,6 +136,12 @@ extension SafetyCheck {
 }
 
 extension ProposedMedicine {
+    /// Whether it is prescribed in a way that can kill any patient.
+    package func hasFatalRoute(_ services: FeatureServices) throws -> Bool {
+        try SafetyCheck(self, MedicationProfile(nowMs: 0), services).report(medicine: self).alerts
+            .contains(where: \.isFatal)
+    }
+
     /// Whether an AllergyIntolerance raises a severe alert for this medicine.
     package func conflicts(with allergy: StoredVersion, _ services: FeatureServices) throws -> Bool
     {

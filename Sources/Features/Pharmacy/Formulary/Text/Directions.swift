@@ -26,9 +26,19 @@ struct Directions {
     /// One after the other, as in a taper.
     private(set) var steps: [Step] = []
     let routes: Set<String>
+    let isAsNeeded: Bool
+    /// Whether it is given only once.
+    let isSingle: Bool
+    /// How long one dose takes to run in.
+    private(set) var durationHours: Double?
+    /// Whether it is injected at once.
+    let isBolus: Bool
+    /// Whether they name a dilution, a rate or a duration.
+    let isInfused: Bool
 
     var parts: [Part] { steps.flatMap(\.parts) }
 
+    private static let bolusHours = 5.0 / 60
     private static let amount = "# \(Measure.units)|\(Measure.pieces)|ml|drop /kg?"
 
     init(_ text: Tokens) {
@@ -36,10 +46,45 @@ struct Directions {
         // "40 mg/kg/day tds" is a day's amount, but "40 mg/kg daily tds" may be a dose.
         tokens.replace("kg|mg|g /|per day|d") { [$1[0], "/day"] }
         tokens = tokens.canonical
+        let words = tokens.items
+        isAsNeeded = words.contains(where: ["prn", "needed", "required", "necessary"].contains)
+        isInfused =
+            words.contains(where: ["infusion", "diluted", "over"].contains)
+            || words.contains(["/", "hour"]) || words.contains("ml") && words.contains("in")
+        Self.simplifyRoutes(&tokens)
+        var hours: Double?
+        tokens.replace("over # minute|hour") { numbers, words in
+            hours = numbers[0] / (words[2] == "hour" ? 1 : 60)
+            // What a pump gives over most of a day is a day's amount.
+            return words[2] == "hour" && (12...24).contains(numbers[0]) ? ["divided"] : [""]
+        }
+        durationHours = hours
+        isBolus =
+            tokens.items.contains(where: ["bolus", "push", "undiluted"].contains)
+            || hours ?? 1 <= Self.bolusHours
         Self.simplifyPhrases(&tokens)
         Self.simplifyNumbers(&tokens)
         routes = Set(tokens.items.compactMap { Vocabulary.routes[$0] })
-        steps = tokens.items.split(separator: "then").map { Self.step(Tokens(items: Array($0))) }
+        let all = tokens.items.split(separator: "then").map { Self.step(Tokens(items: Array($0))) }
+        steps = all
+        isSingle =
+            !isAsNeeded && all.count == 1 && !tokens.items.contains("week")
+            && (tokens.items.contains("stat") || tokens.items.contains(["1", "x"]))
+            && all[0].parts.allSatisfy { $0.timesPerDay == 1 && $0.daysPerWeek == 1 }
+    }
+
+    /// Leaves a route's word only where it says how to give the medicine.
+    private static func simplifyRoutes(_ tokens: inout Tokens) {
+        tokens.replace("# \(Measure.units) it") { [$1[0], $1[1], "intrathecal"] }
+        tokens.replace("lumbar puncture") { _, _ in ["intrathecal"] }
+        // "For muscle spasm" and "deep vein thrombosis" name none.
+        tokens.replace("in|into a|the? muscle|vein") { [$1[2] == "vein" ? "iv" : "im"] }
+        tokens.take("muscle|vein")
+        let ways = (Vocabulary.routes.keys + ["bolus", "push", "undiluted"]).sorted()
+            .joined(separator: "|")
+        tokens.take(
+            "not|never|fatal if|to? be? give|given|inject|administer? for|by|as|via? a|the? "
+                + "\(ways) bolus|push|use?")
     }
 
     private static func simplifyPhrases(_ tokens: inout Tokens) {
@@ -54,6 +99,8 @@ struct Directions {
         for (pattern, words) in phrases { tokens.replace(pattern) { _, _ in words } }
         tokens.take("for a day|week|month")
         tokens.replace("a|an|every hour|day|week|month") { ["/", $1[1]] }
+        tokens.replace("/ # day") { numbers, _ in numbers == [1] ? ["/", "day"] : nil }
+        tokens.replace("# \(Measure.units) in # ml") { Array($1[...1]) }
         tokens.replace("in|/ # hour") { numbers, _ in numbers == [24] ? ["/", "day"] : nil }
     }
 

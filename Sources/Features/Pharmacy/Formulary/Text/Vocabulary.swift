@@ -1,3 +1,5 @@
+import CairnKit
+
 /// The English and Latin of prescriptions, and some Spanish, apart from the names of medicines.
 enum Vocabulary {
     static let synonyms = table(
@@ -29,11 +31,31 @@ enum Vocabulary {
         oral: oral orally po mouth swallow; iv: iv intravenous intravenously vein; im: im
         intramuscular intramuscularly muscle; sc: sc sq subcut subq subcutaneous subcutaneously;
         rectal: rectal rectally pr rectum; inhaled: inhaled inhale inhalation nebulised nebulized;
-        topical: topical topically; transdermal: transdermal transdermally;
+        topical: topical topically scalp; transdermal: transdermal transdermally patch;
         sublingual: sublingual sublingually sl
         tongue; nasal: nasal intranasal nose nostril; eye: eye eyes ophthalmic; ear: ear ears otic;
-        vaginal: vaginal vaginally pv; intrathecal: intrathecal intrathecally; epidural: epidural
+        vaginal: vaginal vaginally pv; intrathecal: intrathecal intrathecally intraspinal
+        intraventricular; epidural: epidural epidurally
         """)
+
+    /// SNOMED CT, and HL7 v2's table 0162.
+    private static let routeCodes = table(
+        """
+        oral: 26643006 PO; iv: 47625008 IV IVP; im: 78421000 IM; sc: 34206005 SC; rectal: 37161004
+        PR; inhaled: 447694001 IH; topical: 6064005 TP; transdermal: 45890007 TD; sublingual:
+        37839007 SL; nasal: 46713006 NS; eye: 54485002 OP; ear: 10547007 OT; vaginal: 16857009 VG;
+        intrathecal: 72607000 IT; epidural: 404820008 EP
+        """)
+
+    /// The routes that a CodeableConcept names, by its codes or its words.
+    static func routes(in concept: JSONView) -> [String] {
+        concept.items("coding").compactMap { routeCodes[$0["code"]?.string ?? ""] }
+            + Tokens(concept.concept ?? "").items.compactMap { routes[$0] }
+    }
+
+    /// The routes by which little of a `local` medicine is absorbed.
+    static let localRoutes = set("topical eye ear")
+    static let parenteralRoutes = set("iv im sc intrathecal epidural")
 
     /// The first that a text has a word of is its form: a solution for injection is an injection.
     static let forms: [(name: String, route: String?, words: Set<String>)] = [
@@ -46,7 +68,8 @@ enum Vocabulary {
         ("suppository", "rectal", ["suppository"]), ("tablet", "oral", ["tablet"]),
         ("capsule", "oral", ["capsule"]), ("cream", "topical", ["cream"]),
         ("ointment", "topical", ["ointment"]), ("gel", "topical", ["gel"]),
-        ("lotion", "topical", ["lotion"]), ("drops", nil, ["drop"]), ("spray", nil, ["spray"]),
+        ("lotion", "topical", ["lotion"]), ("shampoo", "topical", ["shampoo"]),
+        ("drops", nil, ["drop"]), ("spray", nil, ["spray"]),
         ("nebuliser liquid", "inhaled", set("nebuliser nebulizer nebules")),
         ("liquid", nil, set("liquid solution suspension susp syrup elixir")),
         ("powder", nil, set("powder granules sachet")),
@@ -64,7 +87,8 @@ enum Vocabulary {
     /// Words of directions that change neither amount nor frequency.
     static let asides = set(
         """
-        , ; - + a after an and anxiety apply as at be before breath by chew cough dose empty
+        , ; - + a after an and anxiety apply as at be before bolus both breakthrough breath by chew
+        continuous cough diluted dose empty loading modified push slowly undiluted
         fever food for give given glass headache if in infection inject insert into meals nausea
         necessary needed of on only pain prn required route short skin sleep stomach take taken the
         thinly to under use via water wheeze when whole with without
