@@ -322,10 +322,10 @@ extension ConsoleHandler {
         var timeline = Timeline(try MemberNames(node))
         let waiting = records.state.pending
         timeline.pending = rows.filter { waiting.contains(record: $0.record) }.map(\.reference)
-        let held = try await reader.holds(among: rows)
+        let waits = try await reader.waits(among: rows)
         for var point in try await points(rows, reader, interpreting(for: stored)).joined() {
-            if let hold = held[point.row.record], point.text == "active" {
-                point.text = translated(hold.caveat)
+            if let caveat = waits[point.row.record]?.caveat, point.text == "active" {
+                point.text = translated(caveat)
             }
             timeline.add(point)
         }

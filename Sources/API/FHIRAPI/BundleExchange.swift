@@ -43,8 +43,14 @@ struct BundleAnswer {
         let kind: BundleWriter.Kind =
             outcome.kind == .transaction ? .transactionResponse : .batchResponse
         var writer = BundleWriter(kind, capacityBytes: 256 * (outcome.entries.count + 1))
+        let warnings = await reader.checkPrescriptions(in: outcome.written)
         for (place, outcome) in outcome.entries.enumerated() {
-            let entry = if let known = operations[place] { known } else { try await entry(outcome) }
+            var entry = if let known = operations[place] { known } else { try await entry(outcome) }
+            if case .written(let written) = outcome, let record = written.row?.record,
+                let warnings = warnings[record]
+            {
+                entry.response?.outcome = OperationOutcome.json(warnings.map(\.issue))
+            }
             writer.append(entry)
         }
         return writer.finish()
@@ -56,16 +62,14 @@ struct BundleAnswer {
         case .read(let stored, let subset):
             return BundleWriter.Entry(
                 fullUrl: "\(base)/\(stored.row.reference)",
-                resource: try await ResourceResponse.json(
-                    reader.showingHolds([stored])[0], subset: subset),
+                resource: try ResourceResponse.json(stored, subset: subset),
                 response: .init(
                     status: "200 OK", etag: stored.row.etag,
                     lastModifiedMs: stored.row.lastUpdatedMs))
         case .searched(let page, let path, let query):
             let links = SearchLinks(base: "\(base)/\(path)", query: query)
             return BundleWriter.Entry(
-                resource: try await SearchBundle.json(
-                    reader.showingHolds(page), base: base, links: links),
+                resource: try SearchBundle.json(page, base: base, links: links),
                 response: .init(status: "200 OK"))
         case .history(let page, let path, let query):
             let links = SearchLinks(base: "\(base)/\(path)", query: query)

@@ -14,14 +14,7 @@ extension FHIRHandler {
         if let response = try await computed?.read(context) { return response }
         try await services.awaitAddenda(to: type)
         let stored = try await reader.read(type: type, id: try call.resourceID())
-        guard type == "MedicationRequest" else {
-            return try ResourceResponse.version(stored, call, subset: subset)
-        }
-        // A hold begins and ends without a new version, so a client's copy may be stale.
-        let json = try await ResourceResponse.json(reader.showingHolds([stored])[0], subset: subset)
-        return ResourceResponse.marked(
-            .json(json, isFHIR: true, headers: ResourceResponse.headers(stored.row)), stored.sidecar
-        )
+        return try ResourceResponse.version(stored, call, subset: subset)
     }
 
     func vread() async throws -> Response {

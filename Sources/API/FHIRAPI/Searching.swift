@@ -109,7 +109,7 @@ extension Handlers {
             let isLenient = call.preferences.contains("handling=lenient")
             return try parse(SearchQuery.withoutEmpty(parameters.rest), known, isLenient)
         }
-        let page = try await reader.showingHolds(reader.search(queries))
+        let page = try await reader.search(queries)
         let links = SearchLinks(
             base: call.fhirBase + path, query: query, without: queries.first?.ignored ?? [])
         return Response.json(

@@ -51,12 +51,18 @@ extension FHIRHandler {
             }
         }
         if outcome.isReplay { headers[.idempotencyReplayed] = "true" }
+        var warnings = [PrescriptionWarning]()
+        if outcome.row?.type == "MedicationRequest" {
+            warnings = try await reader.checkPrescriptions(in: [outcome]).flatMap(\.value)
+            headers[values: .warning] = warnings.map { "299 - \"\($0.summary)\"" }
+        }
         let status: HTTPResponse.Status = outcome.effect == .created ? .created : .ok
         let preference = Preference(call)
         if preference == .outcome {
             headers[.preferenceApplied] = "return=OperationOutcome"
             return Response.json(
-                OperationOutcome.json([]), status: status, isFHIR: true, headers: headers)
+                OperationOutcome.json(warnings.map(\.issue)), status: status, isFHIR: true,
+                headers: headers)
         }
         guard let row = outcome.row, !row.deleted else {
             return Response.empty(.noContent, headers: headers)

@@ -4,21 +4,44 @@ package import LedgerCore
 import NodeSupport
 package import RecordStore
 
-/// The status with which an active prescription is served instead.
-package enum PrescriptionHold: String, Sendable {
-    case held = "on-hold"
-    /// Another member's, which does not answer whether it is held.
-    case unknown
+/// What a prescription waits for before it is dispensed or given. Its record stays as it was sent.
+package enum PrescriptionWait: Equatable, Sendable {
+    /// A prescriber must override a severe alert. Running treatment never waits for that.
+    case override
+    /// Somebody without the role practitioner wrote its newest version.
+    case countersignature(isRunning: Bool)
 
-    /// How lists show it.
-    package var caveat: String { self == .held ? "on hold" : "status unknown" }
+    /// How lists show it; `nil` for a medicine that the patient already takes.
+    package var caveat: String? {
+        self == .countersignature(isRunning: true) ? nil : "awaiting review"
+    }
+}
+
+/// What the writer of a prescription is told.
+package struct PrescriptionWarning: Sendable {
+    /// Has no patient data, so that a header can carry it.
+    package let summary: String
+    /// The alert, if the writer may read the records that it quotes.
+    let detail: String?
+
+    package init(_ summary: String, detail: String? = nil) {
+        self.summary = summary
+        self.detail = detail
+    }
+
+    package var text: String { summary + (detail.map { " " + $0 } ?? "") }
+    package var issue: Issue { Issue(.businessRule, severity: .warning, text) }
 }
 
 /// The safety check, for prescriptions that were not written on the prescribing page.
 package protocol MedicationGate: Sendable {
-    /// Those of one patient's MedicationRequests that wait for a severe alert to be overridden.
-    func holds(_ orders: [VersionRow], _ reader: RecordReader) async throws -> [Identifier:
-        PrescriptionHold]
+    /// Those of this member's MedicationRequests that wait, by their records.
+    func waits(of orders: [VersionRow]) async throws -> [Identifier: PrescriptionWait]
+
+    /// Checks MedicationRequests that were just stored, and records each severe alert as a
+    /// DetectedIssue. A check that fails becomes a warning too.
+    func check(written orders: [VersionRow], _ writer: RecordReader) async -> [Identifier:
+        [PrescriptionWarning]]
 
     /// Refuses another medicine, dose or quantity from anybody but a practitioner, or with a severe
     /// alert.
@@ -32,60 +55,26 @@ extension RecordReader {
         access.services.all((any MedicationGate).self).first
     }
 
-    /// Those that are known to be held, which is enough for this member's own.
-    package func heldOrders(among rows: [VersionRow]) async throws -> Set<Identifier> {
-        Set(try await holds(among: rows).filter { $0.value == .held }.keys)
-    }
-
-    /// Whoever shows one of these prescriptions MUST show its hold.
-    package func holds(among rows: [VersionRow]) async throws -> [Identifier: PrescriptionHold] {
-        let orders = try rows.filter { $0.type == "MedicationRequest" && !$0.deleted }
-            .compactMap { row in
-                try records.index.found(record: row.record).flatMap {
-                    $0.row.version == row.version ? $0 : nil
-                }
-            }
-        var held = [Identifier: PrescriptionHold]()
-        for group in Dictionary(grouping: orders, by: \.data.subject).values {
-            held.merge(try await medicationGate?.holds(group.map(\.row), self) ?? [:]) { $1 }
+    /// The prescriptions among some records that wait. Earlier versions wait for nothing.
+    package func waits(among rows: [VersionRow]) async throws -> [Identifier: PrescriptionWait] {
+        let orders = try rows.filter { row in
+            try row.isPrescription
+                && records.index.current(record: row.record)?.version == row.version
         }
-        return held
+        return orders.isEmpty ? [:] : try await medicationGate?.waits(of: orders) ?? [:]
     }
 
-    /// Versions as applications get them.
-    package func showingHolds(_ versions: [StoredVersion]) async throws -> [StoredVersion] {
-        guard versions.contains(where: { $0.row.type == "MedicationRequest" }) else {
-            return versions
-        }
-        let held = try await holds(among: versions.map(\.row))
-        return try versions.map { try held[$0.row.record].map($0.showing) ?? $0 }
-    }
-
-    /// A page of a search as applications get it.
-    package func showingHolds(_ page: SearchPage) async throws -> SearchPage {
-        var shown = page
-        shown.versions = try await showingHolds(page.versions)
-        shown.included = try await showingHolds(page.included)
-        return shown
+    /// Every path that writes a client's resources calls this afterwards, and passes the warnings
+    /// on.
+    package func checkPrescriptions(in outcomes: [WriteOutcome]) async -> [Identifier:
+        [PrescriptionWarning]]
+    {
+        let orders = outcomes.filter { $0.effect != .unchanged }.compactMap(\.row)
+            .filter(\.isPrescription)
+        return orders.isEmpty ? [:] : await medicationGate?.check(written: orders, self) ?? [:]
     }
 }
 
-extension StoredVersion {
-    /// A MedicationRequest that is served with another status.
-    package func showing(_ hold: PrescriptionHold) throws -> StoredVersion {
-        let order = try JSONDocument(parsing: content).root
-        guard let status = order["status"] else { return self }
-        let cause =
-            hold == .held
-            ? "A prescriber must review a safety alert"
-            : "Prescribed as active, but its member does not answer whether it is on hold"
-        let reason = #","statusReason":{"text":"\#(cause)"}"#
-        let text = #""\#(hold.rawValue)""# + (order["statusReason"] == nil ? reason : "")
-        let edit = Edit(
-            offset: status.range.lowerBound, deleted: status.range.count, inserted: Array(text.utf8)
-        )
-        var sidecar = sidecar
-        sidecar.edits = (sidecar.edits + [edit]).sorted { $0.offset < $1.offset }
-        return StoredVersion(row: row, sidecar: sidecar, content: content)
-    }
+extension VersionRow {
+    fileprivate var isPrescription: Bool { type == "MedicationRequest" && !deleted }
 }

@@ -37,13 +37,7 @@ struct RealDataSyntheaTests {
             #expect(resource["meta"]?["versionId"]?.text == "1", "\(key)")
             #expect(resource["meta"]?["lastUpdated"]?.text?.hasSuffix("Z") == true, "\(key)")
         }
-        // A prescription with a severe alert is served as on hold, and its history as it was sent.
-        var kept = stored
-        for (key, resource) in stored where resource["status"]?.text == "on-hold" {
-            let history = try JSONText(await bench.client.get("/fhir/\(key)/_history").body)
-            kept[key] = history["entry"]?.items.first?["resource"]
-        }
-        let output = ResourceGraph(kept) { $0 }
+        let output = ResourceGraph(stored) { $0 }
         let sent = input.graph
         #expect(sent.dangling.isEmpty, "\(sent.dangling.prefix(3))")
         #expect(output.dangling.isEmpty, "\(output.dangling.prefix(3))")

@@ -15,6 +15,7 @@ extension HTTPField.Name {
     /// The first Host of a request is its authority; a second one stays among the fields.
     package static let secondHost = own("Host")
     package static let requestID = own("X-Request-Id")
+    package static let warning = own("Warning")
     package static let cairnTransaction = own("Cairn-Transaction")
     package static let cairnRecord = own("Cairn-Record")
     package static let cairnCustodian = own("Cairn-Custodian")

@@ -11,9 +11,12 @@ package import RecordStore
 package struct MedicationEntry: Sendable {
     package let stored: StoredVersion
     package let json: JSONView
-    package fileprivate(set) var state: MedicationState
+    package let state: MedicationState
     /// A statement that it was stopped, by a member that cannot change this record.
     package fileprivate(set) var reportedStop: JSONView?
+
+    /// Known only for this member's own prescriptions.
+    package fileprivate(set) var wait: PrescriptionWait?
 
     /// The oldest first.
     package let dispenses: [Dispense]
@@ -25,8 +28,8 @@ package struct MedicationEntry: Sendable {
         state = MedicationState(json, nowMs: nowMs, dispenses: dispenses.compactMap(\.handedOverMs))
     }
 
-    /// Whether it is on hold for a severe alert, and not by its status.
-    package var awaitsOverride: Bool { state == .onHold && json["status"]?.string != "on-hold" }
+    /// Whether it is new or changed, and a prescriber has yet to review it.
+    package var awaitsReview: Bool { wait?.caveat != nil }
 
     /// The last dispense, if that was of another product.
     package var substitute: Dispense? { dispenses.last.flatMap { $0.isSubstitute ? $0 : nil } }
@@ -64,7 +67,7 @@ package struct MedicationEntry: Sendable {
     /// Why it is not simply being taken: "on hold", "stopped".
     package var caveat: String? {
         switch state {
-        case .current(let caveat): reportedStop == nil ? caveat : "reported stopped"
+        case .current(let caveat): reportedStop == nil ? wait?.caveat ?? caveat : "reported stopped"
         case .past(let cause): cause
         case .void, .absence: nil
         }
@@ -111,15 +114,13 @@ package struct MedicationList: Sendable {
         async throws
     {
         try await self.init(asRecordedFor: patient, in: reader, withPast: withPast)
-        let held = try await reader.holds(among: current.map(\.stored.row))
+        let waits = try await reader.waits(among: current.map(\.stored.row))
         for place in current.indices {
-            if let hold = held[current[place].stored.row.record] {
-                current[place].state = .current(hold.caveat)
-            }
+            current[place].wait = waits[current[place].stored.row.record]
         }
     }
 
-    /// Without the holds of the safety check, which reads this list itself.
+    /// Without `MedicationEntry.wait`: the safety check reads this list itself.
     package init(asRecordedFor patient: Identifier, in reader: RecordReader, withPast: Bool)
         async throws
     {

@@ -96,7 +96,8 @@ struct Filing {
         }
         do {
             var outcome = try await store(item, key, earlier, chosen, isConfirmed: isReplay)
-            outcome.warnings = item.warnings + outcome.warnings
+            // An acknowledgement has room for few warnings, and those about the patient come first.
+            outcome.warnings += item.warnings
             return outcome
         } catch let error as Unmappable {
             return try await queue(key, because: error.reason, awaiting: error.awaited)
@@ -201,6 +202,11 @@ struct Filing {
                 let written = try await reader.commit(transaction.entries, files: contents)
                 outcome.provenance = "Provenance/\(provenance)"
                 outcome.entries = Array(written.prefix(transaction.importedCount))
+                let alerts = await reader.checkPrescriptions(in: outcome.entries)
+                outcome.warnings.insert(
+                    contentsOf: outcome.entries.flatMap { entry in
+                        entry.row.flatMap { alerts[$0.record] }?.map(\.text) ?? []
+                    }, at: 0)
                 outcome.created = written.prefix(ownCount).count { $0.effect == .created } + files
                 outcome.updated = written.count { [.updated, .deleted].contains($0.effect) }
                 return outcome

@@ -15,6 +15,7 @@ import Prescriptions
 import SupplyChain
 import Terminology
 import Testing
+import Views
 
 @testable import NodeTestSupport
 
@@ -37,6 +38,7 @@ extension Trait where Self == InstalledFeatures {
             InsuranceFeature.self,
             TerminologyFeature.self,
             BulkExportFeature.self,
+            ViewsFeature.self,
         ])
     }
 }

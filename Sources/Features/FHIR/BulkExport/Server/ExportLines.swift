@@ -4,8 +4,6 @@ import CairnKit
 struct ExportLines {
     /// Put before the relative URLs of attachments; empty when measuring.
     var base = ""
-    /// The prescriptions that were on hold when the export ran.
-    var held: Set<Identifier> = []
 
     func sizeBytes(of file: ExportFile) -> Int {
         file.sizeBytes + file.urls * (JSONValue.string(base).bytes.count - 2)
@@ -15,8 +13,7 @@ struct ExportLines {
     func line(of stored: StoredVersion) throws
         -> (bytes: [UInt8], urls: Int, references: [String])
     {
-        let json = try ResourceResponse.json(
-            held.contains(stored.row.record) ? stored.showing(.held) : stored)
+        let json = try ResourceResponse.json(stored)
         let found = ReferenceFinder.references(in: try JSONDocument(parsing: json).root)
         var edits: [Edit] = []
         // References inside a stored Bundle point to its own entries.

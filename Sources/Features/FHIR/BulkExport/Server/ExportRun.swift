@@ -112,20 +112,17 @@ final class ExportRun {
         let permitted = try await permitted(page, isOutput)
         await access.records.bring(permitted.map(\.row))
         let start = ContinuousClock.now
-        let held = try await access.reader(checkingFor: job.requester.caller.person).heldOrders(
-            among: permitted.map(\.row))
         var references = Set<String>()
         for found in permitted {
             let row = found.row
             if isOutput(found) { job.willOpen(row.record) }
             guard let stored = try await open(row, since: start) else { continue }
-            let line = try ExportLines(held: held).line(of: stored)
+            let line = try ExportLines().line(of: stored)
             if request.isAboutPatients { references.formUnion(line.references) }
             guard isOutput(found) else { continue }
             try writers[row.type, default: ExportWriter(job, .output, type: row.type)]
                 .append(
-                    row, sizeBytes: line.bytes.count, urls: line.urls,
-                    isHeld: held.contains(row.record))
+                    row, sizeBytes: line.bytes.count, urls: line.urls)
             written += 1
         }
         for text in references.sorted() {

@@ -14,7 +14,8 @@ struct ExportFile: Sendable, Codable {
     /// The size without the node's base URL, which occurs `urls` times.
     var sizeBytes = 0
     var urls = 0
-    /// See `ExportLines.held`.
+    /// Set only by 0.7.0, which measured these prescriptions with another status. The size of such
+    /// a file is wrong.
     var held: Set<Identifier>?
     /// The content of an error file.
     var text: String?

@@ -12,10 +12,9 @@ struct ExportWriter {
     }
 
     /// Adds a version, with the measures of its line.
-    mutating func append(_ row: VersionRow, sizeBytes: Int, urls: Int = 0, isHeld: Bool = false)
+    mutating func append(_ row: VersionRow, sizeBytes: Int, urls: Int = 0)
         throws
     {
-        if isHeld { file.held = (file.held ?? []).union([row.record]) }
         file.lines += 1
         file.sizeBytes += sizeBytes
         file.urls += urls

@@ -102,11 +102,7 @@ struct RecordSet {
         try await reserve(reader)
         var writer = BundleWriter(
             .searchset, total: total, selfLink: own, nextLink: next, capacityBytes: sizeBytes)
-        let held = try await reader.holds(among: records.map(\.row))
-        for var record in records {
-            if let hold = held[record.row.record] {
-                record = try await Record(reader.opened(record.row).showing(hold))
-            }
+        for record in records {
             writer.append(
                 BundleWriter.Entry(
                     fullUrl: "\(base)/\(record.row.reference)", resource: record.json,

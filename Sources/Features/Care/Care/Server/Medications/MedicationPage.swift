@@ -124,8 +124,7 @@ struct MedicationPage: CareHandler {
         let isUncoded = entry.json["medicationCodeableConcept"].map { $0.code == nil } == true
         var row = Row(
             title: entry.title,
-            path: entry.awaitsOverride && entry.stored.sidecar.origin == nil
-                && care.may(CareRoles.doctors)
+            path: entry.wait != nil && care.may(CareRoles.doctors)
                 ? "/prescriptions/\(entry.stored.row.fhirID)"
                 : "/patients/\(patient.id)#\(reference)",
             badge: entry.caveat.map(translated),

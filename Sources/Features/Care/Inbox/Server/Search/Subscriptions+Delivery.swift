@@ -116,7 +116,7 @@ extension Subscriptions {
         if isExport, let stored = try await version(to: .export, by: reader) {
             return .init(
                 event: event, reference: name, version: stored.row,
-                resource: try await reader.showingHolds([stored])[0].served())
+                resource: try stored.served())
         }
         return try await version(to: .read, by: reader).map {
             .init(event: event, reference: name, version: $0.row)

@@ -125,7 +125,7 @@ extension CriticalResults {
     private func pregnancyRecords(of subject: Identifier) async throws -> [JSONView] {
         let about = IndexClause.subject(anyOf: [subject])
         return try await access.resources(
-            newest("Condition", [about], nil)
+            newest("Condition", [about], nil) + newest("Procedure", [about], nil)
                 + newest("Observation", [about, .codes("code", Pregnancy.observationCodes)], nil))
     }
 }

@@ -125,7 +125,7 @@ extension MedicationEntry {
     func write(_ html: inout HTML) {
         html.element("h2") { $0.element("bdi", title) }
         if let caveat { html.element("span", [("class", "badge urgent")], translated(caveat)) }
-        if awaitsOverride {
+        if awaitsReview {
             html.paragraph(
                 localized(
                     """
@@ -133,7 +133,8 @@ extension MedicationEntry {
                     start, change or stop this medicine.
                     """
                 ), style: "alert")
-        } else if let directions = DosageText.shown(json) {
+        }
+        if let directions = DosageText.shown(json) {
             html.element("p") { $0.element("bdi", directions) }
         }
         if substitute != nil {

@@ -131,7 +131,8 @@ struct PatientFacts {
             Self.codes("code", Pregnancy.observationCodes),
             .text(parameter: "code:text", anyOf: ["pregnancy"]),
         ])
-        let all = try await records("Condition") + records("Observation", [tests])
+        let all =
+            try await records("Condition") + records("Observation", [tests]) + records("Procedure")
         guard let place = Pregnancy.evidence(in: all.map(\.json), nowMs: nowMs) else {
             return false
         }

@@ -252,11 +252,12 @@ package struct InterfaceSender: Service {
     private mutating func transmit(_ item: ParkedMessage) async throws -> Refusal? {
         let reader = try user.reader(at: node).sending(to: Receiver(.hl7, interface.settings.name))
         if let row = try node.records.index.version(record: item.record, item.version),
-            try await !reader.heldOrders(among: [row] + composer(nil).targets(of: row)).isEmpty
+            try await !reader.waits(among: [row] + composer(nil).targets(of: row)).isEmpty
         {
             return Refusal(
                 reason:
-                    "on hold for a safety alert; resend it once a prescriber has overridden that")
+                    "awaits an override or a countersignature; resend it once a prescriber has given it"
+            )
         }
         let composer = composer(reader)
         let settings = interface.settings

@@ -40,10 +40,15 @@ struct ExportHandler: RouteHandler {
         guard case .complete(let files) = status,
             let file = files.first(where: { $0.name == call.argument(1) })
         else { throw NodeError(.notFound, "this export has no file with this name") }
+        guard file.held == nil else {
+            throw NodeError(
+                .gone, "this file was prepared by 0.7.0, with a status that is no longer served",
+                hint: "start the export again")
+        }
         let rows = try await exports.offThread {
             try await DownloadCheck(reader).auditDownload(of: file, in: job)
         }
-        let lines = ExportLines(base: call.fhirBase, held: file.held ?? [])
+        let lines = ExportLines(base: call.fhirBase)
         let body = ResponseBody(contentLength: lines.sizeBytes(of: file)) { writer in
             if let text = file.text { try await writer.write(ByteBuffer(string: text)) }
             var rest = rows[...]

@@ -58,21 +58,11 @@ extension OperationHandler {
         }
         try await set.append(referenced.map(\.row), reader)
         try await set.reserve(reader)
-        let held = try await reader.holds(among: set.records.map(\.row))
-        var records = try set.records.map { try $0.referring(to: patient, for: person.ids) }
-        for place in records.indices {
-            // An extract's entries must match their proofs.
-            if only == nil, let hold = held[records[place].row.record] {
-                records[place].resource = try records[place].resource.setting([
-                    "status": hold.rawValue
-                ])
-                .parsed()
-            }
-        }
+        let waits = try await reader.waits(among: set.records.map(\.row))
+        let records = try set.records.map { try $0.referring(to: patient, for: person.ids) }
+        let awaitsReview = waits.values.contains { $0.caveat != nil }
         let gaps =
-            gaps
-            + (only == nil || held.isEmpty
-                ? [] : ["A listed prescription is or may be on hold for a safety alert."])
+            gaps + (awaitsReview ? ["A listed prescription awaits a prescriber's review."] : [])
         let isPartial = SummarySection.all.flatMap(\.types).contains(where: reader.rolesHide)
         var document = SummaryDocument(
             patient: patient, records: records, base: url,
