@@ -34,7 +34,9 @@ package enum PrescriptionsFeature: NodeFeature, ContractProvider {
             as: (any BackgroundWorker).self, (any BlockObserver).self, (any ErasureParticipant).self
         )
         context.services.add(Recalls(), as: (any RecordNoticeSource).self)
-        context.services.add(MedicineNotices(issuer), as: (any RecordNoticeSource).self)
+        let reviews = OrderReviews(issuer)
+        context.services.add(reviews, as: (any BackgroundWorker).self)
+        context.services.add(MedicineNotices(issuer, reviews), as: (any RecordNoticeSource).self)
         context.services.add(
             StopReportSender(issuer, context.services), as: (any BackgroundWorker).self)
         let reads = try DispenseReads(issuer.ledger)
@@ -48,5 +50,6 @@ package enum PrescriptionsFeature: NodeFeature, ContractProvider {
 extension PrescriptionsFeature: NoticeKindProvider {
     package static let noticeKinds: [Notice.Kind] = [
         .dispenseRecalled, .medicineRecalled, .allergyConflict, .medicineStopped, .medicineHeld,
+        .medicineAlert, .medicineUnsigned,
     ]
 }

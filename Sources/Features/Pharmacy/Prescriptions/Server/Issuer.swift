@@ -60,13 +60,15 @@ final class Issuer: Sendable {
         let isDeceased: Bool
 
         var isEnded: Bool { order.isEnded || isDeceased }
+        var isActive: Bool {
+            MedicationOrder.activeStatuses.contains(order.status) && !isDeceased && patient != nil
+        }
     }
 
     let ledger: PrescriptionLedger
     let disclosures: Disclosures
     let linkSources: [any PatientLinkSource]
-    let custodianHolds = CustodianHolds()
-    private let turns = KeyedMutex()
+    let turns = KeyedMutex()
 
     init(_ ledger: PrescriptionLedger, _ services: FeatureServices) {
         self.ledger = ledger
@@ -135,7 +137,7 @@ final class Issuer: Sendable {
         guard try isPractitioner(source.stored.sidecar.author) else {
             throw MedicationOrder.unfit(
                 "was last written by somebody who is not a practitioner",
-                "have a practitioner review and save it")
+                "have a practitioner countersign it, or review and save it")
         }
         return terms
     }
@@ -200,7 +202,7 @@ final class Issuer: Sendable {
             wanted = entry
             wanted.terms.held = true
             if let terms = try dispensableTerms(of: source) { wanted.terms = terms }
-            if try await isHeld(source) { wanted.terms.held = true }
+            if try await awaitsOverride(source) { wanted.terms.held = true }
             if wanted.total < entry.dispensed { return Self.cancellation(source.id) }
             guard wanted != entry else { return nil }
         } else {

@@ -10,6 +10,17 @@ struct MedicationOrder: Sendable {
 
     var status: String { json["status"]?.string ?? "" }
 
+    static let activeStatuses = ["active", "unknown"]
+
+    /// Whether a client has stored the status with which 0.7.0 served it during an alert.
+    var hasCopiedHold: Bool {
+        let reasons = [
+            "on-hold": "A prescriber must review a safety alert",
+            "unknown": "Prescribed as active, but its member does not answer whether it is on hold",
+        ]
+        return reasons[status].map { $0 == json["statusReason"]?["text"]?.string } ?? false
+    }
+
     /// Whether its status withdraws it for good.
     var isEnded: Bool {
         ["cancelled", "stopped", "entered-in-error", "completed"].contains(status)

@@ -10,7 +10,9 @@ struct PrescriptionHandler: RouteHandler {
         let view: PrescriptionView
         /// `nil` if it was not checked in this request.
         let report: SafetyReport?
-        /// The alerts for which its token is withheld.
+        /// The severe alerts that nobody has overridden; `nil` if there are none.
+        let open: OpenAlerts?
+        /// The same, if its token is withheld for them.
         let blocking: OpenAlerts?
         /// Whether it has yet to reach the ledger, so that no pharmacy can dispense it.
         let isWaiting: Bool
@@ -65,7 +67,7 @@ struct PrescriptionHandler: RouteHandler {
     }
 
     /// A prescription with its state. One that is not on the ledger yet is checked, and registered
-    /// unless a severe alert is open.
+    /// unless a severe alert is open and the patient does not take it yet.
     ///
     /// - Parameter rechecks: also check one that is registered. Its alerts withhold the token only
     ///   if it was edited.
@@ -79,18 +81,23 @@ struct PrescriptionHandler: RouteHandler {
         }
         let patient = try await issuer.patient(of: draft)
         let isNew = try ledger.entry(draft.id) == nil
-        var (report, blocking): (SafetyReport?, OpenAlerts?)
+        var report: SafetyReport?
+        var remaining: OpenAlerts?
+        var blocking: OpenAlerts?
         if !draft.isEnded, isNew || rechecks {
             if isNew { _ = try issuer.terms(of: draft) }
             let (found, open) = try await review(draft)
             report = found
             if caller.holds(.practitioner), let reason = open.reason(in: given) {
                 try await override(open, of: draft, reason: reason)
-            } else if !open.isEmpty, isNew || draft.stored.row.version > 1 || given != nil {
-                blocking = open
+            } else if !open.isEmpty {
+                remaining = open
+                let isUnchecked = isNew || draft.stored.row.version > 1
+                let isRunning = try await issuer.isRunning(draft)
+                if open.isFinal || given != nil || isUnchecked && !isRunning { blocking = open }
             }
         }
-        if blocking == nil, !isNew, !rechecks, try await issuer.isHeld(draft) {
+        if blocking == nil, !isNew, !rechecks, try await issuer.awaitsOverride(draft) {
             blocking = try await review(draft).open
         }
         let issuing = !draft.isEnded && blocking == nil
@@ -117,7 +124,8 @@ struct PrescriptionHandler: RouteHandler {
             patientName: person["name"]?.humanName, birthDate: person["birthDate"]?.string,
             entry: entry, nowMs: ledger.nowMs, ending: source.ending)
         return Own(
-            source: source, view: view, report: report, blocking: blocking, isWaiting: isWaiting)
+            source: source, view: view, report: report, open: remaining ?? blocking,
+            blocking: blocking, isWaiting: isWaiting)
     }
 
     /// The ledger's entry, with what the record says and the ledger does not have.

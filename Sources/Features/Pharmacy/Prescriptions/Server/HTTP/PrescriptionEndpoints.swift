@@ -80,6 +80,10 @@ extension PrescriptionsFeature: EndpointProvider {
             "/prescriptions/{id}/override", name: "overrideAlertsSubmit", permission: doctors,
             summary: "Overrides the severe alerts of a stored prescription."
         ) { try await PrescriptionHandler($0).prescriptionPage() },
+        Endpoint.post(
+            "/prescriptions/{id}/countersign", name: "countersignSubmit", permission: doctors,
+            summary: "Signs a prescription that somebody else wrote or changed."
+        ) { try await PrescriptionHandler($0).countersignSubmit() },
         Endpoint.page(
             "/pharmacy/dispenses/{id}", name: "dispensePage", permission: pharmacists,
             summary: "One of this member's dispenses."

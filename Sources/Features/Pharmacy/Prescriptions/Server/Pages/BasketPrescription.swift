@@ -108,7 +108,7 @@ package struct BasketPrescription {
     }
 
     /// Checks again, so that overrides name the records that were unsaved at the review. An alert
-    /// that has come since leaves the prescription on hold.
+    /// that has come since leaves the prescription waiting for an override.
     package func save() async throws {
         let open = OpenAlerts(
             try await SafetyHandler(handler.context).safetyCheck(

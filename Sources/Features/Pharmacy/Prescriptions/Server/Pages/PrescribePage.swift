@@ -70,7 +70,7 @@ extension PrescriptionHandler {
             }
         }
         let profile = try await SafetyHandler(context).prescribingProfile(of: patient)
-        let held = try await reader.holds(
+        let waits = try await reader.waits(
             among: profile.medicines.compactMap { try records.index.current(record: $0.record) })
         let form = Form(
             former.map {
@@ -88,7 +88,7 @@ extension PrescriptionHandler {
                     : Set(
                         entries.map {
                             $0.name
-                                + (held[$0.record].map { " (\(translated($0.caveat)))" } ?? "")
+                                + (waits[$0.record]?.caveat.map { " (\(translated($0)))" } ?? "")
                         }
                     ).sorted().joined(separator: "; ")
             }

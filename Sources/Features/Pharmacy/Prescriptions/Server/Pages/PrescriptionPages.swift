@@ -109,7 +109,7 @@ extension PrescriptionHandler {
             } else if let terms = try issuer.dispensableTerms(of: source) {
                 entry.terms = terms
                 if issuer.mustWait(stored.row.record) { entry.terms.held = true }
-                if try await issuer.isHeld(source) { entry.terms.held = true }
+                if try await issuer.awaitsOverride(source) { entry.terms.held = true }
             } else {
                 continue
             }
@@ -164,14 +164,14 @@ extension PrescriptionHandler {
         let values = call.head.method == .post ? try await FormValues(call) : nil
         let isDoctor = caller.holds(.practitioner)
         let stored = try await record(named: try call.resourceID(0))
-        if isDoctor, let page = try await holdPage(stored, values) { return page }
+        if isDoctor, let page = try await reviewPage(stored, values) { return page }
         let own = try await prescription(
             stored, rechecks: isDoctor,
             overriding: values?.override)
         let view = own.view
         let row = own.source.found.row
         let path = "/prescriptions/\(row.fhirID)"
-        if values != nil, own.blocking == nil { return .saved(next: path) }
+        if values != nil, own.open == nil { return .saved(next: path) }
         let dispenses = try await open(
             DispenseRecord.query(
                 DispenseRecord.prescriptionSystem, ["\(view.id)"], limit: Self.listMax)
@@ -189,7 +189,7 @@ extension PrescriptionHandler {
             html.overrides(dispenses.flatMap(\.overrides))
             if isDoctor, isOpen, let report = own.report {
                 html.safetyReport(report, with: overrides)
-                if let open = own.blocking {
+                if let open = own.open, !open.isFinal {
                     Form(
                         "", action: path + "/override", fields: open.fields,
                         button: localized("Override")

@@ -9,6 +9,8 @@ struct AlertOverride: Codable, Sendable {
     static let type = "DetectedIssue"
     /// The identifier system of `Issuer.Source.overrideKey`.
     static let system = "urn:cairn:override"
+    /// The same for an alert that awaits its override.
+    static let raisedSystem = "urn:cairn:alert"
     private static let actCodes = "http://terminology.hl7.org/CodeSystem/v3-ActCode"
     private static let confidentiality = "http://terminology.hl7.org/CodeSystem/v3-Confidentiality"
 
@@ -45,7 +47,8 @@ struct OpenAlerts: Sendable {
 
     init(_ report: SafetyReport, overridden: [AlertOverride] = []) {
         alerts = report.alerts.filter { alert in
-            alert.severity == .severe && !overridden.contains { $0.alert == alert.text }
+            alert.severity == .severe
+                && (alert.isFatal || !overridden.contains { $0.alert == alert.text })
         }
     }
 
@@ -57,19 +60,20 @@ struct OpenAlerts: Sendable {
         return String("\(Digest.sha256(Array(text.utf8)))".prefix(Self.codeDigits))
     }
 
-    /// The reason of an override that covers them. Nothing covers a death.
+    /// The reason of an override that covers them. Nothing covers a death or a fatal route.
     func reason(in given: PrescriptionAPI.Override?) -> String? {
         given?.alerts == code && !isFinal && !isEmpty ? given?.reason : nil
     }
 
-    var isFinal: Bool { alerts.contains { $0.kind == .deceased } }
+    var isFinal: Bool { isDeceased || alerts.contains(where: \.isFatal) }
+    private var isDeceased: Bool { alerts.contains { $0.kind == .deceased } }
 
     /// - Parameter outcome: such as "nothing was dispensed".
     func refusal(_ outcome: String) -> NodeError {
         NodeError(
             .conflict, "\(outcome): " + alerts.map(\.text).joined(separator: " "),
             hint: isFinal
-                ? Issuer.deceased.hint
+                ? isDeceased ? Issuer.deceased.hint : "stop it, and prescribe a safe route"
                 : "to go ahead, repeat with --override REASON --alerts \(code) (in the API, "
                     + "override.reason and override.alerts)")
     }

@@ -11,6 +11,14 @@ extension Notice.Kind {
     static let medicineHeld = Notice.Kind(
         "medicine-held", isAwaited: true, headline: "A prescription is on hold for a safety alert"
     ) { "a prescription is on hold for a safety alert: cairn get \($0)" }
+    /// The `Type/id` of the medicine, which goes on being dispensed and given.
+    static let medicineAlert = Notice.Kind(
+        "medicine-alert", isAwaited: true, headline: "A current medicine has a severe alert"
+    ) { "a current medicine has a severe alert: cairn get \($0)" }
+    /// The `Type/id` of the medicine.
+    static let medicineUnsigned = Notice.Kind(
+        "medicine-unsigned", isAwaited: true, headline: "A prescription needs a countersignature"
+    ) { "a prescription needs a countersignature: cairn get \($0)" }
     /// The `Type/id` of the medicine.
     static let medicineStopped = Notice.Kind(
         "medicine-reported-stopped", isAwaited: true,
@@ -19,24 +27,17 @@ extension Notice.Kind {
 }
 
 /// Notifies the doctor responsible for one of this member's current medicines of a later allergy,
-/// or of another member's report that the medicine was stopped.
+/// of another member's report that the medicine was stopped, and of what `OrderReviews` finds.
 ///
 /// Notices are computed when an inbox is read, so writes cost nothing. The scan reads as the node,
 /// and notifies only those who may read all the records concerned.
 final class MedicineNotices: RecordNoticeSource {
-    private struct Finding: Sendable {
-        let notice: Notice
-        let records: [Identifier]
-        /// `nil` if no doctor here prescribed or recorded the medicine. Then all of them are told.
-        let doctor: Identifier?
-    }
+    private typealias Finding = MedicineFinding
 
     private struct Snapshot: Sendable {
         var findings: [Finding] = []
         /// Allergies without a conflict, and the subjects whose medicines were compared.
         var harmless: [VersionRow: [Identifier]] = [:]
-        /// Prescriptions that were found not to be on hold.
-        var cleared: Set<VersionRow> = []
         var freshUntil = ContinuousClock.now
     }
 
@@ -44,16 +45,18 @@ final class MedicineNotices: RecordNoticeSource {
     static let shownMs = Duration.days(30).signedMs
     /// The newest that are compared: an import may bring any number.
     private static let allergiesMax = 2_000
-    /// The most new prescriptions that one scan checks. The next scan continues with the rest.
-    private static let ordersMax = 20
     /// A scan's result is reused for this multiple of its duration, which bounds its CPU share.
     private static let reuseFactor = 10
 
     private let issuer: Issuer
+    private let reviews: OrderReviews
     private let last = Mutex(Snapshot())
     private let turns = KeyedMutex()
 
-    init(_ issuer: Issuer) { self.issuer = issuer }
+    init(_ issuer: Issuer, _ reviews: OrderReviews) {
+        self.issuer = issuer
+        self.reviews = reviews
+    }
 
     private var records: Records { issuer.records }
     private var nowMs: Int64 { Int64(clamping: issuer.access.clock()) }
@@ -72,9 +75,10 @@ final class MedicineNotices: RecordNoticeSource {
     }
 
     func address(of notice: Notice) -> String? {
-        guard [.allergyConflict, .medicineStopped, .medicineHeld].contains(notice.kind) else {
-            return nil
+        if [.medicineHeld, .medicineAlert, .medicineUnsigned].contains(notice.kind) {
+            return "/prescriptions/" + notice.about.trimmingPrefix("MedicationRequest/")
         }
+        guard [.allergyConflict, .medicineStopped].contains(notice.kind) else { return nil }
         return FailureLog.attempt("finding a medicine's patient") {
             try records.index.subject(of: records.row(named: notice.about, type: nil).record)
                 .flatMap { try records.index.records(ofSubject: $0, type: "Patient").first }
@@ -93,8 +97,8 @@ final class MedicineNotices: RecordNoticeSource {
         for (report, medicine) in try StopReport.all(sinceMs: sinceMs, in: records)
         where medicine.data.share == nil {
             await FailureLog.attempt("reading a stopped medicine") {
-                guard let entry = try await current(medicine) else { return }
-                next.findings.append(try finding(.medicineStopped, entry, report))
+                guard let entry = try await issuer.current(medicine) else { return }
+                next.findings.append(try issuer.finding(.medicineStopped, entry, [report]))
             }
         }
         let recent = DateMatch(.greaterOrEqual, lowMs: sinceMs, highMs: sinceMs)
@@ -110,40 +114,10 @@ final class MedicineNotices: RecordNoticeSource {
                 next.findings += found
             }
         }
-        try await findHolds(since: recent, before, &next)
+        next.findings += try await reviews.findings()
         next.freshUntil = .now + (ContinuousClock.now - start) * Self.reuseFactor
         last.withLock { [next] in $0 = next }
         return next.findings
-    }
-
-    private func findHolds(since: DateMatch, _ before: Snapshot, _ next: inout Snapshot)
-        async throws
-    {
-        let clauses: [IndexClause] = [
-            .lastUpdated(anyOf: [since]), CopyMark.absent,
-            .token(parameter: "status", anyOf: [.anySystem(code: "active")]),
-        ]
-        let orders = try records.index.rows(
-            IndexQuery(
-                type: "MedicationRequest", clauses: clauses, sort: .lastUpdatedDescending,
-                limit: Self.allergiesMax), in: .whole)
-        next.cleared = before.cleared.intersection(orders.map(\.row))
-        let known = Set(before.findings.map(\.notice.about))
-        let open = orders.filter { !before.cleared.contains($0.row) }
-        for order in open.filter({ known.contains($0.row.reference) })
-            + open.filter({ !known.contains($0.row.reference) }).prefix(Self.ordersMax)
-        {
-            await FailureLog.attempt("checking a prescription") {
-                guard let entry = try await current(order),
-                    let source = try await issuer.source(order.row.record),
-                    try await issuer.isHeld(source)
-                else {
-                    next.cleared.insert(order.row)
-                    return
-                }
-                next.findings.append(try finding(.medicineHeld, entry, order))
-            }
-        }
     }
 
     private func conflicts(with allergy: FoundRecord, of subjects: [Identifier]) async throws
@@ -153,14 +127,18 @@ final class MedicineNotices: RecordNoticeSource {
         let clauses: [IndexClause] = [
             .subject(anyOf: subjects), .token(parameter: "status", anyOf: over, negated: true),
         ]
+        let notRaised = IndexClause.token(
+            parameter: "identifier", anyOf: [.system(AlertOverride.raisedSystem)], negated: true)
         var findings = [Finding]()
         for medicine in try MedicationList.types.flatMap({ try find($0, clauses) }) {
             guard medicine.data.share == nil,
                 let first = try records.index.version(record: medicine.row.record, 1),
                 first.lastUpdatedMs < allergy.row.lastUpdatedMs,
-                let entry = try await current(medicine),
-                try find("DetectedIssue", [medicine, allergy].map { naming($0, "implicated") })
-                    .isEmpty
+                let entry = try await issuer.current(medicine),
+                try find(
+                    AlertOverride.type,
+                    [medicine, allergy].map { naming($0, "implicated") } + [notRaised]
+                ).isEmpty
             else { continue }
             let stored = try await records.open(allergy.row, isDecided: true)
             for taken in [entry.stored] + entry.dispenses.filter(\.isSubstitute).map(\.stored) {
@@ -169,35 +147,11 @@ final class MedicineNotices: RecordNoticeSource {
                 }
                 let item = try named ?? ProposedMedicine(resource: taken.parsed())
                 guard try item.conflicts(with: stored, issuer.access.services) else { continue }
-                findings.append(try finding(.allergyConflict, entry, allergy, [taken.row.record]))
+                findings.append(
+                    try issuer.finding(.allergyConflict, entry, [allergy], [taken.row.record]))
             }
         }
         return findings
-    }
-
-    private func current(_ medicine: FoundRecord) async throws -> MedicationEntry? {
-        let rows = try find(DispenseRecord.type, [naming(medicine, "prescription")]).map(\.row)
-        let dispenses = try await Dispense.byPrescription(records.open(rows, isDecided: true))
-        let entry = try await MedicationEntry(
-            records.open(medicine.row), nowMs: nowMs,
-            dispenses: dispenses[medicine.row.reference] ?? [])
-        return entry.state.isCurrent ? entry : nil
-    }
-
-    private func finding(
-        _ kind: Notice.Kind, _ entry: MedicationEntry, _ cause: FoundRecord,
-        _ others: [Identifier] = []
-    ) throws -> Finding {
-        let row = entry.stored.row
-        let atMs = UInt64(clamping: cause.row.lastUpdatedMs)
-        let requesters = try entry.json.reference("requester")?.literal
-            .map { try records.index.people(behind: $0) }
-        let doctor = try ((requesters ?? []) + [entry.stored.sidecar.author]).first {
-            try issuer.access.listener($0, .treat)?.request.caller.holds(.practitioner) == true
-        }
-        return Finding(
-            notice: Notice(kind: kind, atMs: atMs, about: row.reference),
-            records: [row.record, cause.row.record] + others, doctor: doctor)
     }
 
     private func naming(_ found: FoundRecord, _ parameter: String) -> IndexClause {

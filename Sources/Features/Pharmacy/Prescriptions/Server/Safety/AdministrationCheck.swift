@@ -1,0 +1,59 @@
+package import CairnKit
+package import Formulary
+
+/// What a nurse must know about one of this member's prescriptions before giving a dose.
+package struct AdministrationCheck: Sendable {
+    /// Why no dose may be given, as a sentence.
+    package private(set) var refusal: String?
+    /// The severe alerts that no prescriber has overridden.
+    package let alerts: [SafetyAlert]
+    /// The overridden ones, each with its prescriber and reason.
+    package let overrides: [String]
+    /// Whether the formulary knows the medicine.
+    package let isRecognised: Bool
+
+    package init(of order: StoredVersion, _ context: RouteContext) async throws {
+        let handler = try PrescriptionHandler(context: context)
+        let issuer = handler.issuer
+        guard let source = try await issuer.source(order.row.record) else {
+            throw NodeError(.gone, "this prescription is no longer here")
+        }
+        let (report, open) = try await handler.review(source)
+        alerts = open.alerts
+        isRecognised = report.recognised
+        let counterparts = try await issuer.withoutCounterparts(report, of: source).overrides
+        let decided = try await handler.readable(issuer.overrides(of: source) + counterparts)
+        overrides = try await handler.open(decided).map { AlertOverride($0.json).sentence }
+        if alerts.contains(where: \.isFatal) {
+            refusal = "Do not give it. A prescriber must replace it."
+        } else if try await issuer.needsCountersignature(source) {
+            refusal = "It cannot be given until a prescriber countersigns it."
+        } else if try await issuer.awaitsOverride(source) {
+            refusal = "It cannot be given until a prescriber overrides its safety alert."
+        }
+    }
+
+    /// Those of one patient's prescriptions that have an open severe alert, which the caller may
+    /// read. It reads her records once for all of them.
+    package static func alerted(among orders: [VersionRow], _ context: RouteContext) async throws
+        -> Set<Identifier>
+    {
+        let handler = try PrescriptionHandler(context: context)
+        let issuer = handler.issuer
+        var checks = RecordChecks()
+        var alerted = Set<Identifier>()
+        for row in orders {
+            guard let source = try await issuer.source(row.record), source.isActive else {
+                continue
+            }
+            let report = try await issuer.reports(on: source, &checks)[0]
+            for alert in try await issuer.openAlerts(in: report, of: source).alerts {
+                let sources = try alert.sources(in: handler.records.index)
+                if try handler.readable(sources).count == sources.count {
+                    alerted.insert(row.record)
+                }
+            }
+        }
+        return alerted
+    }
+}

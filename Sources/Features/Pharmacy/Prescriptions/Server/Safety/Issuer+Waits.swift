@@ -1,0 +1,192 @@
+import CairnKit
+import Formulary
+
+extension MedicationOrder {
+    /// What a prescriber has to check again when it changes.
+    fileprivate var checked: [String?] {
+        [
+            medicine, json.reference("medicationReference")?.literal, dosage, quantity?.digits,
+            unit,
+            json["dispenseRequest"]?["numberOfRepeatsAllowed"]?.numberText,
+            json.reference("subject")?.literal,
+        ]
+            + (concept?.items("coding") ?? []).map { $0["code"]?.string }
+    }
+}
+
+/// The safety checks that one pass over some prescriptions has read, by patient and author.
+typealias RecordChecks = [[Identifier]: RecordCheck]
+
+/// What a prescription waits for is worked out from the records, so no path can write around it.
+extension Issuer: MedicationGate {
+    /// A medicine that began this long before Cairn could object counts as being taken.
+    private static let runningMs = Duration.days(2).signedMs
+
+    func waits(of orders: [VersionRow]) async throws -> [Identifier: PrescriptionWait] {
+        var waits = [Identifier: PrescriptionWait]()
+        var checks = RecordChecks()
+        let start = ContinuousClock.now
+        for row in orders where try isActive(row) {
+            do {
+                guard let source = try await source(row.record), source.isActive else { continue }
+                if try await needsCountersignature(source) {
+                    waits[row.record] = .countersignature(isRunning: try await isRunning(source))
+                } else if try await awaitsOverride(source, &checks) {
+                    waits[row.record] = .override
+                }
+            } catch let error as NodeError where error.isOfOne(since: start) {
+                // Only log the error, since lists already report unreadable records.
+                FailureLog.note("checking a prescription", error)
+            }
+        }
+        return waits
+    }
+
+    /// By the index, since most of a chart's prescriptions have ended.
+    func isActive(_ row: VersionRow) throws -> Bool {
+        try records.index.ask { try $0.entries(row.record) }.contains {
+            guard $0.parameter == "status", case .token(_, let code) = $0.value else {
+                return false
+            }
+            return MedicationOrder.activeStatuses.contains(code)
+        }
+    }
+
+    /// An interface or an import may name the prescriber. An order that has been given also stays
+    /// valid when its author leaves.
+    func needsCountersignature(_ source: Source) async throws -> Bool {
+        let row = source.stored.row
+        let author = try PeopleDirectory(state: ledger.state).person(source.stored.sidecar.author)
+        let roles = author?.knownRoles ?? []
+        if roles.contains(.practitioner) { return false }
+        if roles.isEmpty, try wasSupplied(row, sinceMs: row.lastUpdatedMs) { return false }
+        return try source.order.requester == nil
+            || !find("Provenance", naming: row, as: "target").contains {
+                $0.row.fhirID.hasPrefix("import-") && $0.row.lastUpdatedMs == row.lastUpdatedMs
+            }
+    }
+
+    /// Whether the patient already takes it as it is written: it was given or dispensed, or it
+    /// began days before an alert was raised.
+    func isRunning(_ source: Source) async throws -> Bool {
+        let changed = try await lastChange(of: source).row
+        if try wasSupplied(changed, sinceMs: changed.lastUpdatedMs) { return true }
+        let stated = changed.version == 1 ? MedicationCourse(source.order.json).startMs : nil
+        let wasRaised = try !raisedAlerts(of: source).isEmpty
+        let objectedMs = wasRaised ? changed.lastUpdatedMs : Int64(clamping: ledger.nowMs)
+        return (stated ?? changed.lastUpdatedMs) < objectedMs - Self.runningMs
+    }
+
+    private func wasSupplied(_ order: VersionRow, sinceMs: Int64) throws -> Bool {
+        let completed = IndexClause.token(
+            parameter: "status", anyOf: [.anySystem(code: "completed")])
+        return try [("MedicationAdministration", "request"), (DispenseRecord.type, "prescription")]
+            .flatMap { try find($0, naming: order, as: $1, [completed]) }
+            .contains { $0.row.lastUpdatedMs >= sinceMs }
+    }
+
+    func awaitsOverride(_ source: Source) async throws -> Bool {
+        var checks = RecordChecks()
+        return try await awaitsOverride(source, &checks)
+    }
+
+    /// Whether a prescription's author would have got a severe alert, and one is still open. Only
+    /// a fatal route stops running treatment without a clinician.
+    func awaitsOverride(_ source: Source, _ checks: inout RecordChecks) async throws -> Bool {
+        guard source.isActive else { return false }
+        if try await proposed(source).hasFatalRoute(access.services) { return true }
+        let changed = try await lastChange(of: source).row
+        // It was checked before it got its token.
+        if changed.version == 1, try ledger.entry(source.id) != nil { return false }
+        let overrides = try await overrides(of: source)
+        if overrides.contains(where: { $0.row.lastUpdatedMs >= changed.lastUpdatedMs }) {
+            return false
+        }
+        if try await isRunning(source) { return false }
+        // A bare code stops no interface, whose receiver may know it.
+        for report in try await reports(on: source, &checks) {
+            let open = try await openAlerts(in: report, of: source).alerts
+            if open.allSatisfy({ $0.kind == .unreadable }) { return false }
+        }
+        return true
+    }
+
+    /// `RecordCheck.reports`, as the author of the last change sees the patient. Today's is first.
+    func reports(on source: Source, _ checks: inout RecordChecks) async throws -> [SafetyReport] {
+        let patient = try await patient(of: source)
+        let changed = try await lastChange(of: source)
+        let key = [patient.row.record, changed.sidecar.author]
+        var check =
+            if let known = checks[key] { known } else {
+                try await RecordCheck(of: patient, access.reader(checkingFor: key[1]))
+            }
+        defer { checks[key] = check }
+        return try await check.reports(on: proposed(source), changed.row)
+    }
+
+    func proposed(_ source: Source) async throws -> ProposedMedicine {
+        try source.order.proposed(await concept(of: source))
+    }
+
+    /// The records of a type that refer to another.
+    func find(
+        _ type: String, naming row: VersionRow, as parameter: String, _ more: [IndexClause] = []
+    ) throws -> [FoundRecord] {
+        let naming = IndexClause.reference(
+            parameter: parameter, anyOf: [ReferenceMatch(type: row.type, id: row.fhirID)])
+        return try records.index.rows(
+            IndexQuery(type: type, clauses: [naming] + more, limit: .max), in: .whole)
+    }
+
+    /// The version that gave a prescription its present medicine, dose, quantity and status.
+    func lastChange(of source: Source) async throws -> StoredVersion {
+        var changed = source.stored
+        while changed.row.version > 1,
+            let row = try records.index.version(
+                record: changed.row.record, changed.row.version - 1), !row.deleted
+        {
+            let earlier = try await records.open(row)
+            let order = try MedicationOrder(earlier.served())
+            guard order.checked == source.order.checked, order.status == source.order.status else {
+                break
+            }
+            changed = earlier
+        }
+        return changed
+    }
+
+    func requireSafe(_ next: JSONView, after stored: StoredVersion, _ reader: RecordReader)
+        async throws
+    {
+        guard MedicationList.types.contains(stored.row.type),
+            case let order = try MedicationOrder(Array(next.rawBytes)),
+            try order.checked != MedicationOrder(stored.served()).checked,
+            let patient = try stored.sidecar.patient.flatMap({
+                try records.index.records(ofSubject: $0, type: "Patient").first { !$0.deleted }
+            })
+        else { return }
+        // Nurses record what a patient takes at home.
+        guard reader.request.caller.holds(.practitioner) || stored.row.type == "MedicationStatement"
+        else {
+            throw NodeError(
+                .forbidden,
+                "only a practitioner may change a prescription's medicine, dose or quantity",
+                hint: "ask the prescriber")
+        }
+        var check = try await RecordCheck(of: records.open(patient), reader)
+        let named = try await records.medicine(of: stored).map {
+            try JSONObject(["text": $0.name]).parsed()
+        }
+        let open = OpenAlerts(
+            try await check.reports(on: order.proposed(order.concept ?? named), stored.row)[0])
+        guard open.isEmpty || order.isEnded else {
+            throw NodeError(
+                .unprocessable,
+                "nothing was amended: " + open.alerts.map(\.text).joined(separator: " "),
+                hint:
+                    "to go ahead, change it on the patient's list of medicines, and "
+                    + "give a reason"
+            )
+        }
+    }
+}

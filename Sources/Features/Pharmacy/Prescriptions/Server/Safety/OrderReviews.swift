@@ -1,0 +1,148 @@
+import CairnKit
+import Formulary
+
+/// Finds this member's current prescriptions that a doctor must look at, however old they are.
+///
+/// Every patient with one is checked after a start and then daily, and sooner when her records
+/// change. Inboxes and a background worker each do a bounded part of that.
+final class OrderReviews: BackgroundWorker {
+    private struct State {
+        var findings = [Identifier: [MedicineFinding]]()
+        /// The subjects whose records have changed. They go before those of the daily sweep.
+        var changed = Set<Identifier>()
+        var unswept = Set<Identifier>()
+        var lookedMs: Int64?
+        var sweptMs = Int64.min
+    }
+
+    /// The types that a safety check reads.
+    private static let types =
+        MedicationList.types + [
+            "AllergyIntolerance", "Condition", AlertOverride.type, "MedicationAdministration",
+            DispenseRecord.type, "Observation", "Patient",
+        ]
+    private static let sweepMs = Duration.days(1).signedMs
+    /// A record has its time shortly before it is indexed.
+    private static let overlapMs = Duration.seconds(10).signedMs
+    private static let inboxTime = Duration.seconds(1)
+    private static let workerTime = Duration.seconds(3)
+    private static let workerPause = Duration.seconds(30)
+
+    private let issuer: Issuer
+    private let state = Mutex(State())
+    private let turns = KeyedMutex()
+
+    init(_ issuer: Issuer) { self.issuer = issuer }
+
+    func findings() async throws -> [MedicineFinding] {
+        try await work(for: Self.inboxTime)
+        return state.withLock { $0.findings.values.flatMap(\.self) }
+    }
+
+    func run(_ environment: WorkerEnvironment) async {
+        while true {
+            do { try await Task.sleep(for: Self.workerPause) } catch { return }
+            // A node whose inboxes nobody reads needs no findings.
+            guard environment.servesRecords(), state.withLock({ $0.lookedMs != nil }) else {
+                continue
+            }
+            await FailureLog.attempt("reviewing prescriptions") {
+                try await work(for: Self.workerTime)
+            }
+        }
+    }
+
+    private func work(for time: Duration) async throws {
+        let turn = await turns.take(["work"])
+        defer { turn.end() }
+        try findSubjects()
+        let end = ContinuousClock.now + time
+        while ContinuousClock.now < end,
+            let subject = state.withLock({ $0.changed.popFirst() ?? $0.unswept.popFirst() })
+        {
+            let found = try await findings(about: subject)
+            state.withLock { $0.findings[subject] = found.isEmpty ? nil : found }
+        }
+    }
+
+    private func findSubjects() throws {
+        let nowMs = Int64(clamping: issuer.access.clock())
+        let (lookedMs, sweptMs) = state.withLock { ($0.lookedMs, $0.sweptMs) }
+        var changed = Set<Identifier>()
+        if let sinceMs = lookedMs.map({ $0 - Self.overlapMs }) {
+            let recent = DateMatch(.greaterOrEqual, lowMs: sinceMs, highMs: sinceMs)
+            var seen = Set<Identifier?>()
+            for found in try Self.types.flatMap({ try find($0, [.lastUpdated(anyOf: [recent])]) })
+            where seen.insert(found.data.subject).inserted {
+                changed.formUnion(try issuer.subjects(of: found))
+            }
+        }
+        let isDue = sweptMs < nowMs - Self.sweepMs
+        let all = isDue ? try orders([]).compactMap(\.data.subject) : []
+        state.withLock { state in
+            state.changed.formUnion(changed)
+            state.unswept.formUnion(all)
+            state.lookedMs = nowMs
+            guard isDue else { return }
+            state.unswept.formUnion(state.findings.keys)
+            state.sweptMs = nowMs
+        }
+    }
+
+    private func findings(about subject: Identifier) async throws -> [MedicineFinding] {
+        var checks = RecordChecks()
+        var findings = [MedicineFinding]()
+        for order in try orders([.subject(anyOf: [subject])]) {
+            await FailureLog.attempt("checking a prescription") {
+                if let found = try await finding(about: order, &checks) { findings.append(found) }
+            }
+        }
+        return findings
+    }
+
+    private func finding(about order: FoundRecord, _ checks: inout RecordChecks) async throws
+        -> MedicineFinding?
+    {
+        guard let entry = try await issuer.current(order),
+            let source = try await issuer.source(order.row.record), !source.isDeceased
+        else { return nil }
+        if source.order.hasCopiedHold { return try issuer.finding(.medicineHeld, entry, []) }
+        guard source.isActive else { return nil }
+        if entry.json["intent"]?.string?.hasSuffix("order") == true,
+            try await issuer.needsCountersignature(source)
+        {
+            return try issuer.finding(.medicineUnsigned, entry, [])
+        }
+        let report = try await issuer.reports(on: source, &checks)[0]
+        let open = try await issuer.openAlerts(in: report, of: source).alerts
+        if !open.isEmpty, try await issuer.awaitsOverride(source, &checks) {
+            return try issuer.finding(.medicineHeld, entry, [])
+        }
+        guard let alert = try open.first(where: { try !isAnnounced($0, of: order) }) else {
+            return nil
+        }
+        let causes = try [order] + alert.sources(in: issuer.records.index)
+        return try issuer.finding(.medicineAlert, entry, causes)
+    }
+
+    /// Whether it is about a recent allergy, which `MedicineNotices` reports.
+    private func isAnnounced(_ alert: SafetyAlert, of order: FoundRecord) throws -> Bool {
+        let sinceMs = Int64(clamping: issuer.access.clock()) - MedicineNotices.shownMs
+        return try alert.kind == .allergy
+            && alert.sources(in: issuer.records.index).contains {
+                $0.row.lastUpdatedMs > max(sinceMs, order.row.lastUpdatedMs)
+            }
+    }
+
+    private func orders(_ clauses: [IndexClause]) throws -> [FoundRecord] {
+        let statuses = (MedicationOrder.activeStatuses + ["on-hold"]).map(TokenMatch.anySystem)
+        return try find(
+            "MedicationRequest",
+            clauses + [.token(parameter: "status", anyOf: statuses), CopyMark.absent])
+    }
+
+    private func find(_ type: String, _ clauses: [IndexClause]) throws -> [FoundRecord] {
+        try issuer.records.index.rows(
+            IndexQuery(type: type, clauses: clauses, limit: .max), in: .whole)
+    }
+}
