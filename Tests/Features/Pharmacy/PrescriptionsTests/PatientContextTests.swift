@@ -20,6 +20,15 @@ import Testing
         ("Condition", #""code":{"text":"\#(text)"}"#)
     }
 
+    private static func coded(_ system: String, _ code: String, _ text: String) -> (String, String)
+    {
+        (
+            "Condition",
+            #""code":{"text":"\#(text)","coding":[{"code":"\#(code)","#
+                + #""system":"http://hl7.org/fhir/sid/\#(system)"}]}"#
+        )
+    }
+
     private static func gene(_ test: String, _ value: String) -> (String, String) {
         ("Observation", #""status":"final","code":{"text":"\#(test)"},"valueString":"\#(value)""#)
     }
@@ -49,6 +58,22 @@ import Testing
         ),
         (50, [gene("HLA-B5701", "Positive - do not give")], "abacavir", "5701"),
         (30, [problem("Pregnancy test negative")], "ramipril", nil),
+        (30, [problem("Pregnant"), problem("Postpartum care")], "ramipril", nil),
+        (30, [problem("Postpartum care"), problem("Pregnant")], "ramipril", "unborn"),
+        (30, [problem("Pregnant"), problem("Caesarean section")], "ramipril", "unborn"),
+        (30, [problem("Pregnant"), problem("Threatened miscarriage")], "ramipril", "unborn"),
+        (
+            30,
+            [
+                problem("Pregnant"),
+                (
+                    "Procedure",
+                    #""status":"completed","performedString":"today","code":{"text":"Delivery"}"#
+                ),
+            ], "ramipril", nil
+        ),
+        (50, [coded("icpc-2", "N17", "Vertigo")], "ibuprofen", nil),
+        (50, [coded("icd-10", "N17.9", "Nierenversagen")], "ibuprofen", "kidney injury"),
         (30, [problem("Family history of asthma")], "propranolol", nil),
         (
             50,
@@ -154,7 +179,7 @@ import Testing
                 == "Preferred")
     }
 
-    @Test func aChangedDoseIsRefusedOrHeldEverywhere() async throws {
+    @Test func aChangedDoseIsRefusedOrWaitsEverywhere() async throws {
         try await PrescriptionStage.with([]) { stage in
             let doctor = stage.doctor
             func order(_ id: String, _ dose: String, _ quantity: Int?) -> String {
@@ -171,13 +196,12 @@ import Testing
                         "/fhir/MedicationRequest/\(id)", json: order(id, dose, quantity)
                     ).status < 300)
             }
-            func holds() async throws -> Set<Bool> {
-                try await [
-                    stage.patient.get("/patients/41/medicines").shows("on hold"),
-                    doctor.get("/patients/41").shows("on hold"),
-                    doctor.get("/fhir/Patient/41/$summary").shows("on-hold"),
-                    doctor.get("/fhir/MedicationRequest?patient=41").shows("on-hold"),
-                    stage.patient.get("/patients/41/download").shows("on-hold"),
+            func waits() async throws -> Set<Bool> {
+                #expect(try await !doctor.get("/fhir/MedicationRequest").shows("on-hold"))
+                return try await [
+                    stage.patient.get("/patients/41/medicines").shows("awaiting review"),
+                    doctor.get("/patients/41").shows("awaiting review"),
+                    doctor.get("/fhir/Patient/41/$summary").shows("awaits a prescriber"),
                 ]
             }
             func override(_ id: String) async throws {
@@ -195,7 +219,7 @@ import Testing
             let token = try #require(
                 await doctor.ask("token", ["prescription": "m"]).json.at("token"))
             #expect(try await stage.pharmacists[0].dispense(token, "4").status < 300)
-            #expect(try await holds() == [false])
+            #expect(try await waits() == [false])
             let path = "/corrections/MedicationRequest/m/amend"
             for (person, words) in [
                 (doctor, "once a week"), (try await stage.net[0].enrol(.nurse), "practitioner may"),
@@ -211,17 +235,16 @@ import Testing
                 #expect(reply.shows(words), "\(reply.text)")
             }
             try await write("m", "10 mg daily", 16)
-            #expect(try await holds() == [true])
+            #expect(try await waits() == [true])
             #expect(try await stage.pharmacists[0].dispense(token, "1").status == 409)
             try await doctor.wait("/inbox", for: "on hold for a safety alert")
             try await override("m")
-            #expect(try await holds() == [false])
+            #expect(try await waits() == [false])
             #expect(try await stage.pharmacists[0].dispense(token, "1").status < 300)
             try await write("n", "5 mg daily", nil)
-            #expect(try await holds() == [true])
+            #expect(try await waits() == [true])
             try await override("n")
-            #expect(try await holds() == [false])
-
+            #expect(try await waits() == [false])
         }
     }
 

@@ -1,0 +1,128 @@
+import CairnKit
+import Testing
+
+@testable import NodeTestSupport
+
+/// An alert is a record of its own, and changes no prescription.
+@Suite(.features) struct StoredAlertTests {
+    private static let prefer = ["prefer": "return=OperationOutcome"]
+
+    private func order(_ id: String, _ medicine: String, _ dose: String, _ more: String = "")
+        -> String
+    {
+        """
+        {"resourceType":"MedicationRequest","id":"\(id)","status":"active","intent":"order",
+        "subject":{"reference":"Patient/41"},"medicationCodeableConcept":{"text":"\(medicine)"},
+        "dosageInstruction":[{"text":"\(dose)"}],"dispenseRequest":{"quantity":{"value":28}}\(more)}
+        """
+    }
+
+    private func write(_ json: String, as writer: TestPerson) async throws -> TestReply {
+        let id = try #require(try JSONDocument(parsing: Array(json.utf8)).root["id"]?.string)
+        let reply = try await writer.put(
+            "/fhir/MedicationRequest/\(id)", json: json, headers: Self.prefer)
+        try #require(reply.status < 300, "\(reply.text)")
+        return reply
+    }
+
+    private func override(_ id: String, as doctor: TestPerson) async throws {
+        let path = "/prescriptions/\(id)"
+        try await doctor.save(
+            path + "/override", ["alerts": doctor.get(path).value("alerts"), "override": "Agreed"])
+    }
+
+    @Test func aNewOrderWaitsAndItsWriterIsWarned() async throws {
+        try await PrescriptionStage.with([]) { stage in
+            let doctor = stage.doctor
+            try await stage.net[0].put(
+                "AllergyIntolerance", "a",
+                #","patient":{"reference":"Patient/41"},"code":{"text":"Penicillin"}"#)
+            let reply = try await write(order("m", "Amoxicillin", "500 mg tds"), as: doctor)
+            let issue = try #require(await doctor.find("DetectedIssue").first?.at("id"))
+            #expect(reply.shows("warning", "Penicillin", "DetectedIssue/\(issue)"), "\(reply.text)")
+            let header = try #require(reply.header("warning"))
+            #expect(header.hasPrefix("299 - ") && !header.contains("Penicillin"))
+            #expect(try await stage.patient.ask("token", ["prescription": "m"]).status == 409)
+
+            let read = try await doctor.get("/fhir/MedicationRequest/m").json
+            #expect(read.at("status") == "active")
+            let noted = read.setting(["note": [JSONObject(["text": "With food"])]]).bytes
+            _ = try await write(String(decoding: noted, as: UTF8.self), as: doctor)
+            try await override("m", as: doctor)
+            #expect(try await doctor.find("DetectedIssue").map { $0.at("status") } == ["final"])
+            #expect(try await stage.patient.ask("token", ["prescription": "m"]).status == 200)
+        }
+    }
+
+    @Test func runningTreatmentGoesOnAndIsReviewedOnce() async throws {
+        try await PrescriptionStage.with([]) { stage in
+            let doctor = stage.doctor
+            let since = #","authoredOn":"2019-03-01""#
+            _ = try await write(order("w", "Warfarin 5 mg tablet", "5 mg daily", since), as: doctor)
+            let reply = try await write(order("a", "Aspirin", "75 mg daily", since), as: doctor)
+            #expect(reply.shows("The treatment goes on", "bleeding"), "\(reply.text)")
+            let page = try await stage.patient.get("/patients/41/medicines")
+            #expect(page.shows("5 mg daily", "75 mg daily") && !page.shows("review"))
+            #expect(try await stage.patient.ask("token", ["prescription": "a"]).status == 200)
+            try await doctor.wait("/inbox", for: "has a severe alert", "/prescriptions/w")
+            try await override("a", as: doctor)
+            try await stage.net.eventually("both notices are gone") {
+                try await !doctor.get("/inbox").shows("has a severe alert")
+            }
+        }
+    }
+
+    @Test func aHoldThatAClientCopiedGoesToThePrescriber() async throws {
+        try await PrescriptionStage.with([]) { stage in
+            let doctor = stage.doctor
+            let reason = #","statusReason":{"text":"A prescriber must review a safety alert"}"#
+            let held = order("m", "Ramipril", "5 mg daily", reason)
+            _ = try await write(held.replacing("active", with: "on-hold"), as: doctor)
+            try await doctor.wait("/inbox", for: "on hold for a safety alert")
+            #expect(try await doctor.get("/prescriptions/m").shows("active again"))
+            try await doctor.save("/prescriptions/m/countersign", ["version": "1"])
+            let read = try await doctor.get("/fhir/MedicationRequest/m").json
+            #expect(read.at("status") == "active" && read["statusReason"] == nil)
+        }
+    }
+
+    @Test func aFatalRouteIsNeverOverriddenAndABareCodeNeverPassed() async throws {
+        try await PrescriptionStage.with([]) { stage in
+            let doctor = stage.doctor
+            let coded = order("v", "Vincristine", "2 mg once", #","authoredOn":"2019-03-01""#)
+                .replacing(#"once""#, with: #"once","route":{"coding":[{"code":"72607000"}]}"#)
+            #expect(try await write(coded, as: doctor).shows("Fatal route", "intrathecal"))
+            let refusal = try await doctor.ask("token", ["prescription": "v"])
+            #expect(refusal.status == 409 && !refusal.shows("--override"), "\(refusal.text)")
+            #expect(try await !doctor.get("/prescriptions/v").shows("Reason for overriding"))
+
+            let bare = order("c", "X", "5 mg daily").replacing(
+                #""text":"X""#, with: #""coding":[{"system":"urn:local","code":"4711"}]"#)
+            #expect(try await write(bare, as: doctor).shows("nothing was checked"))
+            #expect(try await stage.patient.ask("token", ["prescription": "c"]).status == 409)
+        }
+    }
+
+    @Test func anInterfaceNamesThePrescriberAndIsWarned() async throws {
+        try await TestNetwork.with(["Clinic"]) { net in
+            let doctor = net[0].administrator
+            let sender = try await net[0].enrol(.nurse)
+            func send(_ type: String, _ segments: String...) async throws -> TestReply {
+                let header =
+                    #"MSH|^~\&|HIS|HIS|CAIRN|CAIRN|20250301080000+0000||"#
+                    + #"\#(type)|\#(type.prefix(3))|P|2.5.1"#
+                let text = ([header, "PID|1||77^^^HIS^MR||Brandt^Ilse||19600102|F"] + segments)
+                    .joined(separator: "\r")
+                return try await sender.send("POST", "/api/v1/imports", body: Array(text.utf8))
+            }
+            _ = try await send("ADT^A04", "AL1|1|DA|^Penicillin|SV")
+            let named = try await send(
+                "RDE^O11", "ORC|NW|P1||||||||||7^Osei^Ama", "RXE||^Amoxicillin 500 mg|500||mg")
+            #expect(named.shows("Severe safety alert") && !named.shows("countersign"))
+            let unnamed = try await send("OMP^O09", "ORC|NW|P2", "RXO|^Ramipril 5 mg|5||mg")
+            #expect(unnamed.shows("countersigns"), "\(unnamed.text)")
+            let orders = try await doctor.find("MedicationRequest")
+            #expect(orders.map { $0.at("status") } == ["active", "active"])
+        }
+    }
+}
