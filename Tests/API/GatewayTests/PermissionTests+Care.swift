@@ -10,7 +10,7 @@ extension PermissionTests {
             ("POST /care/visits/{id}/draft", "D"), ("POST /care/visits/{id}/consultation", "D"),
             ("GET /care/visits/{id}/summary", "DN"),
             ("GET /care/documents/{id}", "DN"), ("GET /care/patients/{id}/prevention", "DN"),
-            ("GET /care/ward", "DN"),
+            ("GET /care/ward", "DN"), ("GET /care/round", "DN"),
             ("POST /patients/{id}/appointments/{appointment}", "G"),
         ]
 
@@ -42,7 +42,7 @@ extension Question {
     static let clinicDay =
         [
             "closeCareSession", "checkIn", "careQueue", "callIn", "saveConsultationDraft",
-            "signConsultation", "visitSummary", "printNote", "cashDesk", "ward",
+            "signConsultation", "visitSummary", "printNote", "cashDesk", "ward", "wardRound",
             "cancelOwnAppointment",
         ]
         + [

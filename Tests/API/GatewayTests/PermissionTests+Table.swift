@@ -75,7 +75,7 @@ extension PermissionTests {
         ("POST /orders/{id}/cancel", "D"),
         ("POST /orders/{id}/acknowledge", "DN"),
         ("POST /api/v1/prescriptions/check", "DP"),
-        ("POST /prescriptions/{id}/override", "D"),
+        ("POST /prescriptions/{id}/override", "D"), ("POST /prescriptions/{id}/countersign", "D"),
         ("POST /api/v1/prescriptions/token", "DG"),
         ("POST /api/v1/prescriptions/status", "DGP"),
         ("POST /api/v1/prescriptions/cancel", "D"),

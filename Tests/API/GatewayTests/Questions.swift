@@ -342,6 +342,7 @@ struct Question: Sendable {
         "undoDispense", "prescriptionsPage", "prescriptionPage", "cancelPrescriptionSubmit",
         "prescribeForm", "prescribeFormSubmit", "pharmacyForm", "pharmacyFormSubmit",
         "dispensePage", "undoDispenseSubmit", "checkPrescription", "overrideAlertsSubmit",
+        "countersignSubmit",
         // Terminology, and what the caller sent: about no patient.
         "validate", "expand", "expandByPost", "expandInstance", "expandInstanceByPost",
         "validateValueSetCode", "validateValueSetCodeByPost", "validateValueSetCodeInstance",

@@ -57,6 +57,10 @@ extension CareFeature {
         Endpoint.page(
             "/care/ward", name: "ward", permission: clinicians, summary: "Beds and inpatients."
         ) { try await WardPages($0).wardPage() },
+        Endpoint.page(
+            "/care/round", name: "wardRound", permission: clinicians,
+            summary: "The doses that are due, late or missed."
+        ) { try await WardRound($0).roundPage() },
         Endpoint.post(
             "/patients/{id}/appointments/{appointment}", name: "cancelOwnAppointment",
             permission: patients, summary: "Cancels one's appointment."

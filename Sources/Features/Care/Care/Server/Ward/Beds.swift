@@ -50,6 +50,13 @@ struct WardPages: CareHandler {
         )
     }
 
+    /// Every open stay with the name of its bed. The caller may not be allowed to read it.
+    func stays() async throws -> [(bed: String, stay: CareRecord)] {
+        let (beds, others) = try await ward()
+        return beds.compactMap { bed in bed.stay.map { (bed.name, $0) } }
+            + others.map { ("No bed", $0) }
+    }
+
     /// GET /care/ward
     func wardPage() async throws -> Response {
         try requireNoQuery()
@@ -75,6 +82,7 @@ struct WardPages: CareHandler {
                 "Free beds: \(beds.count { $0.stay == nil }) of \(beds.count). Admit from "
                     + "a patient's chart.",
                 style: "lead")
+            html.buttonRow("Ward round", "/care/round")
             html.table(["Bed", "Patient", "Admitted", "Early warning", "Next"], rows: rows)
             html.buttonRow("Add or remove beds", "/care/beds")
         }

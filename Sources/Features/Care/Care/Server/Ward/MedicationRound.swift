@@ -1,18 +1,17 @@
 import CairnKit
 import Formulary
+import Prescriptions
 
-/// One of this member's current prescriptions, with the doses that were recorded of it.
-private struct RoundLine {
-    let order: MedicationEntry
-    /// MedicationAdministrations of this medicine, the newest first.
-    let doses: [CareRecord]
-    /// The severe alerts for this prescription.
-    var alerts: [String] = []
+/// A prescription on a patient's round, with its safety check.
+private struct CheckedLine {
+    let item: RoundLine
+    let check: AdministrationCheck
+
+    var order: MedicationEntry { item.order }
 
     /// The prefix of this line's field names. It includes the order's version, so that no dose is
     /// recorded against a changed order.
     var prefix: String { "order-\(order.stored.row.fhirID)-\(order.stored.row.version)." }
-    private var given: [CareRecord] { doses.filter { $0.reading.state == "completed" } }
 
     /// `nil` for a taper.
     var step: JSONView? {
@@ -22,56 +21,37 @@ private struct RoundLine {
     var dose: JSONView? { step?["doseAndRate"]?.first?["doseQuantity"] }
     var doseText: String? { QuantityView(dose)?.displayText }
 
-    /// The prescribed number of doses per period; `nil` unless the directions are coded.
-    private var rate: (count: Int, ms: Int64)? {
-        let rule = step?["timing"]?["repeat"]
-        let hours = ["h": 1.0, "d": 24, "wk": 168, "mo": 720]
-        guard let period = rule?["period"]?.double, (0.1...1_000).contains(period),
-            let unit = hours[rule?["periodUnit"]?.string ?? ""]
-        else { return nil }
-        return (
-            max(1, rule?["frequency"]?.integer ?? 1),
-            Duration.minutes(Int(period * unit * 60)).signedMs
-        )
-    }
-
     var fields: [Field] {
-        let history = doses.prefix(4).map { dose in
-            let earlier = self.given.drop { $0.id != dose.id }.dropFirst()
-            let isEarly = isSoon(atMs: dose.startMs, after: Array(earlier)) == true
-            let given = line(
-                isEarly ? "⚠ Given early" : "Given", dose.json["dosage"]?["text"]?.filled)
-            return line(
-                dose.json["statusReason"]?.first?.concept ?? given, Local.minute(dose.startMs))
-        }
         let outcomes = [
             ("given", "Given"), ("Withheld", "Withheld"), ("Refused", "Refused"),
             ("none", "Not now"),
         ]
+        let timing = line(item.timing.status, item.timing.detail, item.missed) + "."
+        let mark = check.refusal ?? (check.alerts.isEmpty ? nil : "See the alert above.")
+        let notes = (check.refusal == nil ? [timing] : []) + [history] + check.overrides
         return [
             Field(
-                "outcome", ([line(order.title, order.detail)] + alerts).joined(separator: " ⚠ "),
-                .radio(outcomes),
-                hint: history.isEmpty ? "No dose is recorded." : history.joined(separator: "; "),
-                initial: "none"),
+                "outcome", line(order.title, order.detail) + (mark.map { " ⚠ \($0)" } ?? ""),
+                .radio(outcomes.filter { $0.0 != "given" || check.refusal == nil }),
+                hint: notes.joined(separator: " "), initial: "none"),
             Field("dose", "Dose given", initial: doseText ?? ""),
             Field("reason", "Reason or remark"),
         ].map { $0.prefixed(prefix) }
     }
 
-    /// Whether a dose at this time is too close to those given; `nil` unless the directions are
-    /// coded.
-    private func isSoon(atMs ms: Int64, after given: [CareRecord]) -> Bool? {
-        let eighths: Int64 = step?.choice("asNeeded").map { $0.value.bool != false } == true ? 8 : 7
-        let gaps = given.map { abs(ms - $0.startMs) }
-        // Scheduled rounds may run early or late, but an as-needed interval is a strict limit.
-        return rate.map { rate in
-            gaps.contains { $0 < rate.ms / Int64(rate.count) * 2 / 3 }
-                || gaps.count { $0 < rate.ms / 8 * eighths } >= rate.count
+    private var history: String {
+        let last = item.doses.prefix(4).map { dose in
+            let earlier = item.given.drop { $0.id != dose.id }.dropFirst().map(\.startMs)
+            let isEarly = item.schedule.isSoon(atMs: dose.startMs, after: earlier) == true
+            let given = line(
+                isEarly ? "⚠ Given early" : "Given", dose.json["dosage"]?["text"]?.filled)
+            return line(
+                dose.json["statusReason"]?.first?.concept ?? given, Local.minute(dose.startMs))
         }
+        return last.isEmpty ? "No dose is recorded." : last.joined(separator: "; ") + "."
     }
 
-    /// Why a dose should not be given at this time.
+    /// What the nurse must confirm before a dose at this time.
     func warnings(atMs ms: Int64, dose typed: String) -> [String] {
         var warnings = order.caveat.map { ["it is \($0)"] } ?? []
         if let doseText, typed != doseText {
@@ -80,12 +60,16 @@ private struct RoundLine {
         if ms < (order.startMs ?? ms) - LocalTime.toleranceMs {
             warnings.append("it was not prescribed yet at that time")
         }
-        // With free-text directions, any earlier dose causes a warning.
-        if isSoon(atMs: ms, after: given) ?? true,
-            let last = given.min(by: { abs(ms - $0.startMs) < abs(ms - $1.startMs) })
+        if !check.isRecognised, item.given.isEmpty {
+            warnings.append("it is not in the formulary, so check it yourself")
+        }
+        // Without a frequency, any earlier dose causes a warning.
+        let times = item.given.map(\.startMs)
+        if item.schedule.isSoon(atMs: ms, after: times) ?? true,
+            let lastMs = times.min(by: { abs(ms - $0) < abs(ms - $1) })
         {
             warnings.append(
-                "a dose was given on \(Local.minute(last.startMs)); check that another is due")
+                "a dose was given on \(Local.minute(lastMs)); check that another is due")
         }
         return warnings.map { "\(order.title): \($0)." }
     }
@@ -96,77 +80,115 @@ extension EntryForm {
         name: "round", label: translatable("Medication round"), title: "Medication round",
         hint: "Only what is prescribed at this site is listed. The medication list has the rest.",
         roles: CareRoles.clinicians,
-        isTranslated: false, next: { _ in "/care/ward" },
-        fields: { try await $0.roundLines().flatMap(\.fields) + [.time("Time")] },
-        entries: { chart, values in
-            let chosen = values.values.filter {
-                $0.key.hasSuffix(".outcome") && $0.value != ["none"]
-            }
-            let lines = try await chart.roundLines().filter { chosen[$0.prefix + "outcome"] != nil }
-            guard lines.count == chosen.count else {
-                throw FormError(
-                    nil, "A prescription has just been changed or stopped. Read the list again.")
-            }
-            guard !lines.isEmpty else { throw FormError(nil, "Record at least one dose.") }
-            let time = try chart.handler.past("time", values)
-            var entries = [JSONObject]()
-            for line in lines {
-                do {
-                    entries.append(
-                        try await chart.administration(line, values.within(line.prefix), at: time))
-                } catch let error as FormError {
-                    throw error.prefixed(line.prefix)
+        isTranslated: false, next: { _ in "/care/round" },
+        fields: { chart in
+            let lines = try await chart.checked(chart.round().lines)
+            chart.introduce { html in
+                for line in lines {
+                    for alert in line.check.alerts {
+                        html.paragraph("\(line.order.title): \(alert.text)", style: "alert grave")
+                    }
                 }
             }
-            return entries
-        })
+            return lines.flatMap(\.fields) + [.time("Time")]
+        },
+        entries: { try await $0.administrations($1) })
 }
 
 extension Chart {
-    fileprivate func roundLines() async throws -> [RoundLine] {
-        let list = try await MedicationList(of: patient.stored.row.record, in: handler.reader)
-        guard list.unread.isEmpty else { throw CareReader.unreadable }
-        let doses = try await handler.search(
-            "MedicationAdministration",
-            [
-                ("patient", patient.id), ("status", "completed,not-done"),
-                ("_sort", "-effective-time"),
-            ], atMost: SearchQuery.countMax)
-        var lines = list.current.filter {
-            $0.stored.row.type == "MedicationRequest" && $0.stored.sidecar.origin == nil
-        }.map { order in
-            // A changed prescription is a new record, and its predecessor's doses still count.
-            let requests = [
-                order.stored.row.reference,
-                order.json.reference("priorPrescription")?.literal ?? "",
-            ]
-            return RoundLine(
-                order: order,
-                doses: doses.filter {
-                    $0.json.reference("request")?.literal.map(requests.contains) == true
-                        || $0.reading.name?.lowercased() == order.name?.lowercased()
-                })
-        }
-        for (place, order) in lines.map(\.order).enumerated() {
-            let report = try await SafetyHandler(handler.context).safetyCheck(
-                ProposedMedicine(resource: order.json), for: patient.stored,
-                except: [order.stored.row.record])
-            lines[place].alerts = report.alerts.filter { $0.severity == .severe }.map(\.text)
-        }
-        return lines
+    fileprivate func round() async throws -> PatientRound {
+        try await PatientRound(of: patient, stay: visit, handler)
     }
 
-    fileprivate func administration(_ line: RoundLine, _ values: FormValues, at time: String?)
-        async throws -> JSONObject
-    {
+    fileprivate func checked(_ lines: [RoundLine]) async throws -> [CheckedLine] {
+        var checked = [CheckedLine]()
+        for line in lines {
+            let check = try await AdministrationCheck(of: line.order.stored, handler.context)
+            checked.append(CheckedLine(item: line, check: check))
+        }
+        return checked
+    }
+
+    fileprivate func administrations(_ values: FormValues) async throws -> [JSONObject] {
+        let chosen = values.values.filter { $0.key.hasSuffix(".outcome") && $0.value != ["none"] }
+        let round = try await round()
+        let lines = try await checked(round.lines).filter { chosen[$0.prefix + "outcome"] != nil }
+        guard lines.count == chosen.count else {
+            throw FormError(
+                nil, "A prescription has just been changed or stopped. Read the list again.")
+        }
+        guard !lines.isEmpty else { throw FormError(nil, "Record at least one dose.") }
+        let time = try handler.past("time", values)
+        var given = round.given
+        var entries = [JSONObject]()
+        for line in lines {
+            let own = values.within(line.prefix)
+            do {
+                let url = JSONObject.entryURL(entries.count)
+                entries.append(try administration(line, own, at: time, fullURL: url))
+                guard own["outcome"] == "given" else { continue }
+                let atMs = LocalTime(time)?.ms ?? handler.nowMs
+                let alerts = try await check(line, own, atMs: atMs, after: &given)
+                entries += try alerts.map { try issue($0, line, own, administration: url) }
+            } catch let error as FormError {
+                throw error.prefixed(line.prefix)
+            }
+        }
+        return entries
+    }
+
+    /// Asks for what a dose needs, and adds it to those given.
+    ///
+    /// - Returns: the severe alerts against which it is given.
+    private func check(
+        _ line: CheckedLine, _ values: FormValues, atMs: Int64, after given: inout [GivenDose]
+    ) async throws -> [SafetyAlert] {
+        let order = line.order
+        if let refusal = line.check.refusal {
+            throw FormError("outcome", "\(order.title): \(refusal)")
+        }
+        let dose = GivenDose(
+            of: order.json, amount: values["dose"], route: line.step?["route"], atMs: atMs,
+            order: order.stored.row.reference)
+        let totals = try await SafetyHandler(handler.context).safetyCheck(
+            giving: dose, after: given, prescribed: ProposedMedicine(resource: order.json),
+            for: patient.stored)
+        given.append(dose)
+        let alerts = line.check.alerts + totals.alerts
+        let warnings = line.warnings(atMs: atMs, dose: values["dose"] ?? "") + totals.notChecked
+        guard alerts.isEmpty || values["reason"]?.contains(where: \.isLetter) == true else {
+            let all = alerts.map(\.text) + warnings + ["To give it, say why."]
+            throw FormError("reason", all.joined(separator: " "))
+        }
+        confirm(warnings + alerts.map(\.text))
+        return alerts
+    }
+
+    /// Records who gave a dose against an alert, and why. It overrides nothing for later doses.
+    private func issue(
+        _ alert: SafetyAlert, _ line: CheckedLine, _ values: FormValues, administration: String
+    ) throws -> JSONObject {
+        let about = try alert.records.compactMap { try handler.records.index.found(record: $0) }
+        let labels =
+            about.flatMap(\.data.sensitivity.codes) + line.order.stored.sidecar.sensitivity.codes
+        let decision = alert.overridden(
+            reason: values["reason"] ?? "", by: author, atMs: UInt64(clamping: handler.nowMs))
+        let references = [administration] + about.map(\.row.reference)
+        return .creating(
+            "DetectedIssue",
+            decision.adding([
+                "meta": JSONObject.labels(labels), "patient": subject,
+                "implicated": references.map { JSONObject.reference($0) },
+            ]))
+    }
+
+    private func administration(
+        _ line: CheckedLine, _ values: FormValues, at time: String?, fullURL: String
+    ) throws -> JSONObject {
         let order = line.order
         let isGiven = values["outcome"] == "given"
-        if isGiven {
-            guard let dose = values["dose"] else {
-                throw FormError("dose", "Enter the dose that was given.")
-            }
-            confirm(
-                line.warnings(atMs: LocalTime(time)?.ms ?? handler.nowMs, dose: dose) + line.alerts)
+        if isGiven, values["dose"] == nil {
+            throw FormError("dose", "Enter the dose that was given.")
         } else if values["outcome"] == "Withheld", values["reason"] == nil {
             throw FormError("reason", "Say why it was withheld.")
         }
@@ -200,6 +222,6 @@ extension Chart {
                     ? JSONObject([
                         "text": values["dose"], "route": line.step?["route"], "dose": dose ?? typed,
                     ]) : nil,
-            ]))
+            ]), fullURL: fullURL)
     }
 }

@@ -1,0 +1,103 @@
+import CairnKit
+import Formulary
+
+/// One of this member's current prescriptions, with the doses that were recorded of it.
+struct RoundLine {
+    let order: MedicationEntry
+    /// MedicationAdministrations of this medicine, the newest first.
+    let doses: [CareRecord]
+    let schedule: DoseSchedule
+    let standing: DoseSchedule.Standing
+
+    var given: [CareRecord] { doses.filter(\.wasGiven) }
+
+    /// Whether a dose is due, and when.
+    var timing: (status: String, detail: String?) {
+        let time = standing.dueMs.map { Local.minute($0) }
+        if let caveat = order.caveat { return ("Not due", caveat) }
+        switch standing.state {
+        case .late: return ("Late", time)
+        case .due: return ("Due", time)
+        case .later: return ("Next", time)
+        case .unscheduled: return ("No timetable", "see the directions")
+        case .asNeeded: return ("As needed", nil)
+        case .done: return ("Done", nil)
+        }
+    }
+
+    /// The most urgent is the least. What was missed or waits for a prescriber stands with what is
+    /// late.
+    var rank: (DoseSchedule.Standing.State, Int64) {
+        let isUrgent = missed != nil || order.wait != nil
+        let state = isUrgent ? .late : order.caveat == nil ? standing.state : .done
+        return (state, standing.dueMs ?? .max)
+    }
+
+    /// `nil` if no dose was missed, or none was to be given.
+    var missed: String? {
+        guard standing.missed > 0, order.caveat == nil else { return nil }
+        return Counted.text(standing.missed, "dose") + " missed"
+    }
+}
+
+/// A patient's prescriptions on the ward, and all her recorded doses.
+struct PatientRound {
+    let lines: [RoundLine]
+    private let doses: [CareRecord]
+    private let medicines: [MedicationEntry]
+
+    /// - Parameter stay: her open visit, before which no dose was due here.
+    init(of patient: CareRecord, stay: CareRecord?, _ care: CareReader) async throws {
+        let list = try await MedicationList(
+            of: patient.stored.row.record, in: care.reader, withPast: true)
+        guard list.unread.isEmpty else { throw CareReader.unreadable }
+        let doses = try await care.search(
+            "MedicationAdministration",
+            [
+                ("patient", patient.id), ("status", "completed,in-progress,not-done,stopped"),
+                ("_sort", "-effective-time"),
+            ], atMost: SearchQuery.countMax)
+        let zone = care.zone
+        let offset = zone.isKnown ? zone.local(LocalTime(ms: care.nowMs)).offsetMinutes : nil
+        let current = Set(list.current.map(\.stored.row.reference))
+        self.doses = doses
+        medicines = list.current + list.past
+        lines = list.current.filter { $0.isPrescription && !$0.isCopy }.map { order in
+            // A changed prescription is a new record, and its predecessor's doses still count.
+            let requests = [
+                order.stored.row.reference, order.json.reference("priorPrescription")?.literal,
+            ].compactMap(\.self)
+            let own = doses.filter { dose in
+                let request = dose.json.reference("request")?.literal ?? ""
+                return requests.contains(request)
+                    || !current.contains(request)
+                        && dose.reading.name?.lowercased() == order.name?.lowercased()
+            }
+            let schedule = DoseSchedule(order.json, offsetMinutes: offset)
+            let startMs = order.startMs ?? order.stored.row.lastUpdatedMs
+            let standing = schedule.standing(
+                atMs: care.nowMs, recorded: own.map(\.startMs),
+                sinceMs: max(startMs, stay?.startMs ?? startMs))
+            return RoundLine(order: order, doses: own, schedule: schedule, standing: standing)
+        }.sorted { $0.rank < $1.rank }
+    }
+
+    /// What she was given, of any medicine and under any prescription.
+    var given: [GivenDose] {
+        doses.filter(\.wasGiven).map { dose in
+            let request = dose.json.reference("request")?.literal
+            let order = medicines.first { $0.stored.row.reference == request }
+            let dosage = dose.json["dosage"]
+            return GivenDose(
+                of: order?.json ?? dose.json,
+                amount: dosage?.quantity("dose")?.displayText ?? dosage?["text"]?.filled,
+                route: dosage?["route"], atMs: dose.startMs, order: request,
+                record: dose.stored.row.record)
+        }
+    }
+}
+
+extension CareRecord {
+    /// Whether the patient got any of a MedicationAdministration.
+    fileprivate var wasGiven: Bool { json["status"]?.string != "not-done" }
+}

@@ -1,0 +1,159 @@
+import CairnKit
+import Testing
+
+@testable import Care
+@testable import NodeTestSupport
+
+@Suite(.features) struct MedicationRoundTests {
+    private static let round = "/care/patients/41/round"
+
+    private func prescribe(
+        _ id: String, _ medicine: String, _ dosage: String, days: Int64 = 0, as writer: TestPerson
+    ) async throws {
+        let reply = try await writer.put(
+            "/fhir/MedicationRequest/\(id)",
+            json: """
+                {"resourceType":"MedicationRequest","id":"\(id)","status":"active","intent":"order",
+                "subject":{"reference":"Patient/41"},"requester":{"display":"Dr. Osei"},
+                "authoredOn":"\(moment(inMinutes: -1_500 - days * 1_440))",
+                "medicationCodeableConcept":{"text":"\(medicine)"},"dosageInstruction":[\(dosage)]}
+                """)
+        try #require(reply.status < 300, "\(reply.text)")
+    }
+
+    /// - Parameter reason: if it is given, the warnings are confirmed too.
+    private func give(
+        _ order: String, _ dose: String, minutes: Int64, reason: String? = nil, _ clinic: Clinic
+    ) async throws -> TestReply {
+        var form = [
+            "order-\(order).outcome": "given", "order-\(order).dose": dose,
+            "time": moment(inMinutes: minutes),
+        ]
+        form["order-\(order).reason"] = reason
+        let reply = try await clinic.nurse.post(Self.round, form: form)
+        guard reason != nil, let box = reply.text.firstMatch(of: /value="([0-9a-f]{64})"/) else {
+            return reply
+        }
+        form["confirmed"] = String(box.1)
+        return try await clinic.nurse.post(Self.round, form: form)
+    }
+
+    @Test func aNursesOrderIsGivenOnlyOnceItIsCountersigned() async throws {
+        try await Clinic.with { clinic in
+            try await prescribe("m", "Morphine", #"{"text":"5 mg sc q4h"}"#, as: clinic.nurse)
+            let refused = try await give("m-1", "5 mg", minutes: 0, reason: "Pain", clinic)
+            #expect(refused.shows("countersigns"), "\(refused.text)")
+            try await clinic.doctor.wait("/inbox", for: "needs a countersignature")
+            let path = "/prescriptions/m/countersign"
+            #expect(try await clinic.nurse.post(path, form: ["version": "1"]).status == 403)
+            #expect(try await clinic.doctor.post(path, form: ["version": "7"]).status == 409)
+            #expect(try await clinic.doctor.get("/prescriptions/m").shows("Countersign"))
+            try await clinic.doctor.save(path, ["version": "1"])
+            #expect(try await give("m-2", "5 mg", minutes: 0, clinic).status == 204)
+        }
+    }
+
+    @Test func dosesAddUpOverADayAndAcrossRoutes() async throws {
+        try await Clinic.with { clinic in
+            let most =
+                #""maxDosePerPeriod":{"numerator":{"value":3,"unit":"g"},"#
+                + #""denominator":{"value":24,"unit":"h"}}"#
+            try await prescribe(
+                "p", "Paracetamol", #"{"text":"1 g po q4h prn",\#(most)}"#, days: 5,
+                as: clinic.doctor)
+            for hours: Int64 in [21, 16, 11] {
+                #expect(try await give("p-1", "1 g", minutes: -60 * hours, clinic).status == 204)
+            }
+            let fourth = try await give("p-1", "1 g", minutes: -360, clinic)
+            #expect(fourth.shows("4000 mg of paracetamol in 24 hours", "3000 mg", "say why"))
+            #expect(
+                try await give("p-1", "1 g", minutes: -360, reason: "Asked", clinic).status == 204)
+            let issue = try #require(await clinic.doctor.find("DetectedIssue").first)
+            #expect(issue.at("mitigation.action.text") == "Asked")
+            #expect(issue.at("mitigation.author.identifier.value") == "\(clinic.nurse.id)")
+
+            try await clinic.site.put(
+                "MedicationAdministration", "iv",
+                #","status":"completed","subject":{"reference":"Patient/41"},"#
+                    + #""medicationCodeableConcept":{"text":"Acetaminophen infusion"},"#
+                    + #""dosage":{"dose":{"value":1000,"unit":"mg"}},"#
+                    + #""effectiveDateTime":"\#(moment(inMinutes: -20))""#)
+            let soon = try await give("p-1", "1 g", minutes: 0, clinic)
+            #expect(soon.shows("2000 mg of paracetamol within four hours"), "\(soon.text)")
+        }
+    }
+
+    @Test func theNurseSeesTheOverrideInPlaceOfItsAlert() async throws {
+        try await Clinic.with { clinic in
+            try await clinic.site.put(
+                "AllergyIntolerance", "a",
+                #","patient":{"reference":"Patient/41"},"code":{"text":"Penicillin"}"#)
+            let dosage = #"{"text":"500 mg","timing":{"code":{"coding":[{"code":"TID"}]}}}"#
+            try await prescribe("m", "Cefalexin", dosage, as: clinic.doctor)
+            let refused = try await give("m-1", "500 mg", minutes: -480, reason: "Due", clinic)
+            #expect(refused.shows("until a prescriber overrides"), "\(refused.text)")
+            try await clinic.doctor.save(
+                "/prescriptions/m/override",
+                [
+                    "alerts": clinic.doctor.get("/prescriptions/m").value("alerts"),
+                    "override": "Tolerated before",
+                ])
+            let page = try await clinic.nurse.get(Self.round)
+            #expect(page.shows("Overridden by Dr. Osei: Tolerated before") && !page.shows("⚠"))
+            for minutes: Int64 in [-480, 0] {
+                #expect(try await give("m-1", "500 mg", minutes: minutes, clinic).status == 204)
+            }
+        }
+    }
+
+    @Test func theWardRoundListsWhatIsLateAndMissed() async throws {
+        try await Clinic.with { clinic in
+            try await clinic.site.put(
+                "Encounter", "e",
+                #","status":"in-progress","class":{"code":"IMP"},"#
+                    + #""subject":{"reference":"Patient/41"},"#
+                    + #""period":{"start":"\#(moment(inMinutes: -630))"}"#)
+            try await prescribe("m", "Amoxicillin", #"{"text":"1 g iv q8h"}"#, as: clinic.doctor)
+            let before = try await clinic.nurse.get("/care/round")
+            #expect(before.shows("Reed", "Late: 1", "1 dose missed"), "\(before.text)")
+            #expect(try await give("m-1", "1 g", minutes: 0, clinic).status == 204)
+            let after = try await clinic.nurse.get("/care/round")
+            #expect(after.shows("Late: 0", "1 dose missed") && !after.shows("Severe alert"))
+            let daily = #"{"text":"20 mg daily"}"#
+            try await prescribe("x", "Methotrexate", daily, days: 3, as: clinic.doctor)
+            #expect(try await clinic.nurse.get("/care/round").shows("Severe alert"))
+            #expect(try await give("x-1", "20 mg", minutes: 0, clinic).shows("say why"))
+        }
+    }
+
+    /// The dosage, the hours of its recorded doses, the hour now, and what the round shows then:
+    /// the state, the hour that is due, and the missed doses. The stay began at hour 8.
+    private static let timetables: [(String, [Int64], Int64, String)] = [
+        (#""text":"1 g q8h""#, [], 8, "due 8 0"), (#""text":"1 g q8h""#, [8], 12, "later 16 0"),
+        (#""text":"1 g q8h""#, [8], 18, "late 16 0"), (#""text":"1 g q8h""#, [8], 24, "due 24 1"),
+        (#""text":"1 g qds""#, [8, 12, 18, 22], 31, "due 32 0"),
+        (#""text":"10 mg weekly""#, [8], 100, "later 176 0"),
+        (#""text":"2 g IV stat""#, [], 12, "late 8 0"),
+        (#""text":"one patch every 72 hours""#, [8], 80, "due 80 0"),
+        (#""text":"1 g prn""#, [8], 90, "asNeeded - 0"),
+        (#""text":"as directed""#, [8], 90, "unscheduled - 0"),
+        (#""timing":{"repeat":{"count":1}}"#, [9], 20, "done - 0"),
+        (#""timing":{"repeat":{"timeOfDay":["09:00:00","21:00:00"]}}"#, [8], 22, "late 20 0"),
+    ]
+
+    @Test(arguments: timetables)
+    func dosesFallDue(dosage: String, hours: [Int64], now: Int64, expected: String) throws {
+        let order = #"{"dosageInstruction":[{\#(dosage)}]}"#
+        let hourMs: Int64 = 3_600_000
+        let midnightMs = 20_000 * 24 * hourMs
+        let standing = DoseSchedule(
+            try JSONDocument(parsing: Array(order.utf8)).root, offsetMinutes: 60
+        )
+        .standing(
+            atMs: midnightMs + now * hourMs,
+            recorded: hours.reversed().map { midnightMs + $0 * hourMs },
+            sinceMs: midnightMs + 8 * hourMs)
+        let due = standing.dueMs.map { "\(($0 - midnightMs) / hourMs)" } ?? "-"
+        #expect("\(standing.state) \(due) \(standing.missed)" == expected)
+    }
+}
