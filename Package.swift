@@ -196,7 +196,7 @@ let features = [
         .care, "Care",
         uses: [
             "Directory", "Formulary", "Insurance", "Orders", "PatientIdentity", "Portal",
-            "Prescriptions", "Terminology",
+            "Prescriptions", "Sharing", "Terminology",
         ],
         [.assets, .tests], testsUse: ["Corrections", "PatientHome"],
         settings: unoptimised),
@@ -319,7 +319,8 @@ let features = [
         .connectors, "Spreadsheets", uses: ["CFeatureFiles", "ChildProcess", "IntakeQueue"],
         [.parser, .embedded, .tests], settings: unoptimised),
     Feature(.fhir, "BulkExport"),
-    Feature(.fhir, "FHIROperations", [.tests], testsUse: ["BulkExport", "Care", "PatientHome"]),
+    Feature(
+        .fhir, "FHIROperations", [.tests], testsUse: ["BulkExport", "Care", "PatientHome", "Views"]),
     Feature(
         .fhir, "Profiles", uses: ["Terminology"], [.embedded, .tests],
         testsUse: ["AdminCLI", "FHIROperations", "LocalEtcd", "Replicas"], settings: strict),

@@ -1,5 +1,6 @@
 import FHIR
 import FHIRAPI
+import Foundation
 import Identity
 import LedgerCore
 import Testing
@@ -119,14 +120,42 @@ import Testing
         async throws
     {
         let ada = try await hospital.enrolPatient("41")
+        try await hospital.put(
+            "Condition", "c", #","subject":{"reference":"Patient/41"},"code":{"text":"Gout"}"#)
         let sent = try await doctor.save(
             "/care/patients/41/referral",
             fields: [("to", "\(clinic.id)"), ("topic", "Rash"), ("question", "Cause?")])
         try await hospital.put(
             "AllergyIntolerance", "a",
             #","patient":{"reference":"Patient/41"},"criticality":"high","code":{"text":"Latex"}"#)
-        #expect(try await doctor.get(sent).shows("Latex · high risk"))
+        let printed = try await doctor.page(sent).components(separatedBy: "print-only")[1]
+        #expect(printed.contains("Latex · high risk") && printed.contains("Gout"))
         try await ada.forbidExports(of: "41")
-        #expect(try await !doctor.get(sent).shows("Latex · high risk"))
+        let parts = try await doctor.page(sent).components(separatedBy: "print-only")
+        #expect(parts[0].contains("Not printed: Latex · high risk (the patient objects); Gout"))
+        #expect(!parts[1].contains("Latex") && !parts[1].contains("Gout"))
+        #expect(parts[1].contains("Some are withheld. Ask the patient."))
+    }
+
+    @Test func aLetterStatesOtherMembersAllergies() async throws {
+        try await TestNetwork.with(["Hospital", "Clinic"]) { network in
+            let doctor = try await network[0].enrol(.practitioner, name: "Solberg")
+            let clinician = network[1].administrator
+            let details = [("given", "Maren"), ("family", "Quill"), ("born", "1980-05-17")]
+            let there = try await clinician.save("/care/register", fields: details)
+            try await clinician.save("/care\(there)/allergy", ["substance": "Penicillin"])
+            _ = try await network[1].share(
+                patient: String(there.trimmingPrefix("/patients/")), with: network[0])
+            try await doctor.wait("/fhir/AllergyIntolerance", for: "Penicillin")
+            let here = try await doctor.save(
+                "/care/register?from=\(try await doctor.id(of: "Patient"))",
+                fields: details + [("clinician", "\(doctor.id)")])
+            let sent = try await doctor.save(
+                "/care\(here)/referral",
+                fields: [("to", "\(network[1].id)"), ("topic", "Rash"), ("question", "Cause?")])
+            let parts = try await doctor.page(sent).components(separatedBy: "print-only")
+            #expect(parts[0].contains("Some allergies are not attached"))
+            #expect(parts[1].contains("Penicillin"))
+        }
     }
 }

@@ -62,6 +62,7 @@ struct EntryForm: Sendable {
                 html.paragraph(localized("Open visit: \(visit.summary)"), style: "quiet")
             }
             if let hint { html.paragraph(localized(key: hint), style: "quiet") }
+            chart.doubts.introduction?(&html)
         }
         return try await handler.answer(form: form) { values in
             let turn = await handler.service.turns.take([
@@ -105,6 +106,7 @@ struct Chart {
     fileprivate final class Doubts {
         var warnings: [String] = []
         var details: PageSection?
+        var introduction: PageSection?
     }
 
     init(_ handler: CareReader, patient id: String) async throws {
@@ -132,6 +134,9 @@ struct Chart {
         doubts.warnings += warnings
         doubts.details = details
     }
+
+    /// Shows something above the form's fields.
+    func introduce(_ section: @escaping PageSection) { doubts.introduction = section }
 
     /// The value of a date field that must lie between the patient's birth and today.
     func day(_ name: String, _ values: FormValues) throws -> String? {

@@ -48,55 +48,43 @@ struct Letters: CareHandler {
         }
     }
 
-    /// The current allergies and medicines at all members, if exportable and not sensitive.
-    private func essentials(of request: CareRecord) async throws -> [CareRecord] {
-        guard let patient = try await care.patient(of: request) else { return [] }
-        let allergies = try await care.search("AllergyIntolerance", [("patient", patient.id)])
-            .filter {
-                ClinicalState.isCurrent(allergy: $0.json)
-            }
-        let medicines = try await MedicationList(of: patient.stored.row.record, in: reader).current
-            .filter { $0.reportedStop == nil }.map { try CareRecord($0.stored) }
-        // Only a referral with a summary has a note.
-        return try (allergies + (request.json["note"] == nil ? [] : medicines)).filter {
-            try !$0.isSensitive
-                && records.index.found(record: $0.stored.row.record).map(reader.mayExport) == true
-        }
-    }
-
-    /// A referral with its attachments, for the printer only.
-    func referralLetter(_ request: CareRecord, attaching attached: [CareRecord]) async throws
-        -> PageSection
-    {
-        let attached =
-            try await essentials(of: request).filter {
-                !attached.map(\.reference).contains($0.reference)
-            } + attached
-        let held = try await reader.holds(among: attached.map(\.stored.row))
+    /// A referral with its attachments, for the printer, and what it lacks, for the screen.
+    func referralLetter(
+        _ request: CareRecord, about patient: CareRecord, attaching attached: [CareRecord]
+    ) async throws -> PageSection {
+        let notes = request.json.items("note").compactMap { $0["text"]?.string }
+        let essentials = try await Essentials(
+            of: patient, chosen: attached.map(\.reference),
+            withMedicines: !notes.isEmpty && notes != [RequestKind.nothingAttached], care)
         var lines = [(String, String?)]()
-        for record in attached where record.reading.mistake == nil {
+        var objected = [String]()
+        for record in attached
+        where record.reading.mistake == nil && !Essentials.lists(record, nowMs: nowMs) {
             let reading = try await Reading(
                 resource: reader.forPeople().opened(record.stored.row).parsed())
-            let state =
-                held[record.stored.row.record]?.caveat ?? reading.ending(nowMs: nowMs)
+            guard try care.mayPassOn(record.stored) else {
+                objected.append(localized("\(reading.diagnosisTitle) (the patient objects)"))
+                continue
+            }
             let kind =
                 MedicationList.types.contains(record.type)
                 ? "Medicine"
                 : ["AllergyIntolerance": "Allergy", "Condition": "Problem"][record.type]
-            let reactions = record.json.items("reaction").flatMap { $0.items("manifestation") }
-                .compactMap(\.concept)
             let parts = [
-                reading.diagnosisTitle, state,
-                record.json["criticality"]?.string == "high" ? "high risk" : nil,
+                reading.diagnosisTitle, reading.ending(nowMs: nowMs),
                 DosageText.shown(record.json) ?? reading.finding,
                 kind == nil ? LocalTime.words(reading.time.start) : nil,
             ]
             lines.append(
                 (
                     kind ?? Reading.words(record.type),
-                    (parts.compactMap(\.self) + reactions + record.notes).joined(separator: " · ")
+                    (parts.compactMap(\.self) + record.notes).joined(separator: " · ")
                 ))
         }
+        if notes.contains(where: { $0.contains(RequestKind.notAttached("problems")) }) {
+            lines.append(("Problems", "Some are not listed. Ask the patient."))
+        }
+        if !objected.isEmpty { lines.append(("Attachments", "Some are withheld.")) }
         let facts: [(String, String?)] = [
             ("Date", LocalTime.words(request.reading.time.start)),
             (
@@ -105,15 +93,16 @@ struct Letters: CareHandler {
             ),
             ("Priority", request.json["priority"]?.string), ("Subject", request.reading.title),
         ]
-        return try await letter("Referral letter", about: request, facts, isOnScreen: false) {
+        let sheet = try await letter("Referral letter", about: request, facts, isOnScreen: false) {
             html in
             html.paragraph(request.reading.finding ?? "", style: "typed")
             html.facts(lines)
-            html.paragraph(
-                "This list may be incomplete. Ask the patient about allergies and "
-                    + "medicines.",
-                style: "quiet")
+            essentials.write(&html)
             html.paragraph(request.json.reference("requester")?.display ?? "", style: "signature")
+        }
+        return { html in
+            essentials.writeMissing(with: objected, &html)
+            sheet(&html)
         }
     }
 }

@@ -59,9 +59,11 @@ struct RequestPage: CareHandler {
             try care.staff.memberName(request.stored.sidecar.origin?.custodian))
         let isOwn = try isRequester(request)
         let hasAnswers = all.contains { !$0.answers.isEmpty }
-        let letter =
-            isOwn && kind == .referral
-            ? try await Letters(care: care).referralLetter(request, attaching: attached) : nil
+        var letter: PageSection?
+        if isOwn, kind == .referral, let patient {
+            letter = try await Letters(care: care).referralLetter(
+                request, about: patient, attaching: attached)
+        }
         let content: PageSection = { html in
             html.styleSheet("care.css")
             Self.question(request, from: sender, &html)

@@ -52,6 +52,7 @@ struct VisitPage: CareHandler {
         var list = [MedicationEntry]()
         var ids = [visit.patientID]
         var local = CareRecord?.none
+        var essentials: Essentials?
         var isSensitive = visit.isSensitive
         if let patient = try await care.patient(of: visit) {
             let all = try await MedicationList(
@@ -59,6 +60,7 @@ struct VisitPage: CareHandler {
             list = all.current + all.past
             ids = try reader.combined(patient.stored.row.record).ids
             local = try await care.localPatient(for: patient)
+            essentials = try await Essentials(of: patient, care)
         }
         for (type, title) in Self.visitParts {
             var found = try await care.search(type, [("encounter", visit.reference)])
@@ -94,9 +96,11 @@ struct VisitPage: CareHandler {
                     for write in part.lines { write(&html) }
                 }
             }
+            essentials?.write(&html)
         }
         return await page(title: visit.reading.shownTitle) { html in
             nextSteps(for: local, isSensitive: isSensitive, &html)
+            essentials?.writeMissing(&html)
             sheet(&html)
         }
     }

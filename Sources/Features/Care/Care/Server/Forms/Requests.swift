@@ -1,5 +1,6 @@
 import CairnKit
 import Orders
+import Sharing
 
 /// What a doctor asks of another member. Both kinds are orders, so the sharing feature delivers
 /// them with their attachments and brings the answers back.
@@ -12,6 +13,15 @@ enum RequestKind: String, CaseIterable {
         let kind = Self.allCases.first { request.json["category"]?.hasCode([$0.rawValue]) == true }
         guard let kind, request.type == "ServiceRequest" else { return nil }
         self = kind
+    }
+
+    /// The note of a request without a summary.
+    static let nothingAttached =
+        "Allergies and medicines are withheld, unless they are attached: ask the patient."
+
+    /// The note's sentence for a kind of record, such as "problems".
+    static func notAttached(_ kind: String) -> String {
+        "Some \(kind) are not attached: ask the patient."
     }
 
     var label: String { self == .referral ? "Referral" : "Opinion request" }
@@ -148,32 +158,61 @@ extension Chart {
         return options
     }
 
-    /// The current allergies, problems and medicines.
-    private func summary() async throws -> (references: [String], note: String?) {
-        func isShareable(_ stored: StoredVersion) throws -> Bool {
-            try stored.sidecar.origin == nil
-                && handler.records.index.found(record: stored.row.record)?.data.sensitivity.isEmpty
-                    == true
-        }
-        var references = [String]()
+    /// The current allergies, problems and medicines at all members.
+    private func summary() async throws -> [StoredVersion] {
+        var records = [StoredVersion]()
         for type in ["AllergyIntolerance", "Condition"] {
-            references += try await handler.ownRecords(
-                type, of: patient, [("_sort", "-_lastUpdated")]
+            records += try await handler.search(
+                type, [("patient", patient.id), ("_sort", "-_lastUpdated")]
             )
-            .filter {
-                try ClinicalState($0.json, nowMs: handler.nowMs).isCurrent && isShareable($0.stored)
-            }.map(\.reference)
+            .filter { ClinicalState($0.json, nowMs: handler.nowMs).isCurrent }.map(\.stored)
         }
         let list = try await MedicationList(of: patient.stored.row.record, in: handler.reader)
         guard list.unread.isEmpty else { throw CareReader.unreadable }
-        references += try list.current.filter { try isShareable($0.stored) }.map(
-            \.stored.row.reference)
-        let caveat = "Sensitive records and other members' records are not included by default."
-        let isHeld = try list.current.contains { try $0.awaitsOverride && isShareable($0.stored) }
-        return (
-            references,
-            caveat + (isHeld ? " An attached prescription is on hold for a safety alert." : "")
-        )
+        return records + list.current.map(\.stored)
+    }
+
+    /// What a request to one member attaches, and the note that says what it does not.
+    ///
+    /// - Parameter summary: `nil` if the doctor has left it out.
+    private func attachments(_ chosen: [String], _ summary: [StoredVersion]?, to member: Identifier)
+        async throws -> (references: [String], note: String)
+    {
+        guard let summary else { return (chosen, RequestKind.nothingAttached) }
+        let disclosures = handler.services[ShareExchange.self].disclosures
+        let staff = AccessCaller(
+            person: member, member: member, roles: [.practitioner], attributes: [])
+        // An order carries only this member's records of this Patient, and no sensitive one.
+        let sent = try summary.filter { stored in
+            guard let found = try handler.records.index.found(record: stored.row.record) else {
+                return false
+            }
+            return try found.data.share == nil && found.data.sensitivity.isEmpty
+                && CareRecord(stored).patientID == patient.id
+                && !disclosures.objects(to: staff, getting: found, for: .treat)
+        }.map(\.row)
+        let withheld = Set(summary.map(\.row).filter { !sent.contains($0) }.map(\.type))
+        let kinds = [
+            ("allergies", ["AllergyIntolerance"]), ("medicines", MedicationList.types),
+            ("problems", ["Condition"]),
+        ]
+        var sentences = kinds.map { name, types in
+            if !withheld.isDisjoint(with: types) {
+                return RequestKind.notAttached(name)
+            }
+            return sent.contains { types.contains($0.type) }
+                ? "The recorded \(name) are attached." : "No \(name) are recorded."
+        }
+        let waits = try await handler.reader.waits(among: sent)
+        if waits.values.contains(where: { $0.caveat != nil }) {
+            sentences.append("An attached prescription awaits a prescriber's review.")
+        }
+        if try await !handler.reader.missing.members(asking: patient.stored.row.record).isEmpty {
+            sentences.append("Other members may hold more.")
+        }
+        sentences.append("This covers only the records that the writer may read.")
+        let references = sent.map(\.reference).filter { !chosen.contains($0) }
+        return (chosen + references, sentences.joined(separator: " "))
     }
 
     /// One ServiceRequest for each recipient, so that none learns of another's answer.
@@ -184,15 +223,14 @@ extension Chart {
         let requisition = JSONObject.identifier(
             "urn:cairn:requisition", "\(Identifier(using: &random))")
         let hasSummary = kind == .referral && values["withoutSummary"] == nil
-        let summary = hasSummary ? try await summary() : (references: [], note: nil)
-        let chosen = values.list("attachments")
-        let attachments = chosen + summary.references.filter { !chosen.contains($0) }
+        let summary = hasSummary ? try await summary() : nil
         var entries: [JSONObject] = []
         var organizations: [Identifier: JSONObject] = [:]
         for to in try await recipients(kind) where values.list("to").contains(to.option.value) {
             if organizations[to.member] == nil {
                 organizations[to.member] = try await organization(to, &entries)
             }
+            let attached = try await attachments(values.list("attachments"), summary, to: to.member)
             let doctor = to.doctor.map { id, name in
                 JSONObject([
                     "type": "Practitioner",
@@ -213,8 +251,8 @@ extension Chart {
                         "requester": author,
                         "performer": [doctor, organizations[to.member]].compactMap { $0 },
                         "reasonCode": JSONObject.texts(values["question"]),
-                        "supportingInfo": attachments.map { JSONObject.reference($0) },
-                        "note": JSONObject.texts(summary.note),
+                        "supportingInfo": attached.references.map { JSONObject.reference($0) },
+                        "note": JSONObject.texts(attached.note),
                     ]))
         }
         return entries
