@@ -77,7 +77,7 @@ extension DoseCheck {
     }
 
     /// By the patch's strength, or by the directions.
-    private func highestRate(in unit: String) -> Double? {
+    func highestRate(in unit: String) -> Double? {
         let amounts = directions.parts.flatMap(\.amounts)
         let patches = amounts.filter { $0.measure.unit == "patch" }.map(\.measure.value).max() ?? 1
         let ofPatches = product.strengths.filter { $0.per == "hour" && $0.amount.unit == unit }
@@ -94,5 +94,7 @@ extension DoseCheck {
 
 extension DoseLimit {
     /// For the end of an alert that only patients without earlier treatment get.
-    var remark: String { naiveTo.map { " No earlier treatment with \($0) is recorded." } ?? "" }
+    var remark: String {
+        naiveTo.map { " No earlier treatment with \($0) at a similar dose is recorded." } ?? ""
+    }
 }

@@ -2,9 +2,6 @@ import CairnKit
 
 /// The rules about doses and second orders.
 extension SafetyCheck {
-    /// Tolerance to an opioid takes about a week.
-    private static let toleranceMs = Duration.days(7).signedMs
-
     func checkDose(
         _ medicine: ProposedMedicine, of product: Product, beside taken: [Taken],
         _ report: inout SafetyReport
@@ -77,24 +74,13 @@ extension SafetyCheck {
                 $0.product.ingredients.contains(ingredient) && !$0.product.staysLocal
             }
             let limits = knowledge.allLimits(of: ingredient).filter { limit in
-                limit.naiveTo.map { isNew(to: $0, medicine) } ?? true
+                limit.naiveTo.map { isNew(to: $0, medicine, product, &check.report) } ?? true
             }
             if limits.contains(where: \.needsUnitsInFull) {
                 check.abbreviatesUnits = medicine.dose?.contains(/(?i)\di?u(?![a-z])/) == true
             }
             check.run(limits)
             report = check.report
-        }
-    }
-
-    /// Whether neither this medicine nor another of a group has been taken regularly for a week.
-    private func isNew(to group: String, _ medicine: ProposedMedicine) -> Bool {
-        let sinceMs = patient.nowMs - Self.toleranceMs
-        guard medicine.startMs ?? .max > sinceMs else { return false }
-        let recent = patient.finished.filter { $0.endMs > sinceMs }.map(\.entry)
-        return !(patient.medicines + patient.renewed + recent).contains {
-            $0.item.startMs ?? .min <= sinceMs && !$0.item.isAsNeeded && !$0.item.isSingle
-                && resolve($0.item).groups.contains(group)
         }
     }
 

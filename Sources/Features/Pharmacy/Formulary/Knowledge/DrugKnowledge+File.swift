@@ -16,7 +16,7 @@ extension DrugKnowledge {
     private static let fieldCounts: [String: ClosedRange<Int>] = [
         "formulary": 1...1, "class": 1...2, "group": 1...2, "medicine": 1...2, "product": 2...2,
         "allergen": 1...1, "unlisted": 1...1, "cross": 4...4, "interaction": 4...4, "dose": 4...4,
-        "breakthrough": 1...1, "combined": 1...1,
+        "breakthrough": 1...1, "combined": 1...1, "equivalent": 3...3,
         "high-risk": 1...1, "local": 1...1, "long-acting": 1...1, "source": 1...1,
         "condition": 1...3, "result": 4...4, "genotype": 4...4, "caution": 4...4, "supply": 2...2,
     ]
@@ -155,6 +155,7 @@ extension DrugKnowledge {
         case "allergen": try declare(list, .allergen, [])
         case "unlisted": try declare(list, .unlisted, [])
         case "dose": try add(limit: fields)
+        case "equivalent": try add(equivalent: fields)
         default: try add(rule: kind, fields)
         }
     }
@@ -165,6 +166,21 @@ extension DrugKnowledge {
         ) { try declared($0, as: [.medicine, .group])[0] }
         for name in try declared(fields[0], as: [.medicine, .group]) {
             limits[name, default: []].append(limit)
+        }
+    }
+
+    private mutating func add(equivalent fields: [String]) throws {
+        let dose = try DoseLimit(routes: fields[1], patients: "all", maxima: fields[2], origin) {
+            $0
+        }
+        guard dose.perHour?.value ?? 0 > 0 || dose.maxima.map(\.span) == [.day],
+            !dose.maxima.contains(where: \.isPerKg)
+        else {
+            throw FormularyFault(
+                "\(fields[2].quoted) is not a dose such as 60 mg/day or 25 mcg/hour")
+        }
+        for name in try declared(fields[0], as: [.medicine]) {
+            equivalents[name, default: []].append(dose)
         }
     }
 

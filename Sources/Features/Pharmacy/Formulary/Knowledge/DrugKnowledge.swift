@@ -64,6 +64,8 @@ package struct DrugKnowledge: Sendable {
     var crossReactions: [Rule] = []
     var interactions: [Rule] = []
     var limits: [String: [DoseLimit]] = [:]
+    /// Doses that are all equally strong, by ingredient.
+    var equivalents: [String: [DoseLimit]] = [:]
     var ingredientCount = 0
     /// By their first name in lower case.
     var factors: [String: PatientFactor] = [:]
