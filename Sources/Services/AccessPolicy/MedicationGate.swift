@@ -38,7 +38,7 @@ package protocol MedicationGate: Sendable {
     /// Those of this member's MedicationRequests that wait, by their records.
     func waits(of orders: [VersionRow]) async throws -> [Identifier: PrescriptionWait]
 
-    /// Checks MedicationRequests that were just stored, and records each severe alert as a
+    /// Checks prescriptions and doses that were just stored, and records each severe alert as a
     /// DetectedIssue. A check that fails becomes a warning too.
     func check(written orders: [VersionRow], _ writer: RecordReader) async -> [Identifier:
         [PrescriptionWarning]]
@@ -70,7 +70,7 @@ extension RecordReader {
         [PrescriptionWarning]]
     {
         let orders = outcomes.filter { $0.effect != .unchanged }.compactMap(\.row)
-            .filter(\.isPrescription)
+            .filter { $0.isPrescription || $0.type == "MedicationAdministration" && !$0.deleted }
         return orders.isEmpty ? [:] : await medicationGate?.check(written: orders, self) ?? [:]
     }
 }

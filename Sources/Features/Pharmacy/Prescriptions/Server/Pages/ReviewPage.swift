@@ -25,7 +25,7 @@ extension PrescriptionHandler {
             html.paragraph(DosageText.shown(source.order.json) ?? "", style: "lead")
             html.facts([(localized("Prescriber"), translated(prescriber))])
             html.safetyReport(report, with: overrides)
-            if let request {
+            if let request, !open.isFinal {
                 html.alert(request)
                 let version = Field("version", "", .hidden, initial: "\(stored.row.version)")
                 Form(

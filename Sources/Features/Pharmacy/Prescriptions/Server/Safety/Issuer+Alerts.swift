@@ -6,7 +6,7 @@ import Sharing
 /// overridden.
 extension Issuer {
     private static let unchecked = PrescriptionWarning(
-        "The prescription is stored, but its safety check failed. Check it yourself.")
+        "The record is stored, but its safety check failed. Check it yourself.")
 
     func check(written orders: [VersionRow], _ writer: RecordReader) async -> [Identifier:
         [PrescriptionWarning]]
@@ -15,6 +15,10 @@ extension Issuer {
         var checks = RecordChecks()
         for row in orders {
             do {
+                if row.type == "MedicationAdministration" {
+                    warnings[row.record] = try await check(dose: row, writer, &checks).map { [$0] }
+                    continue
+                }
                 guard try isActive(row), let source = try await source(row.record),
                     source.isActive,
                     MedicationState(source.order.json, nowMs: Int64(clamping: ledger.nowMs))
@@ -28,6 +32,23 @@ extension Issuer {
             }
         }
         return warnings
+    }
+
+    /// A warning if a dose was given of a prescription that waits, and that the writer may read.
+    private func check(dose row: VersionRow, _ writer: RecordReader, _ checks: inout RecordChecks)
+        async throws -> PrescriptionWarning?
+    {
+        let dose = try await records.open(row).parsed()
+        guard !["not-done", "entered-in-error"].contains(dose["status"]?.string),
+            let id = dose.reference("request")?.id(ofType: "MedicationRequest"),
+            let order = try records.index.current(type: "MedicationRequest", fhirID: id),
+            !order.deleted, try isActive(order), let source = try await source(order.record),
+            try writer.judge(source.found, .read).decision.isPermitted,
+            try await awaitsOverride(source, &checks)
+        else { return nil }
+        return PrescriptionWarning(
+            "The dose is stored, but its prescription has a severe safety alert and must not be "
+                + "given. Tell a doctor now.")
     }
 
     private func check(_ source: Source, _ writer: RecordReader, _ checks: inout RecordChecks)

@@ -52,37 +52,65 @@ extension Issuer: MedicationGate {
         }
     }
 
+    /// Whether no prescriber stands behind its content. Saving it unchanged takes nothing away.
+    func needsCountersignature(_ source: Source) async throws -> Bool {
+        func content(_ stored: StoredVersion) throws -> JSONValue {
+            let elements = JSONObject(copying: try stored.parsed(), without: ["meta"])
+            return JSONValue(copying: try elements.parsed())
+        }
+        var version = source.stored
+        while try !isSigned(version, namesPrescriber: source.order.requester != nil) {
+            guard let earlier = try await predecessor(of: version),
+                try content(earlier) == content(version)
+            else { return true }
+            version = earlier
+        }
+        return false
+    }
+
     /// An interface or an import may name the prescriber. An order that has been given also stays
     /// valid when its author leaves.
-    func needsCountersignature(_ source: Source) async throws -> Bool {
-        let row = source.stored.row
-        let author = try PeopleDirectory(state: ledger.state).person(source.stored.sidecar.author)
+    private func isSigned(_ version: StoredVersion, namesPrescriber: Bool) throws -> Bool {
+        let row = version.row
+        let author = try PeopleDirectory(state: ledger.state).person(version.sidecar.author)
         let roles = author?.knownRoles ?? []
-        if roles.contains(.practitioner) { return false }
-        if roles.isEmpty, try wasSupplied(row, sinceMs: row.lastUpdatedMs) { return false }
-        return try source.order.requester == nil
-            || !find("Provenance", naming: row, as: "target").contains {
+        if roles.contains(.practitioner) { return true }
+        if roles.isEmpty, try wasSupplied(row, during: row.lastUpdatedMs...(.max)) { return true }
+        return try namesPrescriber
+            && find("Provenance", naming: row, as: "target").contains {
                 $0.row.fhirID.hasPrefix("import-") && $0.row.lastUpdatedMs == row.lastUpdatedMs
             }
     }
 
+    private func predecessor(of version: StoredVersion) async throws -> StoredVersion? {
+        guard version.row.version > 1,
+            let row = try records.index.version(
+                record: version.row.record, version.row.version - 1), !row.deleted
+        else { return nil }
+        return try await records.open(row)
+    }
+
     /// Whether the patient already takes it as it is written: it was given or dispensed, or it
     /// began days before an alert was raised.
-    func isRunning(_ source: Source) async throws -> Bool {
+    ///
+    /// - Parameter untilMs: doses that were stored later do not count.
+    func isRunning(_ source: Source, untilMs: Int64 = .max) async throws -> Bool {
         let changed = try await lastChange(of: source).row
-        if try wasSupplied(changed, sinceMs: changed.lastUpdatedMs) { return true }
+        let period = changed.lastUpdatedMs...max(changed.lastUpdatedMs, untilMs)
+        if try wasSupplied(changed, during: period) { return true }
         let stated = changed.version == 1 ? MedicationCourse(source.order.json).startMs : nil
         let wasRaised = try !raisedAlerts(of: source).isEmpty
         let objectedMs = wasRaised ? changed.lastUpdatedMs : Int64(clamping: ledger.nowMs)
         return (stated ?? changed.lastUpdatedMs) < objectedMs - Self.runningMs
     }
 
-    private func wasSupplied(_ order: VersionRow, sinceMs: Int64) throws -> Bool {
+    private func wasSupplied(_ order: VersionRow, during period: ClosedRange<Int64>) throws -> Bool
+    {
         let completed = IndexClause.token(
             parameter: "status", anyOf: [.anySystem(code: "completed")])
         return try [("MedicationAdministration", "request"), (DispenseRecord.type, "prescription")]
             .flatMap { try find($0, naming: order, as: $1, [completed]) }
-            .contains { $0.row.lastUpdatedMs >= sinceMs }
+            .contains { period.contains($0.row.lastUpdatedMs) }
     }
 
     func awaitsOverride(_ source: Source) async throws -> Bool {
@@ -102,13 +130,31 @@ extension Issuer: MedicationGate {
         if overrides.contains(where: { $0.row.lastUpdatedMs >= changed.lastUpdatedMs }) {
             return false
         }
-        if try await isRunning(source) { return false }
-        // A bare code stops no interface, whose receiver may know it.
+        if try await isRunning(source), try await !wasGivenWhileHeld(source, &checks) {
+            return false
+        }
         for report in try await reports(on: source, &checks) {
             let open = try await openAlerts(in: report, of: source).alerts
+            // A first dose also waits for an allergy that was recorded after the order.
+            if open.contains(where: { $0.kind == .allergy }) { return true }
+            // A bare code stops no interface, whose receiver may know it.
             if open.allSatisfy({ $0.kind == .unreadable }) { return false }
         }
         return true
+    }
+
+    /// Whether its first dose was reported after an alert that is still open. That ends no wait.
+    private func wasGivenWhileHeld(_ source: Source, _ checks: inout RecordChecks) async throws
+        -> Bool
+    {
+        let raised = try await raisedAlertsByText(of: source)
+        guard !raised.isEmpty else { return false }
+        let open = try await openAlerts(in: reports(on: source, &checks)[0], of: source).alerts
+        let times = open.filter { $0.kind != .unreadable }.compactMap {
+            raised[$0.text]?.lastUpdatedMs
+        }
+        guard let raisedMs = times.min() else { return false }
+        return try await !isRunning(source, untilMs: raisedMs)
     }
 
     /// `RecordCheck.reports`, as the author of the last change sees the patient. Today's is first.
@@ -141,11 +187,7 @@ extension Issuer: MedicationGate {
     /// The version that gave a prescription its present medicine, dose, quantity and status.
     func lastChange(of source: Source) async throws -> StoredVersion {
         var changed = source.stored
-        while changed.row.version > 1,
-            let row = try records.index.version(
-                record: changed.row.record, changed.row.version - 1), !row.deleted
-        {
-            let earlier = try await records.open(row)
+        while let earlier = try await predecessor(of: changed) {
             let order = try MedicationOrder(earlier.served())
             guard order.checked == source.order.checked, order.status == source.order.status else {
                 break
