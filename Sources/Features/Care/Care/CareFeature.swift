@@ -1,5 +1,6 @@
 package import CairnKit
 import Formulary
+import Sharing
 import Terminology
 
 /// A clinic's day in the console: front desk, consultation, chart entries, referrals, cash desk,
@@ -12,7 +13,7 @@ package enum CareFeature: EndpointProvider, NodeFeature, NoticeKindProvider {
     ]
     package static let noticeKinds: [Notice.Kind] = [.appointmentReminder]
     package static let requiredServices: [any Sendable.Type] = [
-        FormularyStore.self, TermStore.self,
+        FormularyStore.self, ShareExchange.self, TermStore.self,
     ]
 
     package static func open(_ context: NodeContext) {

@@ -1,4 +1,6 @@
 import CairnKit
+import ClientKit
+import Contracts
 import Testing
 
 @testable import Care
@@ -49,7 +51,69 @@ import Testing
             #expect(try await clinic.doctor.post(path, form: ["version": "7"]).status == 409)
             #expect(try await clinic.doctor.get("/prescriptions/m").shows("Countersign"))
             try await clinic.doctor.save(path, ["version": "1"])
-            #expect(try await give("m-2", "5 mg", minutes: 0, clinic).status == 204)
+            let read = try await clinic.nurse.get("/fhir/MedicationRequest/m").text
+            _ = try await clinic.nurse.put("/fhir/MedicationRequest/m", json: read)
+            #expect(try await give("m-3", "5 mg", minutes: 0, clinic).status == 204)
+        }
+    }
+
+    private func report(_ status: String, of order: String, _ clinic: Clinic) async throws
+        -> TestReply
+    {
+        try await clinic.nurse.put(
+            "/fhir/MedicationAdministration/\(status)",
+            json: """
+                {"resourceType":"MedicationAdministration","id":"\(status)","status":"\(status)",
+                "subject":{"reference":"Patient/41"},"medicationCodeableConcept":{"text":"Dose"},
+                "request":{"reference":"MedicationRequest/\(order)"},
+                "effectiveDateTime":"\(moment(inMinutes: -600))"}
+                """)
+    }
+
+    @Test func aFirstDoseWaitsForAnAllergyAndAReportedDoseEndsNoWait() async throws {
+        try await Clinic.with { clinic in
+            let dosage = #"{"text":"500 mg tds"}"#
+            try await prescribe("a", "Amoxicillin", dosage, as: clinic.doctor)
+            try await clinic.site.put(
+                "AllergyIntolerance", "a",
+                #","patient":{"reference":"Patient/41"},"code":{"text":"Penicillin"}"#)
+            try await prescribe("f", "Flucloxacillin", dosage, as: clinic.doctor)
+            #expect(try await report("not-done", of: "a", clinic).header("warning") == nil)
+            let page = try await clinic.nurse.get(Self.round)
+            #expect(page.shows("Not given") && !page.shows("Given ·"), "\(page.text)")
+            let warning = try await report("completed", of: "f", clinic).header("warning")
+            #expect(warning?.contains("Tell a doctor") == true)
+            for order in ["a-1", "f-1"] {
+                let refused = try await give(order, "500 mg", minutes: 0, reason: "Due", clinic)
+                #expect(refused.shows("until a prescriber overrides"), "\(refused.text)")
+            }
+        }
+    }
+
+    @Test func aHiddenPrescriptionAndADischargeAreStated() async throws {
+        try await Clinic.with { clinic in
+            let subject = #","subject":{"reference":"Patient/41"}"#
+            let stay = #","status":"in-progress","class":{"code":"IMP"}"# + subject
+            try await clinic.site.put("Encounter", "e", stay)
+            try await prescribe("m", "Amoxicillin", #"{"text":"1 g iv q8h"}"#, as: clinic.doctor)
+            #expect(try await !clinic.nurse.get("/care/round").shows("may not read"))
+            var policy = WireAccessPolicy()
+            policy.restricted = Sensitivity.hiv.bit
+            let officer = try await clinic.site.enrol(.privacyOfficer)
+            _ = try await officer.stamp("basis", ConsentContractCommand.policy(policy).bytes)
+            try await clinic.site.put(
+                "MedicationRequest", "h",
+                subject + #","status":"active","intent":"order","meta":{"security":[{"#
+                    + #""system":"http://terminology.hl7.org/CodeSystem/v3-ActCode","#
+                    + #""code":"HIV"}]},"medicationCodeableConcept":{"text":"Dolutegravir"}"#)
+            for path in ["/care/round", Self.round] {
+                let page = try await clinic.nurse.get(path)
+                #expect(page.shows("may not read all prescriptions") && !page.shows("Dolutegravir"))
+            }
+            try await clinic.site.put(
+                "Encounter", "e", stay.replacing("in-progress", with: "finished"))
+            let asked = try await give("m-1", "1 g", minutes: 0, clinic)
+            #expect(asked.status != 204 && asked.shows("discharged"), "\(asked.text)")
         }
     }
 

@@ -85,7 +85,7 @@ struct Essentials {
                         $0.element("strong", localized("Some are withheld. Ask the patient."))
                     }
                 } else if group.listed.isEmpty {
-                    html.element("p", localized("Nothing is recorded. Ask the patient."))
+                    html.element("p", localized("The writer knows of none. Ask the patient."))
                 }
             }
         }

@@ -46,7 +46,8 @@ private struct CheckedLine {
             let given = line(
                 isEarly ? "⚠ Given early" : "Given", dose.json["dosage"]?["text"]?.filled)
             return line(
-                dose.json["statusReason"]?.first?.concept ?? given, Local.minute(dose.startMs))
+                dose.wasGiven ? given : "Not given", dose.json["statusReason"]?.first?.concept,
+                Local.minute(dose.startMs))
         }
         return last.isEmpty ? "No dose is recorded." : last.joined(separator: "; ") + "."
     }
@@ -82,8 +83,12 @@ extension EntryForm {
         roles: CareRoles.clinicians,
         isTranslated: false, next: { _ in "/care/round" },
         fields: { chart in
-            let lines = try await chart.checked(chart.round().lines)
+            let round = try await chart.round()
+            let lines = try await chart.checked(round.lines)
+            let discharge = try await chart.discharge()
             chart.introduce { html in
+                if let discharge { html.paragraph(discharge, style: "alert") }
+                if round.hasHidden { html.paragraph(PatientRound.hiddenNotice, style: "alert") }
                 for line in lines {
                     for alert in line.check.alerts {
                         html.paragraph("\(line.order.title): \(alert.text)", style: "alert grave")
@@ -98,6 +103,14 @@ extension EntryForm {
 extension Chart {
     fileprivate func round() async throws -> PatientRound {
         try await PatientRound(of: patient, stay: visit, handler)
+    }
+
+    /// A warning if her stay has ended, and she has no open visit.
+    fileprivate func discharge() async throws -> String? {
+        guard visit == nil else { return nil }
+        let stays = try await handler.ownRecords(
+            "Encounter", of: patient, [("status", "finished"), ("class", "IMP")])
+        return stays.isEmpty ? nil : "The patient has been discharged."
     }
 
     fileprivate func checked(_ lines: [RoundLine]) async throws -> [CheckedLine] {
@@ -119,6 +132,7 @@ extension Chart {
         }
         guard !lines.isEmpty else { throw FormError(nil, "Record at least one dose.") }
         let time = try handler.past("time", values)
+        if let discharge = try await discharge() { confirm([discharge]) }
         var given = round.given
         var entries = [JSONObject]()
         for line in lines {

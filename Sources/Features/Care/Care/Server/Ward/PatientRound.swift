@@ -42,7 +42,11 @@ struct RoundLine {
 
 /// A patient's prescriptions on the ward, and all her recorded doses.
 struct PatientRound {
+    static let hiddenNotice = "You may not read all prescriptions. Ask a doctor what else is due."
+
     let lines: [RoundLine]
+    /// Whether an inpatient has an active prescription that the reader may not see.
+    let hasHidden: Bool
     private let doses: [CareRecord]
     private let medicines: [MedicationEntry]
 
@@ -60,6 +64,7 @@ struct PatientRound {
         let zone = care.zone
         let offset = zone.isKnown ? zone.local(LocalTime(ms: care.nowMs)).offsetMinutes : nil
         let current = Set(list.current.map(\.stored.row.reference))
+        hasHidden = try stay?.isStay == true && Self.hides(patient, care)
         self.doses = doses
         medicines = list.current + list.past
         lines = list.current.filter { $0.isPrescription && !$0.isCopy }.map { order in
@@ -82,6 +87,20 @@ struct PatientRound {
         }.sorted { $0.rank < $1.rank }
     }
 
+    private static func hides(_ patient: CareRecord, _ care: CareReader) throws -> Bool {
+        guard let subject = try care.records.index.subject(of: patient.stored.row.record) else {
+            return false
+        }
+        let clauses: [IndexClause] = [
+            .subject(anyOf: [subject]), CopyMark.absent,
+            .token(parameter: "status", anyOf: [.anySystem(code: "active")]),
+        ]
+        let query = IndexQuery(type: "MedicationRequest", clauses: clauses, limit: .max)
+        return try care.records.index.rows(query, in: .whole).contains {
+            try !care.reader.judge($0, .read).decision.isPermitted
+        }
+    }
+
     /// What she was given, of any medicine and under any prescription.
     var given: [GivenDose] {
         doses.filter(\.wasGiven).map { dose in
@@ -99,5 +118,5 @@ struct PatientRound {
 
 extension CareRecord {
     /// Whether the patient got any of a MedicationAdministration.
-    fileprivate var wasGiven: Bool { json["status"]?.string != "not-done" }
+    var wasGiven: Bool { json["status"]?.string != "not-done" }
 }

@@ -19,6 +19,9 @@ struct WardRound: CareHandler {
             }
             do {
                 let round = try await PatientRound(of: patient, stay: stay, care)
+                if round.hasHidden {
+                    gaps.append("\(bed), \(patient.name): \(PatientRound.hiddenNotice)")
+                }
                 let alerted = try await AdministrationCheck.alerted(
                     among: round.lines.map(\.order.stored.row), context)
                 doses += round.lines.map {
@@ -48,7 +51,7 @@ struct WardRound: CareHandler {
         let order = dose.line.order
         let timing: (status: String, detail: String?) =
             switch order.wait {
-            case .override: ("Awaits an override", nil)
+            case .override: ("Awaits a doctor", "do not give it")
             case .countersignature: ("Awaits a countersignature", nil)
             case nil: dose.line.timing
             }
