@@ -33,22 +33,16 @@ package enum Pregnancy {
         }
         // A delivery or a loss counts by its whole wording: "previous caesarean" is none. Without a
         // time of its own it may be her history, unless it speaks of the time after a birth.
-        let births: Set = [
-            "birth", "caesarean", "cesarean", "childbirth", "delivery", "miscarriage", "stillbirth",
-        ]
-        let qualifiers: Set = [
-            "elective", "emergency", "live", "normal", "procedure", "section", "spontaneous",
-            "vaginal",
-        ]
+        let births = /(child|still)?birth|ca?esarean|delivery|miscarriage/
+        let qualifiers = /elective|emergency|live|normal|procedure|section|spontaneous|vaginal/
         let deliveredMs = records.compactMap { record -> Int64? in
-            let words = Set(
-                (record["code"]?.concept ?? "").lowercased().split { !$0.isLetter }.map(String.init)
-            ).subtracting(qualifiers)
+            let words = (record["code"]?.concept ?? "").lowercased().split { !$0.isLetter }
+                .filter { $0.wholeMatch(of: qualifiers) == nil }
             let codes = record.codes("code")
             let isAfter =
                 [["delivered"], ["postpartum", "care"], ["postnatal", "care"]].contains(words)
                 || codes.contains { ["Z37", "Z39", "O80", "O81", "O82"].contains($0.prefix(3)) }
-            let isBirth = !words.isEmpty && words.isSubset(of: births)
+            let isBirth = !words.isEmpty && words.allSatisfy { $0.wholeMatch(of: births) != nil }
             let hasOwnTime = record.choice("onset") != nil || record.choice("performed") != nil
             if case .void = ClinicalState(record, nowMs: nowMs) { return nil }
             guard isAfter || isBirth && hasOwnTime,

@@ -255,9 +255,8 @@ package struct InterfaceSender: Service {
             try await !reader.waits(among: [row] + composer(nil).targets(of: row)).isEmpty
         {
             return Refusal(
-                reason:
-                    "awaits an override or a countersignature; resend it once a prescriber has given it"
-            )
+                reason: "awaits an override or a countersignature; "
+                    + "resend it once a prescriber has given it")
         }
         let composer = composer(reader)
         let settings = interface.settings
