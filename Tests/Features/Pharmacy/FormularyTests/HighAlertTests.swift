@@ -89,8 +89,8 @@ struct HighAlertTests {
         morphine: 10 mg po bd | fentanyl 100 mcg/h patch | 1 patch every 72 hours | yes
         oxycodone: 20 mg po bd | fentanyl 25 mcg/h patch | 1 patch every 72 hours | no
         oxycodone: 20 mg po bd | fentanyl 100 mcg/h patch | 1 patch every 72 hours | yes
-        fentanyl 12 mcg/h patch: 1 patch every 72 hours | oxycodone | 60 mg po bd | yes
-        fentanyl 75 mcg/h patch: 1 patch every 72 hours | oxycodone | 60 mg po bd | no
+        fentanyl 12 mcg/h patch: 1 patch every 72 hours | oxycodone | 40 mg po bd | yes
+        fentanyl 75 mcg/h patch: 1 patch every 72 hours | oxycodone | 40 mg po bd | no
         codeine: 30 mg po qds | fentanyl 100 mcg/h patch | 1 patch every 72 hours | yes
         oxycodone: 5 mg po q6h prn | fentanyl 100 mcg/h patch | 1 patch every 72 hours | yes
         heparin: 5000 units IV bolus once | heparin | 1200 units/hour IV infusion | no
