@@ -75,11 +75,13 @@ struct Filing {
             }
         }
         let isReplay = waiting != nil
+        // A resend may have completed the item while a replay waited for its turn.
+        let current = try await QueueItem.find(waiting?.id ?? key, reader)
+        if current?.state == .stored, let earlier = try current?.provenance.flatMap(stored) {
+            return try duplicate(of: earlier, chosen)
+        }
         if !isReplay {
-            waiting = try await QueueItem.find(key, reader)
-            if waiting?.state == .stored, let earlier = try waiting?.provenance.flatMap(stored) {
-                return try duplicate(of: earlier, chosen)
-            }
+            waiting = current
             // A resend must not undo what staff have corrected, nor change an item that is hidden.
             if let waiting, waiting.state == .waiting,
                 try waiting.corrected != nil || waiting.isHidden(from: reader)
