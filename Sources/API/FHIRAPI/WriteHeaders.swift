@@ -52,7 +52,7 @@ extension FHIRHandler {
         }
         if outcome.isReplay { headers[.idempotencyReplayed] = "true" }
         var warnings = [PrescriptionWarning]()
-        if outcome.row?.type == "MedicationRequest" {
+        if ["MedicationRequest", "MedicationAdministration"].contains(outcome.row?.type) {
             warnings = try await reader.checkPrescriptions(in: [outcome]).flatMap(\.value)
             headers[values: .warning] = warnings.map { "299 - \"\($0.summary)\"" }
         }
