@@ -140,9 +140,10 @@ extension RecordReader: WriteAuthorizer {
     }
 
     /// Refuses to change or delete the record that makes its author a guardian, since it may also
-    /// restrict what they see, even as staff.
+    /// restrict what they see, even as staff. Safety alerts are a prescriber's to change.
     package func requireOthersWord(toChange write: PlannedWrite) throws {
         try requireNoLifting(by: write)
+        try requirePrescriber(toChange: write)
         guard write.previous > 0, write.sidecar.type == GuardianMark.type,
             try records.index.isGuardian(write.sidecar.author, by: write.record)
         else { return }

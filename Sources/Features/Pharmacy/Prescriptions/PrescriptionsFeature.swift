@@ -50,6 +50,6 @@ package enum PrescriptionsFeature: NodeFeature, ContractProvider {
 extension PrescriptionsFeature: NoticeKindProvider {
     package static let noticeKinds: [Notice.Kind] = [
         .dispenseRecalled, .medicineRecalled, .allergyConflict, .medicineStopped, .medicineHeld,
-        .medicineAlert, .medicineUnsigned,
+        .medicineAlert, .medicineUnsigned, .medicineGiven, .medicineHidden, .ownMedicineHidden,
     ]
 }

@@ -83,6 +83,7 @@ import Testing
             #expect(page.shows("Not given") && !page.shows("Given ·"), "\(page.text)")
             let warning = try await report("completed", of: "f", clinic).header("warning")
             #expect(warning?.contains("Tell a doctor") == true)
+            try await clinic.doctor.wait("/inbox", for: "was given although")
             for order in ["a-1", "f-1"] {
                 let refused = try await give(order, "500 mg", minutes: 0, reason: "Due", clinic)
                 #expect(refused.shows("until a prescriber overrides"), "\(refused.text)")

@@ -56,6 +56,12 @@ struct HighAlertTests {
         amiodarone | 900 mg IV over 23 hours once | 9 g IV over 23 hours once | above the limit
         diazepam 2 mg tablet | 2 mg tds for muscle spasm | 2 mg into a muscle | Fatal route
         apixaban 5 mg tablet | 5 mg bd for deep vein thrombosis | 5 mg bd for stage IV cancer | Route
+        sevoflurane | 2% inhaled | 20 mL iv | Fatal route
+        enteral feed | 500 mL po daily | 500 mL iv daily | Fatal route
+        parenteral nutrition | 2000 mL iv daily | 2000 mL sc daily | Route
+        hypertonic saline | 150 mL iv once | 150 mL im once | Route
+        cardioplegic solution | 1000 mL once | 1000 mL iv once | Route
+        peritoneal dialysis solution | 2000 mL qds | 2000 mL iv qds | Route
         bupivacaine | 10 mg epidural | 50 mg iv | Fatal route
         phenytoin 100 mg capsule | 100 mg po tds | 100 mg iv tds | Fatal route
         """

@@ -54,6 +54,93 @@ import Testing
         }
     }
 
+    @Test func onlyAPractitionerChangesAnAlertOrItsOverride() async throws {
+        try await PrescriptionStage.with([]) { stage in
+            let nurse = try await stage.net[0].enrol(.nurse)
+            _ = try await write(order("m", "Midazolam", "50 mg iv stat"), as: stage.doctor)
+            for status in ["preliminary", "final"] {
+                let issue = try #require(await nurse.find("DetectedIssue").first)
+                #expect(issue.at("status") == status)
+                let path = "/fhir/DetectedIssue/\(try #require(issue.at("id")))"
+                let changed = issue.setting(["status": "cancelled", "identifier": nil]).bytes
+                let json = String(decoding: changed, as: UTF8.self)
+                #expect(try await nurse.put(path, json: json).status == 403)
+                #expect(try await nurse.send("DELETE", path).status == 403)
+                if status == "preliminary" { try await override("m", as: stage.doctor) }
+            }
+        }
+    }
+
+    @Test func aDoseOfAnUnsignedOrderWarnsItsSenderInABundle() async throws {
+        try await PrescriptionStage.with([]) { stage in
+            let nurse = try await stage.net[0].enrol(.nurse)
+            _ = try await write(order("m", "Ramipril", "5 mg daily"), as: nurse)
+            let reply = try await nurse.post(
+                "/fhir",
+                json: """
+                    {"resourceType":"Bundle","type":"transaction","entry":[{"request":{
+                    "method":"POST","url":"MedicationAdministration"},"resource":{
+                    "resourceType":"MedicationAdministration","status":"completed",
+                    "subject":{"reference":"Patient/41"},"effectiveDateTime":"2025-03-01",
+                    "medicationCodeableConcept":{"text":"Ramipril"},
+                    "request":{"reference":"MedicationRequest/m"}}}]}
+                    """)
+            #expect(reply.status == 200 && reply.shows("no prescriber has signed"), "\(reply.text)")
+            try await stage.doctor.wait("/inbox", for: "was given although")
+        }
+    }
+
+    private func takeRitonavir(_ stage: PrescriptionStage) async throws {
+        try await stage.net[0].put(
+            "MedicationStatement", "r",
+            #","status":"active","subject":{"reference":"Patient/41"},"meta":{"security":[{"#
+                + #""system":"http://terminology.hl7.org/CodeSystem/v3-ActCode","code":"HIV"}]},"#
+                + #""medicationCodeableConcept":{"text":"Ritonavir"}"#)
+    }
+
+    @Test func aRestrictedMedicineIsCheckedAndNeverNamed() async throws {
+        try await PrescriptionStage.with([]) { stage in
+            let doctor = stage.doctor
+            var policy = WireAccessPolicy()
+            policy.restricted = Sensitivity.hiv.bit
+            let officer = try await stage.net[0].enrol(.privacyOfficer)
+            _ = try await officer.stamp("basis", ConsentContractCommand.policy(policy).bytes)
+            try await takeRitonavir(stage)
+
+            let harmless = try await write(order("p", "Ramipril", "5 mg daily"), as: doctor)
+            #expect(!harmless.shows("Restricted record"), "\(harmless.text)")
+            let reply = try await write(order("s", "Simvastatin", "40 mg daily"), as: doctor)
+            let refusal = try await doctor.ask("token", ["prescription": "s"])
+            #expect(refusal.status == 409)
+            let issues = try await doctor.get("/fhir/DetectedIssue")
+            for shown in [reply, refusal, issues, try await doctor.get("/prescriptions/s")] {
+                #expect(shown.shows("Restricted record"), "\(shown.text)")
+                #expect(!shown.shows("itonavir") && !shown.shows("MedicationStatement/r"))
+            }
+            try await override("s", as: doctor)
+            #expect(try await stage.patient.ask("token", ["prescription": "s"]).status == 200)
+        }
+    }
+
+    @Test func aMedicineThatSheHidesIsReportedToHerAndNotToThePrescriber() async throws {
+        try await PrescriptionStage.with([]) { stage in
+            let doctor = stage.doctor
+            let officer = try await stage.net[0].enrol(.privacyOfficer)
+            try await takeRitonavir(stage)
+            try await stage.patient.consent(
+                about: "41",
+                #""type":"deny","securityLabel":[{"code":"HIV","#
+                    + #""system":"http://terminology.hl7.org/CodeSystem/v3-ActCode"}]"#)
+            let reply = try await write(order("s", "Simvastatin", "40 mg daily"), as: doctor)
+            #expect(!reply.shows("alert"), "\(reply.text)")
+            try await stage.patient.wait("/inbox", for: "conflicts with a hidden record")
+            try await officer.wait("/inbox", for: "Contact a patient", "/patients/41/access")
+            #expect(try await officer.get("/patients/41/access").status == 200)
+            let inbox = try await doctor.get("/inbox")
+            #expect(!inbox.shows("alert.") && !inbox.shows("conflicts"), "\(inbox.text)")
+        }
+    }
+
     @Test func runningTreatmentGoesOnAndIsReviewedOnce() async throws {
         try await PrescriptionStage.with([]) { stage in
             let doctor = stage.doctor

@@ -8,9 +8,9 @@ struct AlertOverride: Codable, Sendable {
 
     static let type = "DetectedIssue"
     /// The identifier system of `Issuer.Source.overrideKey`.
-    static let system = "urn:cairn:override"
+    static let system = AlertMark.overridden
     /// The same for an alert that awaits its override.
-    static let raisedSystem = "urn:cairn:alert"
+    static let raisedSystem = AlertMark.raised
     private static let actCodes = "http://terminology.hl7.org/CodeSystem/v3-ActCode"
     private static let confidentiality = "http://terminology.hl7.org/CodeSystem/v3-Confidentiality"
 

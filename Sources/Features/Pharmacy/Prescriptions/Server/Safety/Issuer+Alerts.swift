@@ -43,9 +43,14 @@ extension Issuer {
             let id = dose.reference("request")?.id(ofType: "MedicationRequest"),
             let order = try records.index.current(type: "MedicationRequest", fhirID: id),
             !order.deleted, try isActive(order), let source = try await source(order.record),
-            try writer.judge(source.found, .read).decision.isPermitted,
-            try await awaitsOverride(source, &checks)
+            try writer.judge(source.found, .read).decision.isPermitted
         else { return nil }
+        if try await needsCountersignature(source) {
+            return PrescriptionWarning(
+                "The dose is stored, but no prescriber has signed its prescription. Tell a doctor "
+                    + "now.")
+        }
+        guard try await awaitsOverride(source, &checks) else { return nil }
         return PrescriptionWarning(
             "The dose is stored, but its prescription has a severe safety alert and must not be "
                 + "given. Tell a doctor now.")

@@ -14,8 +14,17 @@ extension MedicationOrder {
     }
 }
 
-/// The safety checks that one pass over some prescriptions has read, by patient and author.
-typealias RecordChecks = [[Identifier]: RecordCheck]
+/// Whose view of which patient a safety check has read.
+struct CheckedView: Hashable {
+    /// What it includes beyond the records that the author may read.
+    enum Reach { case readable, restricted, objected }
+
+    let patient, author: Identifier
+    let reach: Reach
+}
+
+/// The safety checks that one pass over some prescriptions has read.
+typealias RecordChecks = [CheckedView: RecordCheck]
 
 /// What a prescription waits for is worked out from the records, so no path can write around it.
 extension Issuer: MedicationGate {
@@ -104,8 +113,7 @@ extension Issuer: MedicationGate {
         return (stated ?? changed.lastUpdatedMs) < objectedMs - Self.runningMs
     }
 
-    private func wasSupplied(_ order: VersionRow, during period: ClosedRange<Int64>) throws -> Bool
-    {
+    func wasSupplied(_ order: VersionRow, during period: ClosedRange<Int64>) throws -> Bool {
         let completed = IndexClause.token(
             parameter: "status", anyOf: [.anySystem(code: "completed")])
         return try [("MedicationAdministration", "request"), (DispenseRecord.type, "prescription")]
@@ -124,8 +132,12 @@ extension Issuer: MedicationGate {
         guard source.isActive else { return false }
         if try await proposed(source).hasFatalRoute(access.services) { return true }
         let changed = try await lastChange(of: source).row
-        // It was checked before it got its token.
-        if changed.version == 1, try ledger.entry(source.id) != nil { return false }
+        // It was checked before it got its token, but not against restricted records.
+        if changed.version == 1, try ledger.entry(source.id) != nil,
+            try await !hasWithheldAlert(source, &checks)
+        {
+            return false
+        }
         let overrides = try await overrides(of: source)
         if overrides.contains(where: { $0.row.lastUpdatedMs >= changed.lastUpdatedMs }) {
             return false
@@ -159,15 +171,26 @@ extension Issuer: MedicationGate {
 
     /// `RecordCheck.reports`, as the author of the last change sees the patient. Today's is first.
     func reports(on source: Source, _ checks: inout RecordChecks) async throws -> [SafetyReport] {
+        let author = try await reader(ofAuthor: source)
+        let own = try await reports(on: source, by: author, .readable, &checks)
+        return try await addingWithheld(to: own, of: source, author, &checks)
+    }
+
+    func reports(
+        on source: Source, by reader: RecordReader, _ reach: CheckedView.Reach,
+        _ checks: inout RecordChecks
+    ) async throws -> [SafetyReport] {
         let patient = try await patient(of: source)
-        let changed = try await lastChange(of: source)
-        let key = [patient.row.record, changed.sidecar.author]
+        let key = CheckedView(
+            patient: patient.row.record, author: reader.request.caller.person, reach: reach)
         var check =
-            if let known = checks[key] { known } else {
-                try await RecordCheck(of: patient, access.reader(checkingFor: key[1]))
-            }
+            if let known = checks[key] { known } else { try await RecordCheck(of: patient, reader) }
         defer { checks[key] = check }
-        return try await check.reports(on: proposed(source), changed.row)
+        return try await check.reports(on: proposed(source), lastChange(of: source).row)
+    }
+
+    func reader(ofAuthor source: Source) async throws -> RecordReader {
+        try access.reader(checkingFor: await lastChange(of: source).sidecar.author)
     }
 
     func proposed(_ source: Source) async throws -> ProposedMedicine {

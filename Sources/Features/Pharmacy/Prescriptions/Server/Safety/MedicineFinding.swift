@@ -1,11 +1,35 @@
 import CairnKit
 
-/// A notice about a medicine, for a doctor who may read all the records concerned.
+/// A notice about a medicine, for those of its audience who may read all the records concerned.
 struct MedicineFinding: Sendable {
+    enum Audience: Sendable {
+        /// The one who prescribed or recorded the medicine.
+        case doctor(Identifier)
+        case doctors, officers
+        /// Also her guardians.
+        case patient
+    }
+
     let notice: Notice
     let records: [Identifier]
-    /// `nil` if no doctor here prescribed or recorded the medicine. Then all of them are told.
-    let doctor: Identifier?
+    let audience: Audience
+
+    func concerns(_ reader: RecordReader) throws -> Bool {
+        let caller = reader.request.caller
+        let isAddressed =
+            switch audience {
+            case .doctor(let person): caller.holds(.practitioner) && caller.person == person
+            case .doctors: caller.holds(.practitioner)
+            case .officers: caller.holds(.privacyOfficer)
+            case .patient:
+                try reader.records.index.subject(of: records[0]).map(reader.request.own.contains)
+                    == true
+            }
+        return try isAddressed
+            && records.allSatisfy {
+                try reader.records.index.found(record: $0).map(reader.mayRead) == true
+            }
+    }
 }
 
 extension Issuer {
@@ -34,6 +58,7 @@ extension Issuer {
         }
         return MedicineFinding(
             notice: Notice(kind: kind, atMs: atMs, about: row.reference),
-            records: [row.record] + causes.map(\.row.record) + others, doctor: doctor)
+            records: [row.record] + causes.map(\.row.record) + others,
+            audience: doctor.map(MedicineFinding.Audience.doctor) ?? .doctors)
     }
 }

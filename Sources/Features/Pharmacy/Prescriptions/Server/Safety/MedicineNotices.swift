@@ -19,6 +19,23 @@ extension Notice.Kind {
     static let medicineUnsigned = Notice.Kind(
         "medicine-unsigned", isAwaited: true, headline: "A prescription needs a countersignature"
     ) { "a prescription needs a countersignature: cairn get \($0)" }
+    /// The `Type/id` of the medicine, which still waits for an override or a countersignature.
+    static let medicineGiven = Notice.Kind(
+        "medicine-given", isAwaited: true,
+        headline: "A medicine was given although its prescription awaits a doctor",
+        urgency: .escalation
+    ) { "a medicine was given although its prescription awaits a doctor: cairn get \($0)" }
+    /// For a privacy officer: the `Type/id` of the Patient.
+    static let medicineHidden = Notice.Kind(
+        "medicine-hidden", isAwaited: true,
+        headline: "Contact a patient: a prescription conflicts with a record that she hides"
+    ) { "a prescription conflicts with a record that \($0) hides from its prescriber; contact her" }
+    /// For a patient or a guardian: the `Type/id` of the Patient.
+    static let ownMedicineHidden = Notice.Kind(
+        "own-medicine-hidden", isAwaited: true,
+        headline: translatable(
+            "Talk to a doctor or pharmacist today: a prescription conflicts with a hidden record")
+    ) { _ in "talk to a doctor or pharmacist today: a prescription conflicts with a hidden record" }
     /// The `Type/id` of the medicine.
     static let medicineStopped = Notice.Kind(
         "medicine-reported-stopped", isAwaited: true,
@@ -63,21 +80,23 @@ final class MedicineNotices: RecordNoticeSource {
 
     func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
         let caller = reader.request.caller
-        guard caller.holds(.practitioner) else { return [] }
-        let own = try await findings().filter { finding in
-            try finding.doctor ?? caller.person == caller.person
-                && finding.records.allSatisfy { record in
-                    try records.index.found(record: record)
-                        .map { try reader.judge($0, .read).decision.isPermitted } == true
-                }
-        }
-        return Array(Set(own.map(\.notice)))
+        let learnsOfObjections = caller.holds(.privacyOfficer) || !reader.request.own.isEmpty
+        guard caller.holds(.practitioner) || learnsOfObjections && reader.beyondObjections != nil
+        else { return [] }
+        let own = try await findings().filter { try $0.concerns(reader) }.map(\.notice)
+        // Several causes make one notice, as old as the first.
+        return Dictionary(grouping: own) { [$0.kind.rawValue, $0.about] }.values
+            .compactMap { $0.min { $0.atMs < $1.atMs } }
     }
 
     func address(of notice: Notice) -> String? {
-        if [.medicineHeld, .medicineAlert, .medicineUnsigned].contains(notice.kind) {
+        if [.medicineHeld, .medicineAlert, .medicineUnsigned, .medicineGiven].contains(notice.kind)
+        {
             return "/prescriptions/" + notice.about.trimmingPrefix("MedicationRequest/")
         }
+        let patient = "/patients/" + notice.about.trimmingPrefix("Patient/")
+        if notice.kind == .ownMedicineHidden { return patient + "/medicines" }
+        if notice.kind == .medicineHidden { return patient + "/access" }
         guard [.allergyConflict, .medicineStopped].contains(notice.kind) else { return nil }
         return FailureLog.attempt("finding a medicine's patient") {
             try records.index.subject(of: records.row(named: notice.about, type: nil).record)

@@ -19,7 +19,7 @@ final class OrderReviews: BackgroundWorker {
     private static let types =
         MedicationList.types + [
             "AllergyIntolerance", "Condition", AlertOverride.type, "MedicationAdministration",
-            DispenseRecord.type, "Observation", "Patient",
+            DispenseRecord.type, "Observation", "Patient", "Consent",
         ]
     private static let sweepMs = Duration.days(1).signedMs
     /// A record has its time shortly before it is indexed.
@@ -94,35 +94,67 @@ final class OrderReviews: BackgroundWorker {
         var findings = [MedicineFinding]()
         for order in try orders([.subject(anyOf: [subject])]) {
             await FailureLog.attempt("checking a prescription") {
-                if let found = try await finding(about: order, &checks) { findings.append(found) }
+                guard let entry = try await issuer.current(order),
+                    let source = try await issuer.source(order.row.record), !source.isDeceased
+                else { return }
+                if let found = try await finding(about: source, entry, &checks) {
+                    findings.append(found)
+                }
+                findings += try await objections(to: source, entry, &checks)
             }
         }
         return findings
     }
 
-    private func finding(about order: FoundRecord, _ checks: inout RecordChecks) async throws
-        -> MedicineFinding?
-    {
-        guard let entry = try await issuer.current(order),
-            let source = try await issuer.source(order.row.record), !source.isDeceased
-        else { return nil }
+    private func finding(
+        about source: Issuer.Source, _ entry: MedicationEntry, _ checks: inout RecordChecks
+    ) async throws -> MedicineFinding? {
+        let order = source.found
         if source.order.hasCopiedHold { return try issuer.finding(.medicineHeld, entry, []) }
         guard source.isActive else { return nil }
         if entry.json["intent"]?.string?.hasSuffix("order") == true,
             try await issuer.needsCountersignature(source)
         {
-            return try issuer.finding(.medicineUnsigned, entry, [])
+            return try waiting(.medicineUnsigned, entry, since: source.stored)
         }
         let report = try await issuer.reports(on: source, &checks)[0]
         let open = try await issuer.openAlerts(in: report, of: source).alerts
         if !open.isEmpty, try await issuer.awaitsOverride(source, &checks) {
-            return try issuer.finding(.medicineHeld, entry, [])
+            return try waiting(.medicineHeld, entry, since: await issuer.lastChange(of: source))
         }
         guard let alert = try open.first(where: { try !isAnnounced($0, of: order) }) else {
             return nil
         }
         let causes = try [order] + alert.sources(in: issuer.records.index)
         return try issuer.finding(.medicineAlert, entry, causes)
+    }
+
+    private func waiting(_ kind: Notice.Kind, _ entry: MedicationEntry, since: StoredVersion) throws
+        -> MedicineFinding
+    {
+        let wasGiven = try issuer.wasSupplied(since.row, during: since.row.lastUpdatedMs...(.max))
+        return try issuer.finding(wasGiven ? .medicineGiven : kind, entry, [])
+    }
+
+    /// An alert about a record that the patient hides from the prescriber goes to the doctors who
+    /// may read both, to herself and to the privacy officers.
+    private func objections(
+        to source: Issuer.Source, _ entry: MedicationEntry, _ checks: inout RecordChecks
+    ) async throws -> [MedicineFinding] {
+        guard source.isActive, let patient = source.patient else { return [] }
+        return try await issuer.objectedAlerts(of: source, &checks).flatMap { alert in
+            let causes = try [source.found] + alert.sources(in: issuer.records.index)
+            let found = try issuer.finding(.medicineAlert, entry, causes)
+            func notice(_ kind: Notice.Kind) -> Notice {
+                Notice(kind: kind, atMs: found.notice.atMs, about: patient.reference)
+            }
+            return [
+                MedicineFinding(notice: found.notice, records: found.records, audience: .doctors),
+                MedicineFinding(
+                    notice: notice(.ownMedicineHidden), records: found.records, audience: .patient),
+                MedicineFinding(notice: notice(.medicineHidden), records: [], audience: .officers),
+            ]
+        }
     }
 
     /// Whether it is about a recent allergy, which `MedicineNotices` reports.

@@ -10,9 +10,13 @@ extension PrescriptionHandler {
 
     /// Checks a stored prescription against what the caller may read.
     func review(_ source: Issuer.Source) async throws -> (report: SafetyReport, open: OpenAlerts) {
-        let report = try await SafetyHandler(context).safetyCheck(
+        var report = try await SafetyHandler(context).safetyCheck(
             source.order.proposed(try await issuer.concept(of: source)),
             for: try await issuer.patient(of: source), except: [source.found.row.record])
+        var checks = RecordChecks()
+        if try await issuer.hasWithheldAlert(source, &checks) {
+            report.alerts.insert(.withheld, at: 0)
+        }
         guard report.interrupts else { return (report, OpenAlerts(report)) }
         let rest = try await issuer.withoutCounterparts(report, of: source).rest
         return (report, OpenAlerts(rest, overridden: try await overrides(of: source)))
