@@ -21,7 +21,7 @@ package final class KeyValueStore: Sendable {
     let interceptor = Mutex<(any WriteInterceptor)?>(nil)
 
     /// Every batch that is written.
-    package let changes = ChangeLog()
+    package let changes: ChangeLog
     private let writes = Atomic(0)
 
     /// Grows before any write or `close` returns. What was read is current while it stays the same.
@@ -33,6 +33,9 @@ package final class KeyValueStore: Sendable {
     private init(connection: Connection, writeAheadLog: Bool) {
         self.connection = connection
         self.writeAheadLog = writeAheadLog
+        changes = ChangeLog(journal: connection.readOnly ? nil : connection.path + "/CHANGES") {
+            rocksdb_get_latest_sequence_number(connection.database)
+        }
     }
 
     /// Opens the folder `path`, made if it is absent and the open is not read-only.
@@ -143,6 +146,7 @@ package final class KeyValueStore: Sendable {
     /// Errors of the last flush are not reported; call `flush()` first to see them.
     package func close() {
         connection.close()
+        changes.close()
         writes.add(1, ordering: .releasing)
     }
 

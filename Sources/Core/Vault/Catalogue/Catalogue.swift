@@ -9,7 +9,7 @@ package final class Catalogue: Sendable {
     let locations: Locations
     let slot = MirrorSlot()
     /// Packs that were added, by id with their records, or removed.
-    package let changes = ChangeLog()
+    package let changes: ChangeLog
     /// Keeps the lookup store in the catalogue's order.
     let order = Mutex(())
     /// Packs that may be merged.
@@ -43,6 +43,8 @@ package final class Catalogue: Sendable {
         }
         let opened = Locations(store: found.store, cold: ColdProviders(cold), today: today)
         locations = opened
+        let changes = ChangeLog(journal: index + "/PACK-CHANGES")
+        self.changes = changes
         do {
             let walk = CatalogueWalk(directory: Self.folder(directory), signer: signer)
             var hasReplaced = false
@@ -53,15 +55,21 @@ package final class Catalogue: Sendable {
                     let found = try opened.record(of: pack)
                     return try walk.record(file: found.file, offset: found.offset)
                 }
-                try opened.apply(
-                    record.pack, isCollected: record.isCollected,
-                    replacing: old + (record.replaced.map { [$0] } ?? []),
-                    isRebuilding: position == nil, at: place)
+                // A crash may have come between the append and its entry in the journal.
+                try changes.record {
+                    ([record.pack] + old).map { KeyValueRow($0.pack.bytes, nil) }
+                } write: {
+                    try opened.apply(
+                        record.pack, isCollected: record.isCollected,
+                        replacing: old + (record.replaced.map { [$0] } ?? []),
+                        isRebuilding: position == nil, at: place)
+                }
                 hasReplaced = hasReplaced || record.replaced != nil || !old.isEmpty
             }
             lacksReplaced = hasReplaced && position == nil
         } catch {
             opened.store.close()
+            changes.close()
             throw error
         }
     }
@@ -188,5 +196,8 @@ package final class Catalogue: Sendable {
         return record
     }
 
-    func close() { locations.store.close() }
+    func close() {
+        locations.store.close()
+        changes.close()
+    }
 }
