@@ -3,6 +3,7 @@ import BackendHTTP
 import CivilTime
 import Crypto
 import FHIRXML
+import FoundationEssentials
 import Glibc
 import LedgerCore
 import NIOHTTP1
@@ -103,6 +104,11 @@ struct S3Client: Sendable {
             ("host", bucket.authority), ("x-amz-date", time),
             ("x-amz-content-sha256", signing.payload),
         ]
+        // A bucket with Object Lock takes no upload without it.
+        if request.method == .PUT {
+            let digest = request.body.withUnsafeBytes { Insecure.MD5.hash(data: $0) }
+            signing.headers.append(("content-md5", Data(digest).base64EncodedString()))
+        }
         if let token = credentials.sessionToken {
             signing.headers.append(("x-amz-security-token", token))
         }

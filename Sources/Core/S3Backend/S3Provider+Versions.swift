@@ -32,6 +32,12 @@ extension S3Provider {
         try await deleteVersions(ids, of: key)
     }
 
+    /// Until when Object Lock keeps a fragment, as a timestamp of ISO 8601; `nil` without one.
+    package func lockedUntil(_ name: String) async throws -> String? {
+        try await client.send(.init(method: .HEAD, key: client.bucket.key(name))).headers
+            .first(name: "x-amz-object-lock-retain-until-date")
+    }
+
     private func deleteVersions(_ ids: [String], of key: String) async throws {
         for id in ids {
             let answer = try await client.send(
