@@ -197,7 +197,8 @@ package struct PeerResponder: Sendable {
         case .genesis:
             return Response.bytes(node.identity.genesis.bytes, mediaType: Response.octets)
         case .joining(let member):
-            return knockAnswer(member, isAdmitted: try node.engine.state.member(member) != nil)
+            return await knockAnswer(
+                member, isAdmitted: try node.engine.state.member(member) != nil)
         default:
             let invitations = node.invitations
             let knock = try JoinRequest(
@@ -219,7 +220,7 @@ package struct PeerResponder: Sendable {
             if !isKnown, !isAdmitted {
                 logger.notice("received a join request", metadata: ["member": "\(member)"])
             }
-            return knockAnswer(member, isAdmitted: isAdmitted)
+            return await knockAnswer(member, isAdmitted: isAdmitted)
         }
     }
 
@@ -234,7 +235,12 @@ package struct PeerResponder: Sendable {
         }
     }
 
-    private func knockAnswer(_ member: Identifier, isAdmitted: Bool) -> Response {
+    /// A new member waits until this node's backup has its admission.
+    private func knockAnswer(_ member: Identifier, isAdmitted: Bool) async -> Response {
+        var isAdmitted = isAdmitted
+        if isAdmitted, let backup = node.engine.guards.admissionBarrier {
+            isAdmitted = backup.refusal == nil ? (try? await backup.flush()) != nil : false
+        }
         var answer = WireKnockAnswer()
         answer.member = member.bytes.field
         answer.state = isAdmitted ? .admitted : .pending

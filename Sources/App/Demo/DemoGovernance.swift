@@ -41,6 +41,7 @@ struct DemoGovernance {
     /// until they run.
     func activateContracts() async throws {
         try await layout.client(layout.founder).with { client in
+            var blocks = Self.activationBlocks
             try await waitUntil(
                 "the ledger's contracts are not active", log: layout.log(layout.founder)
             ) {
@@ -50,11 +51,14 @@ struct DemoGovernance {
                 }
                 if !missing.isEmpty, status.pending == nil {
                     let command = Act.activate(
-                        missing.map { ($0, $1) },
-                        height: ContractVersions.relativeHeight(
-                            after: UInt32(Self.activationBlocks)),
+                        missing.map { ($0, $1) }, height: status.height + blocks,
                         release: Installation.release)
-                    try await decide(command, status, client)
+                    do {
+                        try await decide(command, status, client)
+                    } catch ClientError.refused(_, let error) where error.code == "height-passed" {
+                        // Members that have just restarted write many blocks.
+                        blocks *= 2
+                    }
                 }
                 return missing.isEmpty
             }

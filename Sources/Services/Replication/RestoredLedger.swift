@@ -20,6 +20,7 @@ package final class RestoredLedger: Sendable {
     private let member: Identifier
     private let members: PeerDirectory
     private let isMain: Bool
+    private let isDrill: Bool
     private let state = Mutex(State())
     /// Whether it is known what was erased since the backup was made.
     private let isCurrent = Atomic(false)
@@ -36,6 +37,7 @@ package final class RestoredLedger: Sendable {
         member = identity.member
         isMain = creator == nil
         self.members = members
+        isDrill = FileSystem.exists(directory.drill)
         if FileSystem.exists(path), identity.isLeader(creator: creator),
             try !members.isOrderedByEtcd()
         {
@@ -44,7 +46,7 @@ package final class RestoredLedger: Sendable {
             // No other member can be ahead.
             if !isHeld { unlink(path) }
         }
-        isCurrent.store(!FileSystem.exists(path), ordering: .releasing)
+        isCurrent.store(!isDrill && !FileSystem.exists(path), ordering: .releasing)
     }
 
     /// Whether the node may not order yet.
@@ -87,6 +89,11 @@ package final class RestoredLedger: Sendable {
 
     /// Why transactions are refused; `nil` if the node may order.
     package var problem: NodeError? {
+        guard !isDrill else {
+            return NodeError(
+                .unavailable, "this node was restored for a drill, and is read-only",
+                hint: "to go on with the backup for real, restore it without --drill")
+        }
         let missing = state.withLock { $0.missing.sorted() }
         guard !missing.isEmpty else { return nil }
         guard missing != [member] else {
@@ -127,4 +134,9 @@ package final class RestoredLedger: Sendable {
                 + "ordered and has lost; this data directory is older than the members' ledger",
             hint: "restart the node: it then fetches them from the other members")
     }
+}
+
+extension DataDirectory {
+    /// Marks a copy that `cairn restore --drill` made.
+    package var drill: String { path + "/drill" }
 }

@@ -69,9 +69,9 @@ struct MigrationTests {
         let early = try await clinic.run(["network", "quorum", "two-thirds"])
         #expect(early.exit == 3 && early.stderr.contains("`cairn network activate`"), "\(early)")
         try await network.decide(["network", "activate"], by: [hospital, clinic])
-        try await Network.eventually("version 5 is active") {
+        try await Network.eventually("version 6 is active") {
             let rows = try await clinic.output(["network", "contracts"])
-            return (rows.contains("members 1 to 5"), rows)
+            return (rows.contains("members 1 to 6"), rows)
         }
     }
 

@@ -129,14 +129,15 @@ struct NetworkActivateCommand: AsyncParsableCommand {
                     """,
                     hint: "upgrade all members' nodes first")
             }
-            let nodes = try await NodeReleases(client)
-            nodes.warn(below: release)
+            try await NodeReleases(client).warn(below: release)
             let isRelative =
-                (status.members > 1 || acting.policy != nil) && nodes.older(than: "0.7.0").isEmpty
+                (status.members > 1 || acting.policy != nil)
+                && running["members"] ?? 0 >= ContractVersions.relativeVersion
             if status.members > 1, !isRelative {
                 Output.error(
-                    "warning: all must sign before block \(status.height + after), because some "
-                        + "nodes may be older than 0.7.0; raise --after if that is too soon\n")
+                    "warning: all must sign before block \(status.height + after), because version "
+                        + "\(ContractVersions.relativeVersion) of members is not active; raise --after if that is too soon\n"
+                )
             }
             let height =
                 isRelative

@@ -28,7 +28,7 @@ struct NodeReleases {
     }
 
     /// The nodes that run an older release, or have reported none.
-    func older(than release: String) -> [(name: String, release: String?)] {
+    private func older(than release: String) -> [(name: String, release: String?)] {
         func numbers(_ text: String) -> [Int] {
             text.split { !$0.isNumber }.prefix(3).compactMap { Int($0) }
         }

@@ -14,7 +14,10 @@ final class EngineHold: Sendable {
 
 extension LedgerEngine {
     /// Why transactions are temporarily refused; `nil` if they are not.
-    package var held: NodeError? { holding.current ?? guards.clock?.problem }
+    package var held: NodeError? {
+        let guards = guards
+        return holding.current ?? guards.fork ?? guards.clock?.problem
+    }
 
     /// Set before the engine runs.
     package var guards: WriteGuards {

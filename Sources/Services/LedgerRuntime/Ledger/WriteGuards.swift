@@ -15,6 +15,10 @@ package protocol WriteBarrier: Sendable {
 package struct WriteGuards: Sendable {
     /// Set by `--backup-wait`.
     package var barrier: (any WriteBarrier)?
+    /// Any continuous backup. A node restored without a member that it admitted would fork.
+    package var admissionBarrier: (any WriteBarrier)?
+    /// Why the node takes no writes: half of the members have another history.
+    package var fork: NodeError?
     /// Without it, only a clock that is ten years ahead is refused.
     package var clock: ClockGuard?
 }
@@ -26,17 +30,41 @@ extension LedgerEngine {
         _ results: [Result<CommittedTransaction, any Error>],
         of transactions: [UnverifiedTransaction]
     ) async -> [Result<CommittedTransaction, any Error>] {
-        guard let barrier = guards.barrier, transactions.contains(where: needsBarrier) else {
-            return results
-        }
+        let guards = guards
+        let needed =
+            guards.admissionBarrier != nil && transactions.contains(where: \.admitsMember)
+            ? guards.admissionBarrier : guards.barrier
+        guard let barrier = needed, transactions.contains(where: { $0.needsBackup(at: node) })
+        else { return results }
         do { try await barrier.flush() } catch {
             return results.map { $0.flatMap { $0.refusal == nil ? .failure(error) : .success($0) } }
         }
         return results
     }
 
-    private func needsBarrier(_ transaction: UnverifiedTransaction) -> Bool {
-        let contract = Contracts.Name(rawValue: transaction.intent.contract)
-        return contract == .records || contract != .emergency && transaction.intent.author != node
+    /// Refuses an activation whose height nodes of an older release would read differently.
+    func requireAgreedHeight(_ intent: Intent) throws {
+        guard try ContractVersions.hasEarlyRelativeHeight(intent, state.overlay) else { return }
+        throw NodeError(
+            .conflict,
+            "this activation counts its blocks from the last signature, which would fork a node "
+                + "older than 0.7.0",
+            hint: "propose it again with this release's `cairn network activate`")
+    }
+}
+
+extension UnverifiedTransaction {
+    /// Whether it is more than a break-glass access or a node's own housekeeping.
+    package func needsBackup(at node: Identifier) -> Bool {
+        let contract = Contracts.Name(rawValue: intent.contract)
+        return contract == .records || contract != .emergency && intent.author != node
+    }
+
+    fileprivate var admitsMember: Bool {
+        guard intent.contract == Contracts.Name.members.rawValue,
+            let command: WireMembersCommand = try? Contracts.command(intent.command),
+            case .admit = command.command
+        else { return false }
+        return true
     }
 }

@@ -5,7 +5,8 @@ import NodeSupport
 import Synchronization
 
 /// The members whose ledger differs from this node's. When they are most, this node is the one that
-/// left the history, and halts. Fewer only raise a warning, or a liar could stop the others.
+/// left the history, and halts. With half, nothing can become final on either side, so it refuses
+/// writes. Fewer only raise a warning, or a liar could stop the others.
 final class ForkWatch: Sendable {
     private let engine: LedgerEngine
     private let differing = Mutex<Set<Identifier>>([])
@@ -15,6 +16,11 @@ final class ForkWatch: Sendable {
 
     /// Peers offer one each second.
     private static let recent = Duration.seconds(2)
+
+    private static let split = NodeError(
+        .unavailable,
+        "half of the members have another history than this node, so it takes no writes",
+        hint: "agree with them whose history counts; see Forks in docs/operations/backup.md")
 
     init(_ engine: LedgerEngine) { self.engine = engine }
 
@@ -47,13 +53,17 @@ final class ForkWatch: Sendable {
             differing.formIntersection(voters.map(\.id))
             return differing.count
         }
+        let isSplit =
+            try count * 2 == voters.count && PeerDirectory(state: engine.state).isOrderedByEtcd()
+        engine.guards.fork = isSplit ? Self.split : nil
         guard count * 2 > voters.count else { return }
         engine.halt(
             because: NodeError(
                 .halted,
                 "halted at height \(engine.heads.height): most members have another history than "
                     + "this node, whose last blocks never became final",
-                hint: "find out who restored or changed etcd, then restore this node from a backup"
+                hint:
+                    "find out who restored or changed etcd; see Forks in docs/operations/backup.md"
             ))
     }
 }
