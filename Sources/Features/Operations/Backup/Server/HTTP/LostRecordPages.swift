@@ -152,6 +152,14 @@ extension BackupFeature: EndpointProvider {
             permission: .roles(LostRecordPages.reviewers),
             summary: "Marks a patient's chart as reviewed after records were lost."
         ) { try await LostRecordPages($0).review() }
+        + [
+            .json(
+                RevertRequest.route, name: "revertWrites", permission: .roles(Permissions.authors),
+                traits: .onRecords,
+                summary: "Shows or undoes the writes of an import, or of a person since a time.",
+                problems: [404]
+            ) { try await Reverter(context: $0).run($1) }
+        ]
 }
 
 extension BackupFeature: PageContributor {
