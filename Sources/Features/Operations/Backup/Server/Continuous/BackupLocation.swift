@@ -9,17 +9,23 @@ package struct BackupLocation: Sendable {
     package let name: String
     /// The target with a bucket's options.
     let target: String
-    /// Stores the ``BackupObject``s.
-    let log: any StorageBackend
+    /// Stores the ``BackupObject``s that are marks.
+    let marks: any StorageBackend
     /// Stores packs and large pieces of files, which outlast a snapshot.
     let blobs: any StorageBackend
 
+    private let backend: @Sendable (_ folder: String) throws -> any StorageBackend
+
+    /// The other objects lie in folders of this many numbers, so that no listing has all history.
+    private static let blockSize: UInt64 = 4_096
+
     /// Whether `name` is a path.
-    package var isFolder: Bool { log.isNear }
+    package var isFolder: Bool { marks.isNear }
+    /// The same for a target whatever its options.
+    var identity: String { String(target.prefix { $0 != "?" }) }
 
     /// Reads a path, or `s3://BUCKET/PREFIX?NAME=VALUE&…`.
     package init(_ text: String) throws {
-        let backend: (String) throws -> any StorageBackend
         if text.contains("://") || text.isEmpty {
             name = String(text.prefix { $0 != "?" })
             backend = { try Self.bucket(text, folder: $0) }
@@ -28,7 +34,7 @@ package struct BackupLocation: Sendable {
             backend = { [name] in DirectoryProvider(name: "backup", path: "\(name)/\($0)") }
         }
         target = text.contains("://") ? text : URL(filePath: name).path
-        log = try backend("continuous/log")
+        marks = try backend("continuous/log")
         blobs = try backend("continuous/blobs")
     }
 
@@ -70,7 +76,34 @@ package struct BackupLocation: Sendable {
     }
 
     func listing() async throws -> BackupListing {
-        BackupListing(try await log.allNames().compactMap(BackupObject.init))
+        BackupListing(try await marks.allNames().compactMap(BackupObject.init))
+    }
+
+    static func block(of number: UInt64) -> UInt64 { number / blockSize }
+
+    func folder(series: UInt64, block: UInt64) throws -> any StorageBackend {
+        try backend("continuous/rounds/\(Hex.encode(series.networkOrder))-\(block)")
+    }
+
+    func folder(of object: BackupObject) throws -> any StorageBackend {
+        object.kind.isMark
+            ? marks : try folder(series: object.series, block: Self.block(of: object.number))
+    }
+
+    func removeEmptyFolder(series: UInt64, block: UInt64) throws {
+        if isFolder { FileSystem.removeTree(try folder(series: series, block: block).place) }
+    }
+
+    /// Refuses a new folder in one that is missing, as below a share that is not mounted.
+    func requireParent() throws {
+        let parent = URL(filePath: name).deletingLastPathComponent().path
+        guard isFolder, FileSystem.isAbsent(parent) else { return }
+        throw NodeError(.notFound, "the folder \(parent) does not exist: mount or create it")
+    }
+
+    /// Until when a bucket keeps a mark, as a timestamp.
+    func lockedUntil(_ name: String) async throws -> String? {
+        try await (marks as? S3Provider)?.lockedUntil(name)
     }
 }
 

@@ -45,10 +45,16 @@ struct PackRestore {
         }
         let file = try JSONDocument(input: text).root
         let backends = file.items("providers").map { backend in
-            JSONObject(
+            let own = backend["directory"]?.string.flatMap { $0.hasPrefix("providers/") ? $0 : nil }
+            return JSONObject(
                 members: members(
                     backend, where: ["name", "tier", "jurisdiction", "draining"].contains)
-                    + [("directory", "providers/\(backend["name"]?.string ?? "")".jsonValue)])
+                    + [
+                        (
+                            "directory",
+                            (own ?? "providers/\(backend["name"]?.string ?? "")").jsonValue
+                        )
+                    ])
         }
         let settings = members(file) { $0 != "providers" && $0 != "tokenIndex" }
         try FileSystem.writePrivate(
