@@ -6,13 +6,25 @@ package struct BackupPlan: Sendable {
     package let location: BackupLocation
     /// Whether a write is acknowledged only once the backup has it.
     package let waits: Bool
+    /// How many days of history to keep; `nil` for what the target has had.
+    let keepDays: Int?
+    /// Whether the node becomes the target's owner, whoever was.
+    let takesOver: Bool
     private let key: OfflinePublicKey?
 
     /// The time limit for checking the target, so that a node starts even if the target hangs.
-    private static let checkTime = Duration.seconds(10)
+    static let checkTime = Duration.seconds(10)
+    static let keepDaysDefault = 14
 
     /// - Parameter keyFile: the public offline key; without it the node's own is used, or made.
-    package init(target: String, keyFile: String?, waits: Bool) throws {
+    package init(target: String, keyFile: String?, waits: Bool, keepDays: Int?, takesOver: Bool)
+        throws
+    {
+        guard (0...3_650).contains(keepDays ?? 0) else {
+            throw CommandFailure.usage("--backup-keep must be 0 to 3650 days", hint: "14 is usual")
+        }
+        self.keepDays = keepDays
+        self.takesOver = takesOver
         location = try BackupLocation(target)
         self.waits = waits
         key = try keyFile.map(Self.readKey)
@@ -26,7 +38,8 @@ package struct BackupPlan: Sendable {
     /// Refuses to create a new network if the data directory is empty but the target holds a
     /// backup. An automatically restarted service would otherwise replace the lost network.
     package func requireNoBackup(ofMissing directory: DataDirectory) async throws {
-        guard FileSystem.isAbsent(directory.genesis), try await listing().base != nil else {
+        guard FileSystem.isAbsent(directory.genesis), try await !listing().all(.snapshotEnd).isEmpty
+        else {
             return
         }
         throw CommandFailure.usage(

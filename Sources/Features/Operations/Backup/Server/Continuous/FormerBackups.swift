@@ -4,22 +4,20 @@ package import CairnKit
 /// do not reach them. `DIR/backup-targets` has all its targets, one per line.
 package struct FormerBackups: BackgroundWorker {
     private let targets: [String]
-    private let node: Identifier
+    /// Unowned, because the node owns this service.
+    private unowned let node: CairnNode
     private let retries: RetryQueue<String>
 
     private static let timeout = Duration.seconds(3)
 
-    /// Notes the current target, if any, and watches the others.
+    /// Watches all targets but the current one.
     package static func watch(at node: CairnNode, besides current: BackupLocation?) throws {
         let directory = node.configuration.directory
-        if let current { try note(current, in: directory) }
-        let others = try targets(in: directory).filter {
-            $0.prefix { $0 != "?" } != current?.target.prefix { $0 != "?" }
-        }
+        let others = try targets(in: directory).filter { current?.isNamed(by: $0) != true }
         guard !others.isEmpty else { return }
         node.services.add(
             FormerBackups(
-                targets: others, node: node.identity.node,
+                targets: others, node: node,
                 retries: RetryQueue("former-backups", node.services)),
             as: (any BackgroundWorker).self)
     }
@@ -29,6 +27,16 @@ package struct FormerBackups: BackgroundWorker {
         guard !known.contains(location.target) else { return }
         try FileSystem.writePrivate(
             (known + [location.target]).flatMap { ($0 + "\n").utf8 }, to: directory.backupTargets)
+    }
+
+    static func has(_ location: BackupLocation, in directory: DataDirectory) throws -> Bool {
+        try targets(in: directory).contains(where: location.isNamed)
+    }
+
+    static func forget(_ location: BackupLocation, in directory: DataDirectory) throws {
+        let others = try targets(in: directory).filter { !location.isNamed(by: $0) }
+        try FileSystem.writePrivate(
+            others.flatMap { ($0 + "\n").utf8 }, to: directory.backupTargets)
     }
 
     private static func targets(in directory: DataDirectory) throws -> [String] {
@@ -41,7 +49,11 @@ package struct FormerBackups: BackgroundWorker {
     package func remaining() async -> [String] {
         var names: [String] = []
         for target in targets {
-            do { if try await backup(at: target) == nil { continue } } catch {
+            do {
+                guard try Self.has(BackupLocation(target), in: node.configuration.directory),
+                    try await backup(at: target) != nil
+                else { continue }
+            } catch {
                 FailureLog.note("reading a former backup", error)
             }
             names.append(String(target.prefix { $0 != "?" }))
@@ -53,19 +65,29 @@ package struct FormerBackups: BackgroundWorker {
         let listing = try await withTimeout(Self.timeout) {
             try await BackupLocation(target).listing()
         }
-        return listing.base.map { node.bytes.starts(with: $0.node) } == true ? listing : nil
+        let base = listing.all(.snapshotEnd).last
+        return base.map { node.identity.node.bytes.starts(with: $0.node) } == true ? listing : nil
     }
 
     /// Marks each, so that a restore does not take it for complete. A folder may be mounted later.
     package func run(_ environment: WorkerEnvironment) async {
         await retries.run(startingWith: targets) { target in
-            guard let listing = try await backup(at: target), let base = listing.base else {
+            guard let listing = try await backup(at: target), let last = listing.all.last else {
                 return retries.add(target, after: .minutes(1))
             }
-            guard listing.newest(.abandoned) == nil else { return }
-            try await BackupLocation(target).log.put(base.with(.abandoned).name, [0])
+            guard !listing.isAbandoned else { return }
+            let location = try BackupLocation(target)
+            // It is not outdated while another copy of this node is its owner.
+            do { _ = try await TargetClaim(location, node, takesOver: false).examine() } catch
+                where error is TargetClaim.InUse || (error as? NodeError)?.code == .conflict
+            { return }
+            try await location.marks.put(last.with(.abandoned).name, [0])
         }
     }
+}
+
+extension BackupLocation {
+    fileprivate func isNamed(by target: String) -> Bool { target.prefix { $0 != "?" } == identity }
 }
 
 extension DataDirectory {

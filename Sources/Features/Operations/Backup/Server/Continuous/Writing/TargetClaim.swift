@@ -1,0 +1,253 @@
+import CairnKit
+import FoundationEssentials
+import Glibc
+
+/// How far the owner of a target has come.
+struct TargetState: Sendable {
+    let history: BackupHistory
+    let heartbeat: (series: UInt64, beat: Heartbeat)?
+    let lastCommit: BackupObject?
+
+    init(_ history: BackupHistory) async throws {
+        self.history = history
+        // In this order, so that the log has all that the heartbeat tells of.
+        heartbeat = try await history.heartbeat()
+        lastCommit = try await history.lastCommit()
+    }
+
+    /// Changes whenever the owner does anything.
+    var fingerprint: String {
+        "\(history.marks.newestSeries ?? 0) \(heartbeat?.beat.timeMs ?? 0) \(lastCommit?.name ?? "")"
+    }
+
+    var isStopped: Bool {
+        heartbeat?.beat.isStopped == true && heartbeat?.series == history.marks.newestSeries
+    }
+
+    /// The last commit that the heartbeat knows of, if the log ends before it.
+    var missingTail: LogPosition? {
+        guard let (series, beat) = heartbeat, beat.reached > 0 else { return nil }
+        let known = LogPosition(series: series, number: beat.reached - 1)
+        return lastCommit.map { $0.position < known } ?? true ? known : nil
+    }
+}
+
+/// Decides whether this data directory may write to a target, which has one owner at a time.
+///
+/// A series has a random number, and the directory that began the newest one is the owner.
+final class TargetClaim: Sendable {
+    /// `DIR/backup-state`, which no backup copies.
+    private struct Memory: Codable {
+        struct Series: Codable {
+            var begun: UInt64?
+            /// Noted before it is begun, in case of a crash.
+            var next: UInt64?
+        }
+
+        /// The target as a restore found it.
+        struct Restored: Codable {
+            let fingerprint: String
+            let atMs: UInt64
+            let takesOver: Bool
+        }
+
+        var targets: [String: Series] = [:]
+        var restored: Restored?
+
+        init(_ directory: DataDirectory) throws {
+            guard
+                let bytes = try FileSystem.readIfPresent(Self.path(directory), limitBytes: 1 << 20)
+            else { return }
+            self = try JSONDecoder().decode(Self.self, from: Data(bytes))
+        }
+
+        private static func path(_ directory: DataDirectory) -> String {
+            directory.path + "/backup-state"
+        }
+
+        func write(in directory: DataDirectory) throws {
+            try FileSystem.writePrivate(canonicalJSON(self), to: Self.path(directory))
+        }
+    }
+
+    /// Another copy of this node is the owner.
+    struct InUse: Error {
+        let error: NodeError
+    }
+
+    private let location: BackupLocation
+    private let directory: DataDirectory
+    private let identity: NodeIdentity
+    /// The ledger's height at the start.
+    private let height: UInt64
+    /// Only for the first series, so that two copies cannot take a target from each other for ever.
+    private let takesOver: Atomic<Bool>
+    private let hasBegun = Atomic(false)
+    /// The fingerprint of an owner who stayed silent.
+    private let silent = Mutex<String?>(nil)
+
+    init(_ location: BackupLocation, _ node: CairnNode, takesOver: Bool) {
+        self.location = location
+        self.takesOver = Atomic(takesOver)
+        directory = node.configuration.directory
+        identity = node.identity
+        height = node.engine.heads.height
+    }
+
+    /// This machine and directory.
+    var place: String {
+        var host = [CChar](repeating: 0, count: 256)
+        var status = stat()
+        gethostname(&host, host.count - 1)
+        stat(directory.genesis, &status)
+        return
+            "\(Digest.sha256(host.map(UInt8.init(bitPattern:)) + UInt64(status.st_ino).networkOrder))"
+    }
+
+    static func noteRestore(_ seen: TargetState, takesOver: Bool, in draft: DataDirectory) throws {
+        var memory = try Memory(draft)
+        memory.restored = Memory.Restored(
+            fingerprint: seen.fingerprint, atMs: WallClock.nowMs(), takesOver: takesOver)
+        try memory.write(in: draft)
+    }
+
+    /// Lets a directory treat a target as a new one.
+    static func forget(_ location: BackupLocation, in directory: DataDirectory) throws {
+        var memory = try Memory(directory)
+        memory.targets[location.identity] = nil
+        try memory.write(in: directory)
+    }
+
+    /// Reads the target, and waits if another owner may still be alive.
+    ///
+    /// - Returns: also whether this directory wrote its newest series.
+    /// - Throws: `InUse`, or `NodeError` if this directory must not write there.
+    func examine(waiting willWait: () -> Void = {}) async throws -> (TargetState, isOwn: Bool) {
+        let memory = try Memory(directory)
+        let own = memory.targets[location.identity] ?? Memory.Series()
+        let state = try await read()
+        guard let newest = state.history.marks.newestSeries else {
+            try requireUnused(own)
+            return (state, false)
+        }
+        let isOwn = newest == own.begun || newest == own.next
+        if takesOver.load(ordering: .relaxed) { return (state, false) }
+        if let restored = memory.restored, !isOwn {
+            guard !restored.takesOver else { return (state, false) }
+            let passed = Duration.milliseconds(
+                max(restored.atMs, WallClock.nowMs()) - restored.atMs)
+            guard state.fingerprint == restored.fingerprint else { throw inUse }
+            try await requireSilence(state, for: Heartbeat.silence - passed, willWait)
+            return (state, false)
+        }
+        guard newest >= own.begun ?? 0 else {
+            throw refusal("an older backup than this node wrote")
+        }
+        guard isOwn || state.history.marks.legacySeries.contains(newest),
+            try await committedHeight(state) <= (hasBegun.load(ordering: .relaxed) ? .max : height)
+        else { throw refusal("a newer backup than this data directory") }
+        if let beat = state.heartbeat?.beat, isOwn, beat.place != place {
+            try await requireSilence(state, for: Heartbeat.silence, willWait)
+        }
+        return (state, isOwn)
+    }
+
+    /// For a node that is starting. A target that hangs or fails does not hold it up.
+    ///
+    /// - Throws: `InUse`.
+    func requireNoOtherOwner(_ willWait: @escaping @Sendable () -> Void) async throws {
+        do {
+            _ = try await withTimeout(BackupPlan.checkTime) { [location] in
+                try await location.listing()
+            }
+            _ = try await withTimeout(Heartbeat.silence + BackupPlan.checkTime) {
+                try await self.examine(waiting: willWait)
+            }
+        } catch  where !(error is InUse) {
+            FailureLog.note("reading the backup's target", error)
+        }
+    }
+
+    /// The number of a new series, which makes this directory the owner once it is at the target.
+    func nextSeries(after state: TargetState) throws -> UInt64 {
+        var memory = try Memory(directory)
+        var own = memory.targets[location.identity] ?? Memory.Series()
+        let newest = state.history.marks.newestSeries ?? 0
+        if own.next == newest { own.begun = newest }
+        // An upload that timed out may still arrive, so its number is used again.
+        let series =
+            own.next.flatMap { $0 > newest ? $0 : nil }
+            ?? ((newest >> 32) + 1) << 32 | UInt64(UInt32.random(in: 0 ... .max))
+        own.next = series
+        memory.targets[location.identity] = own
+        try memory.write(in: directory)
+        return series
+    }
+
+    func didBegin(_ series: UInt64, over state: TargetState) throws {
+        var memory = try Memory(directory)
+        memory.targets[location.identity] = Memory.Series(begun: series)
+        if state.history.marks.newestSeries != nil { memory.restored = nil }
+        try memory.write(in: directory)
+        try FormerBackups.note(location, in: directory)
+        takesOver.store(false, ordering: .relaxed)
+        hasBegun.store(true, ordering: .relaxed)
+    }
+
+    private func read() async throws -> TargetState {
+        let history = try await BackupHistory(location, AccessSeal(identity))
+        guard history.marks.all.allSatisfy({ identity.node.bytes.starts(with: $0.node) }) else {
+            throw NodeError(.conflict, "the target holds the backup of another node")
+        }
+        return try await TargetState(history)
+    }
+
+    private func committedHeight(_ state: TargetState) async throws -> UInt64 {
+        guard let commit = state.lastCommit else { return 0 }
+        do { return try await state.history.point(of: commit).height ?? 0 } catch is BackupDamage {
+            return 0
+        }
+    }
+
+    private func requireUnused(_ own: Memory.Series) throws {
+        guard try own.begun != nil || FormerBackups.has(location, in: directory) else {
+            return try location.requireParent()
+        }
+        throw NodeError(
+            .conflict,
+            "the target is empty, although this node has used it: mount it, or if its content is "
+                + "lost, run `cairn backup forget --from TARGET`")
+    }
+
+    private func requireSilence(_ state: TargetState, for time: Duration, _ willWait: () -> Void)
+        async throws
+    {
+        guard !state.isStopped, time > .zero, silent.withLock({ $0 }) != state.fingerprint else {
+            return
+        }
+        willWait()
+        let end = ContinuousClock.now + time
+        while ContinuousClock.now < end {
+            try await Task.sleep(for: .seconds(1))
+            guard try await read().fingerprint == state.fingerprint else { throw inUse }
+        }
+        silent.withLock { $0 = state.fingerprint }
+    }
+
+    private var inUse: InUse {
+        InUse(
+            error: NodeError(
+                .conflict,
+                "another copy of this node has written to \(location.name) since this one was made",
+                hint: "never run two copies. For a drill, restore with --drill. Otherwise stop the "
+                    + "other and restore again, or add --take-over to go on without its later writes"
+            ))
+    }
+
+    private func refusal(_ content: String) -> NodeError {
+        NodeError(
+            .conflict,
+            "the target holds \(content): restore that one, choose another target, or go on there "
+                + "with --take-over")
+    }
+}
