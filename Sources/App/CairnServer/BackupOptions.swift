@@ -9,6 +9,10 @@ struct BackupOptions: ParsableArguments {
     var backupKey: String?
     @Flag(help: "Acknowledge a write only once the backup has it.")
     var backupWait = false
+    @Option(help: "The days of history that the backup keeps. (default: 14 for a new target)")
+    var backupKeep: Int?
+    @Flag(help: "Once: write to the backup, although another copy of this node has.")
+    var takeOver = false
 
     @Option(help: "Move old blocks and audit events to this folder.")
     var coldLogs: String?
@@ -28,11 +32,13 @@ struct BackupOptions: ParsableArguments {
     /// - Throws: `CommandFailure` with status 2.
     func plan(for directory: DataDirectory) async throws -> BackupPlan? {
         guard let backupTo else {
-            if backupKey == nil, !backupWait { return nil }
+            if backupKey == nil, backupKeep == nil, !backupWait, !takeOver { return nil }
             throw CommandFailure.usage(
                 "backup options require a target", hint: "add --backup-to TARGET")
         }
-        let plan = try BackupPlan(target: backupTo, keyFile: backupKey, waits: backupWait)
+        let plan = try BackupPlan(
+            target: backupTo, keyFile: backupKey, waits: backupWait, keepDays: backupKeep,
+            takesOver: takeOver)
         try await plan.requireNoBackup(ofMissing: directory)
         return plan
     }
@@ -40,7 +46,7 @@ struct BackupOptions: ParsableArguments {
 
 extension CairnNode {
     /// Adds what guards a server against a lost disk and a wrong clock.
-    func protect(with plan: BackupPlan?, _ logger: Logger) throws {
+    func protect(with plan: BackupPlan?, _ logger: Logger) async throws {
         let directory = configuration.directory
         if outbox.status.isEnabled { try services[LostRecords.self].noteOfflineWrites() }
         // A sample network may rest for months.
@@ -57,7 +63,15 @@ extension CairnNode {
             }
             return
         }
-        try CommandFailure.telling { try ContinuousBackup.enable(at: self, plan) }
+        do {
+            try await ContinuousBackup.enable(at: self, plan) {
+                logger.warning(
+                    "waiting up to 25 s to see that no other copy of this node is running")
+            }
+        } catch {
+            try close()
+            try CommandFailure.telling { throw error }
+        }
         guard FileSystem.exists(directory.recoveryKey) else { return }
         logger.warning(
             "only this key opens the backup: move it to a safe place off this machine",

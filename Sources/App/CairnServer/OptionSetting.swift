@@ -61,6 +61,8 @@ struct OptionSetting: Sendable {
         OptionSetting("backupTo", \.backup.backupTo),
         OptionSetting("backupKey", \.backup.backupKey),
         OptionSetting("backupWait", \.backup.backupWait),
+        OptionSetting("backupKeep", \.backup.backupKeep),
+        OptionSetting("takeOver", \.backup.takeOver),
         OptionSetting("coldLogs", \.backup.coldLogs),
         OptionSetting("coldLogsDays", \.backup.coldLogsDays),
         OptionSetting("anchorRPC", \.anchor.anchorRPC),

@@ -123,6 +123,14 @@ package struct ServeCommand: AsyncParsableCommand {
         // Everything that opens the keys shares this value, so the passphrase or PIN is asked for
         // once.
         let directory = keys.directory(data)
+        try CommandFailure.telling { try RestoreDraft.requireFinished(directory) }
+        guard FileSystem.isAbsent(directory.drill) else {
+            return try await serveDrill(directory, settings)
+        }
+        try await run(settings, in: directory)
+    }
+
+    private func run(_ settings: ServeConfiguration, in directory: DataDirectory) async throws {
         let plan = try listener.plan()
         let address = plan.address
         let publicURL = plan.publicURL
@@ -159,7 +167,7 @@ package struct ServeCommand: AsyncParsableCommand {
         node.consortium.peers.isLinkSlow = machine.slowLink
         let logger = ServeCommand.logger(node, settings.logLevel)
         try warn(address, directory, settings.unheeded(by: node.identity.genesis), logger)
-        try node.protect(with: backup, logger)
+        try await node.protect(with: backup, logger)
         try files.enable(at: node)
         coldLogs?.enable(at: node)
         AccountsFeature.sendInvitations(of: node, through: files.mail)
@@ -187,7 +195,7 @@ package struct ServeCommand: AsyncParsableCommand {
     }
 
     /// Opens the node's log, and says there which network this is.
-    private static func logger(_ node: CairnNode, _ level: Logger.Level) -> Logger {
+    static func logger(_ node: CairnNode, _ level: Logger.Level) -> Logger {
         let logger = JSONLogHandler.logger(
             "cairn", sink: LogSink(path: node.configuration.directory.log + "/cairn.log"),
             level: level, clock: WallClock.nowMs)
@@ -337,7 +345,7 @@ package struct ServeCommand: AsyncParsableCommand {
         return configuration
     }
 
-    private func openNode(
+    func openNode(
         _ settings: ServeConfiguration, _ base: NodeConfiguration,
         configure: (inout NodeConfiguration) throws -> Void
     ) async throws -> CairnNode {

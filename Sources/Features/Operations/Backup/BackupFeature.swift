@@ -1,7 +1,7 @@
 package import CairnKit
 import Erasure
 
-/// Backup and restore of a data directory, and the review of what a restore has lost.
+/// Backup and restore of a data directory, the review of what a restore has lost, and undo.
 package enum BackupFeature: NodeFeature, StoreOwner {
     package static let extensionPoints: [Any.Type] = [
         (any CommandProvider.Type).self, (any DataChecker.Type).self,
@@ -15,7 +15,7 @@ package enum BackupFeature: NodeFeature, StoreOwner {
     package static func open(_ context: NodeContext) throws {
         context.services.add(
             try LostRecords(context), as: (any HealthSource).self, (any MemberCallHandler).self,
-            (any RecordLossSource).self)
+            (any RecordLossSource).self, (any BackgroundWorker).self)
         context.services.add(
             HeldVersions(records: context.records, eraser: context.services[Eraser.self]),
             as: (any MemberCallHandler).self)

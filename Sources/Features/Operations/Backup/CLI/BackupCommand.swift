@@ -29,7 +29,7 @@ struct BackupCommand: AsyncParsableCommand {
 
             """, examples: "--data ./data --to ../backup --keys ../safe/cairn.keys",
         "--data ./data --to ../backup --escrow", "verify --from ../backup",
-        subcommands: [BackupVerifyCommand.self])
+        subcommands: [BackupVerifyCommand.self, BackupForgetCommand.self, BackupPruneCommand.self])
 
     @OptionGroup var source: BackupNodeOptions
     @Option(help: "The backup directory, created if absent.") var to: String?
@@ -104,6 +104,6 @@ struct BackupCommand: AsyncParsableCommand {
 
 extension BackupFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .operators: [BackupCommand.self, RestoreCommand.self]
+        .operators: [BackupCommand.self, RestoreCommand.self, RevertCommand.self]
     ]
 }

@@ -11,6 +11,9 @@ package struct BackupTarget {
         self.path = path
     }
 
+    /// A daily backup, with time to run.
+    package static let ageMax = Duration.hours(36)
+
     static let magic = Array("cairn-backup-1\n".utf8)
     static let version: UInt32 = 1
     /// A list of some millions of files.

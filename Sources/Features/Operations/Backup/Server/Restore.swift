@@ -1,5 +1,4 @@
 package import CairnKit
-import Glibc
 
 /// Creates a node's data directory from a backup, atomically.
 package struct Restore: Sendable {
@@ -9,6 +8,7 @@ package struct Restore: Sendable {
     private let participants: [any BackupParticipant.Type]
     private let stores: [StoreDeclaration]
     private let siteFiles: [SiteFile]
+    var mode = RestoreMode()
 
     /// What was restored.
     package struct Summary: Sendable {
@@ -18,6 +18,10 @@ package struct Restore: Sendable {
         package let bytes: UInt64
         /// Whether the node went on without this continuous backup.
         var isAbandoned = false
+        /// The damaged objects that a continuous backup was restored without.
+        var damage: [String] = []
+        /// Whether that has cost any records.
+        var hasLoss = false
     }
 
     /// - Parameters:
@@ -42,7 +46,7 @@ package struct Restore: Sendable {
                 .notFound, "\(source.path) contains no complete backup",
                 hint: "specify the directory that was passed to cairn backup --to")
         }
-        try Restore.requirePlace(for: directory)
+        try RestoreDraft.requirePlace(for: directory)
         let (sealed, file) = try KeysBackup.read(keys)
         try requirePair(manifest, sealed.head)
         let draft = try RestoreDraft(for: directory)
@@ -51,7 +55,9 @@ package struct Restore: Sendable {
         try restoreKeys(sealed, file, passphrase, to: draft.directory)
         for file in manifest.files { try restore(file, to: draft.directory) }
         for file in siteFiles { try file.decrypt(in: draft.directory) }
-        try draft.finish(RestorePoint(timeMs: manifest.createdMs), from: source.path, participants)
+        if mode.isDrill { try PackRestore.useLocalStorage(draft.directory) }
+        try draft.finish(
+            RestorePoint(timeMs: manifest.createdMs), from: source.path, participants, mode)
         return Summary(
             network: Digest(manifest.network) ?? .zero, createdMs: manifest.createdMs,
             files: manifest.files.count, bytes: manifest.files.reduce(0) { $0 + $1.bytes })
@@ -71,27 +77,6 @@ package struct Restore: Sendable {
                 hint: "use the passphrase or offline key that this backup was made with")
         }
         return try run(passphrase: text)
-    }
-
-    /// Refuses a destination that is not empty or cannot be replaced by a folder, so that the
-    /// restore fails before copying anything. Removes an empty folder.
-    package static func requirePlace(for directory: DataDirectory) throws {
-        guard FileSystem.exists(directory.path) else { return }
-        guard let names = try? FileSystem.names(in: directory.path), names.isEmpty else {
-            throw NodeError(
-                .conflict, "\(directory.path) is not empty; nothing is overwritten",
-                hint: "restore into a directory that does not exist")
-        }
-        guard rmdir(directory.path) == 0 else {
-            throw NodeError(
-                .conflict,
-                "cannot replace \(directory.path): "
-                    + String(cString: strerror(errno)),
-                hint:
-                    "if it is a symbolic link or a mount point, restore into a new directory on "
-                    + "that disk"
-            )
-        }
     }
 
     private func requirePair(_ manifest: WireBackupManifest, _ head: WireKeysBackupHead) throws {

@@ -1,4 +1,4 @@
-import CairnKit
+package import CairnKit
 import FoundationEssentials
 import Glibc
 
@@ -7,6 +7,8 @@ struct RestorePoint: Codable, Sendable {
     let timeMs: UInt64
     /// Whether the node acknowledged nothing that the backup lacks, as with `--backup-wait`.
     var hasAllAcknowledged = false
+    /// In a continuous backup: the ledger's height, and the `detail` of its group keys' object.
+    var height, generation: UInt64?
 
     /// Where a restore leaves it for the node's first start.
     static func path(in directory: DataDirectory) -> String { directory.path + "/restore-point" }
@@ -16,20 +18,66 @@ extension RestorePoint {
     init(json: [UInt8]) throws { self = try JSONDecoder().decode(Self.self, from: Data(json)) }
 }
 
+/// The options of `cairn restore`.
+struct RestoreMode: Sendable {
+    /// Whether every storage backend becomes a folder in the new directory.
+    var usesLocalStorage = false
+    var untilMs: UInt64?
+    var isDrill = false
+    var takesOver = false
+}
+
 /// A data directory that is being restored under another name.
-struct RestoreDraft {
+///
+/// It lies beside the final one and is renamed. If that exists, it may be a mount point or have a
+/// parent that cannot be written, so the draft lies within it and its content is moved up.
+package struct RestoreDraft {
+    private static let mark = ".restoring-"
+    /// What an empty folder may have.
+    private static let harmless = ["lost+found"]
+
     let directory: DataDirectory
     private let final: DataDirectory
+    private let isWithin: Bool
 
     init(for final: DataDirectory) throws {
+        try Self.requirePlace(for: final)
         self.final = final
-        directory = DataDirectory("\(final.path).restoring-\(Identifier.random())")
+        isWithin = FileSystem.exists(final.path)
+        directory = DataDirectory(
+            "\(final.path)\(isWithin ? "/" : "")\(Self.mark)\(Identifier.random())")
         try directory.create()
+    }
+
+    /// Refuses a destination that is not empty, so that a restore fails before copying anything.
+    package static func requirePlace(for directory: DataDirectory) throws {
+        guard FileSystem.exists(directory.path) else { return }
+        try requireFinished(directory)
+        guard let names = try? FileSystem.names(in: directory.path),
+            names.allSatisfy(harmless.contains)
+        else {
+            throw NodeError(
+                .conflict,
+                "\(directory.path) is not empty or cannot be read; nothing is overwritten",
+                hint: "restore into a directory that is empty or does not exist")
+        }
+    }
+
+    /// Refuses a directory in which a restore is running, or was interrupted.
+    package static func requireFinished(_ directory: DataDirectory) throws {
+        guard FileSystem.isAbsent(directory.genesis),
+            let names = try? FileSystem.names(in: directory.path),
+            let draft = names.first(where: { $0.hasPrefix(mark) })
+        else { return }
+        throw NodeError(
+            .conflict, "\(directory.path) has an unfinished restore, \(draft)",
+            hint: "unless that is still running, empty the directory and restore again")
     }
 
     /// Marks it as restored, and gives it its name.
     func finish(
-        _ point: RestorePoint, from backup: String?, _ participants: [any BackupParticipant.Type]
+        _ point: RestorePoint, from backup: String?, _ participants: [any BackupParticipant.Type],
+        _ mode: RestoreMode
     ) throws {
         try Witness.noteRestore(directory.witness)
         try AccessLog.noteRestore(directory)
@@ -41,13 +89,40 @@ struct RestoreDraft {
             try FileSystem.writePrivate(Array("\(point.timeMs)\n".utf8), to: ledger.restored)
         }
         try FileSystem.writePrivate(canonicalJSON(point), to: RestorePoint.path(in: directory))
+        if mode.isDrill { try FileSystem.writePrivate([], to: directory.drill) }
         try FileSystem.syncFolders(directory.path)
-        guard rename(directory.path, final.path) == 0 else {
-            throw FileStream.failure("cannot write", final.path)
-        }
-        try FileSystem.syncParent(of: final.path)
+        if isWithin { try moveUp() } else { try Self.move(directory.path, to: final.path) }
     }
 
     /// Does nothing after `finish`.
     func discard() { FileSystem.removeTree(directory.path) }
+
+    private func moveUp() throws {
+        var owner = stat()
+        // Root may restore into the empty directory of the service's user.
+        if stat(final.path, &owner) == 0, geteuid() == 0, owner.st_uid != 0 {
+            try Self.give(directory.path, to: owner)
+        }
+        chmod(final.path, 0o700)
+        // The genesis goes last: without it, no node starts here.
+        for name in try FileSystem.names(in: directory.path)
+        where "\(directory.path)/\(name)" != directory.genesis {
+            try Self.move("\(directory.path)/\(name)", to: "\(final.path)/\(name)")
+        }
+        try Self.move(directory.genesis, to: final.genesis)
+    }
+
+    private static func give(_ path: String, to owner: stat) throws {
+        var status = stat()
+        guard lstat(path, &status) == 0, lchown(path, owner.st_uid, owner.st_gid) == 0 else {
+            throw FileStream.failure("cannot change the owner of", path)
+        }
+        guard status.st_mode & S_IFMT == S_IFDIR else { return }
+        for name in try FileSystem.names(in: path) { try give("\(path)/\(name)", to: owner) }
+    }
+
+    private static func move(_ path: String, to place: String) throws {
+        guard rename(path, place) == 0 else { throw FileStream.failure("cannot write", place) }
+        try FileSystem.syncParent(of: place)
+    }
 }

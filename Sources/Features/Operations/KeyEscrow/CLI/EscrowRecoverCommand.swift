@@ -32,7 +32,7 @@ struct EscrowRecoverCommand: AsyncParsableCommand {
         OpenFiles.raiseLimit()
         let directory = DataDirectory(data)
         // Check the destination before the operator has to phone any holder.
-        try CommandFailure.telling { try Restore.requirePlace(for: directory) }
+        try CommandFailure.telling { try RestoreDraft.requirePlace(for: directory) }
         let keyPath = directory.path + ".recovery"
         let key = try FileSystem.exists(keyPath) ? .read(keyPath) : newKey(keyPath)
         var recovery = try CommandFailure.telling { try EscrowRecovery(backup: from, key: key) }

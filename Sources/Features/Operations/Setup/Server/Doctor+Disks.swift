@@ -4,9 +4,6 @@ import Erasure
 
 /// Whether the records would survive the loss of a disk.
 extension Doctor {
-    /// A daily backup, with time to run.
-    private static let backupAgeMax = Duration.hours(36)
-
     /// How many of a backup's files are looked for. It may have millions, on a network mount.
     private static let filesMax = 2_000
 
@@ -29,12 +26,12 @@ extension Doctor {
                 remedy:
                     "Restart the node with that target, or delete that backup once you "
                     + "have another. "
-                    + "If it is out of reach for good, remove its line from "
-                    + "\(directory.backupTargets)."
+                    + "If it is out of reach for good, make the node forget it.",
+                command: commands.local("backup forget --from \(commands.quoted(former))")
             )
         }
         if let continuous = services.all(ContinuousBackup.self).first {
-            return try check(continuous)
+            return try await check(continuous)
         }
         var latest: Check?
         for path in try BackupPlaces(directory).paths.reversed() {
@@ -51,11 +48,19 @@ extension Doctor {
                 command: commands.local("serve --backup-to TARGET"))
     }
 
-    private func check(_ backup: ContinuousBackup) throws -> Check {
+    private func check(_ backup: ContinuousBackup) async throws -> Check {
         let location = backup.plan.location
-        let (lag, problem) = backup.status
-        let state = "The backup in \(location.name) is \(lag.wholeSeconds) s behind"
-        if let problem {
+        // Metrics are scraped too often for that. They report the hourly scrub.
+        if call != nil, backup.status.problem == nil,
+            let damage = try await backup.scrub(isBrief: true)
+        {
+            return Check(
+                .failed, "The backup in \(location.name) is damaged: \(damage).",
+                remedy: "The node is writing a new snapshot. Find out what changed the target.")
+        }
+        let status = backup.status
+        let state = "The backup in \(location.name) is \(status.lag.wholeSeconds) s behind"
+        if let problem = status.problem {
             return Check(
                 .failed, "The backup in \(location.name) is not current: \(problem).",
                 remedy: "The node keeps trying. See docs/operations/backup.md.")
@@ -71,6 +76,12 @@ extension Doctor {
                     "backup verify --from \(commands.quoted(target)) --offline-key COPY"
                 ))
         }
+        if let kept = status.keptKeys, kept.untilMs == nil {
+            return Check(
+                .failed, "\(state), but may not delete older keys, which open erased records.",
+                remedy: "Delete them with an account that may.",
+                command: commands.local("backup prune --from TARGET"))
+        }
         if location.isFolder,
             try Machine.disk(of: location.name) == Machine.disk(of: directory.path)
         {
@@ -78,8 +89,23 @@ extension Doctor {
                 .failed, "\(state), but on the same disk as the data.",
                 remedy: "Mount its disk, or back up to another machine.")
         }
-        return Check(
-            .passed, state + (backup.plan.waits ? ", and has every acknowledged write." : "."))
+        let end = backup.plan.waits ? ", and has every acknowledged write." : "."
+        return Check(.passed, ([state + end] + Self.remarks(on: status)).joined(separator: " "))
+    }
+
+    private static func remarks(on status: BackupStatus) -> [String] {
+        var remarks = ["It keeps \(Counted.text(status.keepDays, "day")) of history."]
+        if status.keepsExpired { remarks.append("The target refuses to delete what is older.") }
+        if let untilMs = status.keptKeys?.untilMs {
+            remarks.append(
+                "Its lock keeps keys of erased records until \(FHIRTime.minute(untilMs)).")
+        }
+        if let (description, atMs) = status.damage {
+            remarks.append(
+                "A new snapshot has replaced damage found on \(FHIRTime.minute(Int64(clamping: atMs))), "
+                    + "but earlier points may not restore: \(description).")
+        }
+        return remarks
     }
 
     func lostRecords() throws -> Check {
@@ -130,9 +156,9 @@ extension Doctor {
         }
         let madeMs = Int64(clamping: manifest.createdMs)
         let made = "The backup in \(path) was made on \(FHIRTime.minute(madeMs))"
-        guard abs(Int64(clamping: clock()) - madeMs) <= Self.backupAgeMax.signedMs else {
+        guard abs(Int64(clamping: clock()) - madeMs) <= BackupTarget.ageMax.signedMs else {
             return Check(
-                .failed, "\(made), not within the last \(Self.backupAgeMax.wholeHours) hours.",
+                .failed, "\(made), not within the last \(BackupTarget.ageMax.wholeHours) hours.",
                 remedy: "Back up daily.", command: backupCommand(to: path))
         }
         guard try Machine.disk(of: path) != Machine.disk(of: directory.path) else {

@@ -1,5 +1,5 @@
 package import CairnKit
-import FoundationEssentials
+package import FoundationEssentials
 import Glibc
 
 /// `DIR/backups`: the paths of this node's backups, one per line. Erasures are recorded in each
@@ -77,16 +77,17 @@ package struct BackupPlaces {
 
 /// `TARGET/erased`: the erasures since a backup was made, as receipts or certificates of the
 /// backed-up node.
-struct ErasedSince {
-    let folder: String
+package struct ErasedSince {
+    /// Where the receipts are.
+    package let folder: String
 
-    init(_ target: String) { folder = target + "/erased" }
+    package init(_ target: String) { folder = target + "/erased" }
 
     /// Destroys the keys of erased records in a data directory that is being restored, and records
     /// for its node that those versions are gone.
     ///
     /// - Parameter node: the id of the node that is being restored.
-    func replay(in draft: DataDirectory, of node: Data) throws {
+    package func replay(in draft: DataDirectory, of node: Data) throws {
         if FileSystem.isAbsent(folder) { return }
         let keys = try NodeKeys.read(draft.nodeKeys)
         let own = try keys.signingKeys(.stamp).map { try ParsedKey($0.publicKey()) }

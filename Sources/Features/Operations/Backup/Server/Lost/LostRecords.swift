@@ -4,7 +4,7 @@ package import CairnKit
 ///
 /// The ledger names lost versions, but not their patients. A patient is known only where an earlier
 /// version survived. Any other loss concerns the whole site.
-package final class LostRecords: RecordLossSource, HealthSource {
+package final class LostRecords: RecordLossSource, HealthSource, BackgroundWorker {
     /// The time between a backup and its restore.
     struct Period: Codable, Sendable {
         static let declaration = StoreDeclaration("restores", .perNode)
@@ -22,6 +22,10 @@ package final class LostRecords: RecordLossSource, HealthSource {
     /// node's id for a site-wide review.
     struct Review: Codable, Sendable {
         static let declaration = StoreDeclaration("restore-reviews", .perNode)
+
+        /// Exists while a loss awaits its review, so that `cairn verify` knows of it.
+        static let awaited = Identifier(
+            Digest.sha256(Array("awaited".utf8)).bytes.prefix(Identifier.size))
 
         var versions = 0
         var periods = 0
@@ -156,6 +160,21 @@ package final class LostRecords: RecordLossSource, HealthSource {
                 versions: known.count, periods: known.periods.count, person: person,
                 timeMs: records.clock()),
             as: subject ?? site)
+        try noteAwaited()
+    }
+
+    package func run(_ environment: WorkerEnvironment) async {
+        repeat {
+            try? await Task.sleep(for: .seconds(10))
+            FailureLog.attempt("noting lost records", noteAwaited)
+        } while !Task.isCancelled
+    }
+
+    private func noteAwaited() throws {
+        guard let name = Review.awaited, !isBehind else { return }
+        let isAwaited = hasUnreviewedLoss
+        guard try isAwaited != (reviews.read(name) != nil) else { return }
+        try isAwaited ? reviews.write(Review(), as: name) : reviews.remove(name)
     }
 
     package var hasUnreviewedLoss: Bool {
@@ -172,6 +191,19 @@ package final class LostRecords: RecordLossSource, HealthSource {
 
 extension BackupFeature: DataChecker {
     package static func findings(in stores: FeatureStores) throws -> [VerificationReport.Finding] {
+        let reviews = try FeatureStore<LostRecords.Review>(
+            LostRecords.Review.declaration, in: stores)
+        let awaited = try LostRecords.Review.awaited.flatMap(reviews.read).map { _ in
+            VerificationReport.Finding(
+                .damage, VerificationReport.lostPart, "/lost-records",
+                "records are or may be missing, and staff have not finished their review")
+        }
+        return try [awaited].compactMap(\.self) + uncertainPeriods(in: stores)
+    }
+
+    private static func uncertainPeriods(in stores: FeatureStores) throws -> [VerificationReport
+        .Finding]
+    {
         try FeatureStore<LostRecords.Period>(LostRecords.Period.declaration, in: stores).all()
             .values
             .filter(\.isUncertain).sorted { $0.number < $1.number }.map { period in
