@@ -23,7 +23,7 @@ struct DemoUpgradeTests {
         Release(commit: "de00ab33", wasmtime: "48.0.0"),
     ]
 
-    private static let hasPrograms = releases.allSatisfy {
+    static let hasPrograms = releases.allSatisfy {
         FileManager.default.fileExists(atPath: $0.archive ?? "")
     }
 
@@ -48,7 +48,7 @@ struct DemoUpgradeTests {
     func everybodyFindsWhatTheReleaseStored(_ release: Release) async throws {
         let folder = try TempFolder("demo-upgrade")
         let port = try SampleNetwork.freePorts(7)
-        let program = try await unpack(release, into: folder)
+        let program = try await release.unpack(into: folder)
         let released = try await RunningDemo(
             in: folder, isBasic: false, port: port, program: program)
         let before = try await items(in: released.report, folder)
@@ -68,26 +68,6 @@ struct DemoUpgradeTests {
             let verified = try await CairnBinary.run(["verify", "--data", data.path])
             #expect(verified.exit == 0, "\(verified)")
         }
-    }
-
-    /// Returns a script that starts the released program with this toolchain's libraries.
-    private func unpack(_ release: Release, into folder: TempFolder) async throws -> String {
-        let script = """
-            xz -dc "$1" >release
-            libraries=$(swiftc -print-target-info | grep -A1 runtimeLibraryPaths | cut -sd'"' -f2 | tail -1)
-            printf '#!/bin/sh\\nLD_LIBRARY_PATH=%s exec %s/release "$@"\\n' "$libraries" "$PWD" >cairn
-            chmod +x release cairn
-            [ -n "$2" ] || exit 0
-            wheel=$("$3" "released-wasmtime-$2" --no-deps --only-binary :all: "wasmtime==$2")
-            cp "$wheel"/lib/python3*/site-packages/wasmtime/linux-*/_libwasmtime.so libwasmtime.so
-            """
-        let installer = CairnBinary.repository.appending(path: "Scripts/python-environment.sh").path
-        let arguments = [try #require(release.archive), release.wasmtime ?? "", installer]
-        let shell = try ChildProcess(
-            "/bin/sh", ["-ec", script, "unpack"] + arguments, folder: folder.path)
-        let result = try await shell.result(timeoutSeconds: 120)
-        try #require(result.exit == 0, "\(result)")
-        return folder.url("cairn").path
     }
 
     /// The ids, pseudonyms and DICOM study UIDs in each list.
@@ -112,5 +92,27 @@ struct DemoUpgradeTests {
             }
         }
         return items
+    }
+}
+
+extension DemoUpgradeTests.Release {
+    /// Returns a script that starts the released program with this toolchain's libraries.
+    func unpack(into folder: TempFolder) async throws -> String {
+        let script = """
+            xz -dc "$1" >release
+            libraries=$(swiftc -print-target-info | grep -A1 runtimeLibraryPaths | cut -sd'"' -f2 | tail -1)
+            printf '#!/bin/sh\\nLD_LIBRARY_PATH=%s exec %s/release "$@"\\n' "$libraries" "$PWD" >cairn
+            chmod +x release cairn
+            [ -n "$2" ] || exit 0
+            wheel=$("$3" "released-wasmtime-$2" --no-deps --only-binary :all: "wasmtime==$2")
+            cp "$wheel"/lib/python3*/site-packages/wasmtime/linux-*/_libwasmtime.so libwasmtime.so
+            """
+        let installer = CairnBinary.repository.appending(path: "Scripts/python-environment.sh").path
+        let arguments = [try #require(archive), wasmtime ?? "", installer]
+        let shell = try ChildProcess(
+            "/bin/sh", ["-ec", script, "unpack"] + arguments, folder: folder.path)
+        let result = try await shell.result(timeoutSeconds: 120)
+        try #require(result.exit == 0, "\(result)")
+        return folder.url("cairn").path
     }
 }

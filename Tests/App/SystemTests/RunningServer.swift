@@ -60,10 +60,10 @@ final class RunningServer: Sendable {
     /// Starts the process and does not wait.
     static func spawn(
         _ data: String, listen: String = "127.0.0.1:0", crashAt: String? = nil,
-        arguments: [String] = [], environment: [String: String] = [:]
+        arguments: [String] = [], environment: [String: String] = [:], program: String? = nil
     ) throws -> ChildProcess {
         try ChildProcess(
-            try CairnBinary.path(),
+            try program ?? CairnBinary.path(),
             ["serve", "--data", data, "--listen", listen] + arguments,
             environment: environment.merging(crashAt.map { ["CAIRN_CRASH_AT": $0] } ?? [:]) { $1 })
     }

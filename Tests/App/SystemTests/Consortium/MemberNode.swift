@@ -12,6 +12,8 @@ final class MemberNode: Sendable {
         /// More options of `cairn serve`.
         var arguments: [String] = []
         var environment: [String: String] = [:]
+        /// Another release's program.
+        var program: String?
     }
 
     /// The newest block, and how much of the log is final.
@@ -59,7 +61,7 @@ final class MemberNode: Sendable {
         try RunningServer.spawn(
             settings.data, listen: "127.0.0.1:\(settings.port)",
             arguments: ["--peer-listen", "127.0.0.1:\(settings.peerPort)"] + settings.arguments
-                + arguments, environment: settings.environment)
+                + arguments, environment: settings.environment, program: settings.program)
     }
 
     /// Waits until a spawned process is ready, and keeps it.

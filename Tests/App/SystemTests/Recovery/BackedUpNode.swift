@@ -1,6 +1,8 @@
 import Foundation
 import Testing
 
+@testable import Backup
+
 /// A member's node with a continuous backup, and the steps of the manual.
 struct BackedUpNode {
     let node: MemberNode
@@ -35,9 +37,36 @@ struct BackedUpNode {
         try FileManager.default.removeItem(atPath: data)
     }
 
+    /// The paths of a folder's objects of one kind, without their twins.
+    func objects(_ kind: BackupObject.Kind) throws -> Set<String> {
+        let start = String(format: "%02x", kind.rawValue)
+        return Set(
+            try FileManager.default.subpathsOfDirectory(atPath: target).filter {
+                !$0.contains("blobs") && $0.split(separator: "/").dropLast().last == start[...]
+            }.map { "\(target)/\($0)" })
+    }
+
+    /// - Returns: what `cairn erasure show` says of it.
+    @discardableResult
+    func erase(_ reference: String) async throws -> String {
+        let me = try #require(
+            try await node.client().get("/api/v1/people/me").object["id"] as? String)
+        _ = try await node.output(["person", "grant", "privacy-officer", me])
+        let done = try await node.output([
+            "erase", reference, "--ground", "unlawful", "--out", data + ".certificate",
+        ])
+        let id = try #require(done.firstMatch(of: /[0-9a-f]{64}/), "\(done)").0
+        return try await node.output(["erasure", "show", String(id)])
+    }
+
+    func restore(into folder: String, _ options: [String] = []) async throws -> CommandResult {
+        try await CairnBinary.run(
+            ["restore", "--from", target, "--offline-key", key, "--data", folder] + options)
+    }
+
+    /// Restores the node in its place without waiting for its silence, and starts it.
     func restore(_ options: [String] = []) async throws {
-        let result = try await CairnBinary.run(
-            ["restore", "--from", target, "--offline-key", key, "--data", data] + options)
+        let result = try await restore(into: data, ["--take-over"] + options)
         try #require(result.exit == 0, "\(result)")
         try await node.start()
     }

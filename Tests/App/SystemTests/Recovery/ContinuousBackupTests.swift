@@ -14,8 +14,9 @@ import Testing
             }.map { "\(path)/\($0)" })
     }
 
-    @Test func erasureReachesTheTargetAndDamageIsFound() async throws {
-        let site = try BackedUpNode(in: folder, to: folder.path + "/backup", ["--backup-wait"])
+    @Test(.soak) func withoutHistoryAnErasureReplacesTheBackup() async throws {
+        let site = try BackedUpNode(
+            in: folder, to: folder.path + "/backup", ["--backup-wait", "--backup-keep", "0"])
         try await site.node.start()
         try await site.expect("backup", "only key would be lost")
         try await site.setUp()
@@ -37,9 +38,7 @@ import Testing
         _ = try await site.node.output(["person", "grant", "privacy-officer", person])
         #expect(try await !site.node.output(["access-log", "Okafor"]).contains("erasure"))
 
-        let before = try files(site.target).filter {
-            !$0.contains("/log/01/") && $0.contains("/log/")
-        }
+        let before = try files(site.target + "/continuous/rounds")
         for file in try files(site.target) {
             #expect(
                 FileManager.default.contents(atPath: file)?.range(of: Data("Hospital".utf8)) == nil)
@@ -63,7 +62,7 @@ import Testing
         #expect(damaged.exit == 1 && damaged.stderr.contains(blob), "\(damaged)")
     }
 
-    @Test func writesAreRefusedWhileTheTargetIsGoneAndAnOlderCopyNeverReplacesIt() async throws {
+    @Test func anEmptyMountPointStaysEmptyAndTheLogResumesWithoutASnapshot() async throws {
         let site = try BackedUpNode(in: folder, to: folder.path + "/backup", ["--backup-wait"])
         try await site.node.start()
         try await site.node.stop()
@@ -72,10 +71,12 @@ import Testing
         try await site.setUp()
         let client = try await site.node.client()
         try await client.put(resource: "Patient/a")
-        // Swapped in one step, or the node would make the folder again.
+        let snapshots = try site.objects(.snapshotEnd)
+        // As when a share is unmounted.
         try site.node.server().signal(SIGSTOP)
         try FileManager.default.moveItem(atPath: site.target, toPath: site.target + ".away")
-        try folder.write(Data(), to: "backup")
+        try FileManager.default.createDirectory(
+            atPath: site.target, withIntermediateDirectories: false)
         try site.node.server().signal(SIGCONT)
         for _ in 0..<2 {
             #expect(try await client.put(resource: "Patient/b", key: "b").status == 503)
@@ -85,8 +86,13 @@ import Testing
         #expect(
             try await client.get("/metrics").text.contains(#"cairn_check_failed{check="backup"} 1"#)
         )
-        try FileManager.default.removeItem(atPath: site.target)
+        try await site.node.kill()
+        try await site.node.start()
+        try await site.expect("backup", "the target is empty")
+        #expect(try FileManager.default.contentsOfDirectory(atPath: site.target) == [])
+        #expect(rename(site.target + ".away", site.target) == 0)
         try await client.waitUntilItWrites()
+        #expect(try snapshots.count == 1 && snapshots == site.objects(.snapshotEnd))
 
         try await site.destroy()
         try FileManager.default.moveItem(atPath: site.data + ".old", toPath: site.data)
@@ -94,7 +100,9 @@ import Testing
         try await site.expect("backup", "newer backup than this data directory")
         try await site.destroy()
         try await site.restore()
-        #expect(try await client.get("/fhir/Patient/a").status == 200)
+        for id in ["Patient/a", "Organization/probe"] {
+            #expect(try await client.get("/fhir/\(id)").status == 200)
+        }
     }
 
     @Test func aBackupThatTheNodeLeftIsNotTakenForComplete() async throws {
@@ -108,11 +116,14 @@ import Testing
         try await Network.eventually("it is marked") {
             (try files(site.target).contains { $0.contains("/log/06/") }, "")
         }
+        #expect(try await site.verify().stderr.contains("outdated"))
         try await without.kill()
         try FileManager.default.removeItem(atPath: site.data)
         try await site.restore()
         try await site.node.client().waitUntilItWrites()
         #expect(try await site.node.client().warnsOfLoss("/patients/a"))
+        try await site.node.stop()
+        #expect(try await CairnBinary.run(["verify", "--data", site.data]).exit == 1)
     }
 
     @Test(.soak, .enabled(if: S3Service.isThere, "\(S3Service.absence)"))

@@ -1,0 +1,153 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// What a continuous backup gives back after an erasure, an attack or damage.
+@Suite struct BackupHistoryTests {
+    private let folder: TempFolder
+    private let site: BackedUpNode
+
+    init() throws {
+        folder = try TempFolder("history")
+        site = try BackedUpNode(in: folder, to: folder.path + "/backup", ["--backup-wait"])
+    }
+
+    /// The statuses with which a drill answers for some Patients.
+    private func drill(_ options: [String] = [], exit: Int32 = 0, _ ids: String...) async throws
+        -> [Int]
+    {
+        // An existing directory, as a package or a mount point has.
+        let data = "\(folder.path)/drill-\(UUID())"
+        try FileManager.default.createDirectory(
+            atPath: data + "/lost+found", withIntermediateDirectories: true)
+        let restored = try await site.restore(into: data, ["--drill"] + options)
+        try #require(restored.exit == exit, "\(restored)")
+        let server = try await RunningServer.start(data, arguments: site.node.settings.arguments)
+        let client = try await server.client()
+        let refused = try await client.put(resource: "Patient/drill")
+        #expect(refused.status == 503 && refused.text.contains("drill"), "\(refused)")
+        var statuses = [Int]()
+        for id in ids { statuses.append(try await client.get("/fhir/Patient/\(id)").status) }
+        #expect(try await server.stop().exit == 0)
+        return statuses
+    }
+
+    @Test func historyOutlastsAnErasureAndRansomware() async throws {
+        try await site.node.start()
+        try await site.setUp()
+        let client = try await site.node.client()
+        for id in ["kept", "erased"] { try await client.put(resource: "Patient/\(id)") }
+        let before = Date().formatted(Date.ISO8601FormatStyle(includingFractionalSeconds: true))
+        let generations = try site.objects(.generation)
+        try await site.erase("Patient/erased")
+        #expect(try generations.isDisjoint(with: site.objects(.generation)))
+        try await client.put(resource: "Patient/later")
+
+        let segment = try #require(
+            try FileManager.default.contentsOfDirectory(atPath: site.data + "/chain").max())
+        let file = try FileHandle(forUpdating: URL(filePath: "\(site.data)/chain/\(segment)"))
+        let size = try file.seekToEnd()
+        try file.seek(toOffset: 0)
+        try file.write(contentsOf: Data(repeating: 0x41, count: Int(size)))
+        try await site.expect("backup", "damaged on this machine")
+        try await site.node.kill()
+
+        #expect(try await drill([], "kept", "later") == [200, 200])
+        #expect(
+            try await drill(["--until", before], "kept", "erased", "later") == [200, 404, 404])
+        let early = try await site.restore(
+            into: site.data + "2", ["--until", "2020-01-01T00:00:00Z"])
+        #expect(early.exit != 0 && early.stderr.contains("history begins at"), "\(early)")
+    }
+
+    @Test(.soak) func allBeforeADamagedObjectIsRestoredAndTheNodeRepairsIt() async throws {
+        try await site.node.start()
+        try await site.setUp()
+        let client = try await site.node.client()
+        try await client.put(resource: "Patient/first")
+        let earlier = try site.objects(.commit)
+        try await client.put(resource: "Patient/second")
+        let second = try site.objects(.commit).subtracting(earlier)
+        try await client.put(resource: "Patient/third")
+        try await site.node.stop()
+
+        let newest = try #require(try site.objects(.commit).max())
+        try FileManager.default.moveItem(atPath: newest, toPath: folder.path + "/newest")
+        #expect(try await drill(exit: 1, "first", "second") == [200, 200])
+        try FileManager.default.moveItem(atPath: folder.path + "/newest", toPath: newest)
+        for path in try site.objects(.generation).union(site.objects(.snapshotEnd)) {
+            try Data().write(to: URL(filePath: path))
+        }
+        #expect(try await drill([], "third") == [200])
+        for path in second { try Data().write(to: URL(filePath: path)) }
+        #expect(try await drill(exit: 1, "first", "second", "third") == [200, 404, 404])
+        #expect(try await site.verify().exit == 1)
+
+        try await site.node.start()
+        try await site.expect("backup", "damage")
+        try await client.waitUntilItWrites()
+        #expect(try await site.verify().exit == 0)
+        try FileManager.default.removeItem(atPath: try #require(try site.objects(.commit).max()))
+        try await site.expect("backup", "is missing")
+    }
+
+    @Test(.soak) func aRestoredCopyTakesOverOnlyFromASilentOwner() async throws {
+        try await site.node.start()
+        try await site.setUp()
+        let client = try await site.node.client()
+        let copy = folder.path + "/copy"
+        #expect(try await site.restore(into: copy).exit == 0)
+        let refused = try await RunningServer.spawn(copy, arguments: site.node.settings.arguments)
+            .result(timeoutSeconds: 90)
+        #expect(refused.exit != 0 && refused.stderr.contains("another copy"), "\(refused)")
+        #expect(try await client.put(resource: "Patient/a").status == 201)
+
+        try await site.destroy()
+        #expect(try await site.restore(into: site.data).exit == 0)
+        try await site.node.start()
+        try await client.waitUntilItWrites()
+        #expect(try await client.get("/fhir/Patient/a").status == 200)
+
+        let forced = try await RunningServer.start(
+            copy, arguments: site.node.settings.arguments + ["--take-over"])
+        try await forced.client().waitUntilItWrites()
+        try await site.expect("backup", "not current")
+        #expect(try await client.put(resource: "Patient/b").status == 503)
+    }
+
+    @Test(.soak, arguments: ["locked", "append-only"])
+    func aBucketThatDeletesNothingKeepsWorking(kind: String) async throws {
+        let script = CairnBinary.repository.appending(path: "Scripts/locked-s3-server.sh").path
+        let port = try Network.freePort()
+        let service = try ChildProcess(script, [folder.path, "\(port)"])
+        defer { service.signal(SIGTERM) }
+        try await Network.eventually("the buckets exist", seconds: 300) {
+            (service.stdout.contains("ready"), service.stderr)
+        }
+        func target(as account: String) -> String {
+            "s3://\(kind)/cairn?endpoint=http://127.0.0.1:\(port)&credentials=\(folder.path)/\(account)"
+        }
+        let site = try BackedUpNode(in: folder, to: target(as: kind), ["--backup-wait"])
+        for start in 1...3 {
+            try await site.node.start()
+            try await site.setUp()
+            #expect(try await site.node.client().put(resource: "Patient/p\(start)").status == 201)
+            if start < 3 { try await site.node.stop() }
+        }
+        let outcome = try await site.erase("Patient/p1")
+        #expect(
+            outcome.contains(kind == "locked" ? "locked until 2" : "backup prune"), "\(outcome)")
+        if kind == "append-only" {
+            try await site.expect("backup", "may not delete older keys")
+            let pruned = try await CairnBinary.run([
+                "backup", "prune", "--from", target(as: "locked"), "--data", site.data,
+            ])
+            #expect(pruned.exit == 0, "\(pruned)")
+        }
+        try await site.destroy()
+        try await site.restore()
+        let client = try await site.node.client()
+        #expect(try await client.get("/fhir/Patient/p3").status == 200)
+        #expect(try await client.get("/fhir/Patient/p1").status == 410)
+    }
+}
