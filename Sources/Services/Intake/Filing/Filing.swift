@@ -1,10 +1,12 @@
 import AccessAudit
 import AccessPolicy
 import FHIR
+import FHIRSearch
 import Identity
 import LedgerCore
 package import NodeSupport
 import RecordStore
+import SearchIndex
 import Synchronization
 
 /// One input on its way into the records, or into the queue.
@@ -60,6 +62,13 @@ struct Filing {
             if item == nil { item = try await importer.read(input) }
         } catch let error as Unmappable { problem = error.reason }
         var key = try await ownKey()
+        // After `cairn revert`, the same input is a new import.
+        let undone = SearchEntry("_tag", .token(system: "urn:cairn:import", code: "reverted"))
+        while let note = try stored("import-\(key)"),
+            try records.index.ask({ try $0.entries(note.row.record) }).contains(undone)
+        {
+            key = Self.key(of: Array("after \(key)".utf8), importer.format)
+        }
         let turn = await intake.turns.take(["input \(key)"] + (item?.locks ?? []))
         defer { turn.end() }
         var earlier = try stored("import-\(key)")

@@ -87,7 +87,9 @@ import Testing
         try await site.expect("backup", "damage")
         try await client.waitUntilItWrites()
         #expect(try await site.verify().exit == 0)
-        try FileManager.default.removeItem(atPath: try #require(try site.objects(.commit).max()))
+        let middle = try #require(try site.objects(.commit).max())
+        try await client.put(resource: "Patient/fourth")
+        try FileManager.default.removeItem(atPath: middle)
         try await site.expect("backup", "is missing")
     }
 

@@ -93,6 +93,16 @@ import Testing
         #expect(rename(site.target + ".away", site.target) == 0)
         try await client.waitUntilItWrites()
         #expect(try snapshots.count == 1 && snapshots == site.objects(.snapshotEnd))
+        let forgotten = try await CairnBinary.run([
+            "backup", "forget", "--from", site.target, "--data", site.data,
+        ])
+        #expect(forgotten.stderr.contains("still holds a backup"), "\(forgotten)")
+
+        // As when an older copy of the share is mounted.
+        try FileManager.default.removeItem(atPath: try #require(try site.objects(.commit).max()))
+        try await client.put(resource: "Patient/c")
+        try await client.waitUntilItWrites()
+        #expect(try await site.verify().exit == 0)
 
         try await site.destroy()
         try FileManager.default.moveItem(atPath: site.data + ".old", toPath: site.data)

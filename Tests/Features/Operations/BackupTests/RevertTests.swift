@@ -62,7 +62,7 @@ import Testing
     @Test func anImportIsUndoneByItsFileName() async throws {
         try await TestNetwork.with(["Clinic"]) { net in
             let doctor = net[0].administrator
-            for (file, family) in [("good.hl7", "Brandt"), ("in/bad.hl7", "Brand")] {
+            func load(_ file: String, _ family: String) async throws {
                 let time = family == "Brandt" ? "20250301" : "20250302"
                 let message = [
                     #"MSH|^~\&|HIS|HIS|CAIRN|CAIRN|\#(time)080000+0000||ADT^A08|\#(family)|P|2.5.1"#,
@@ -74,6 +74,8 @@ import Testing
                     body: Array(message.utf8))
                 try #require(reply.shows("stored"), "\(reply.text)")
             }
+            try await load("good.hl7", "Brandt")
+            try await load("in/bad.hl7", "Brand")
             let unknown = try await doctor.post("/api/v1/reverts", json: #"{"import":"ad.hl7"}"#)
             #expect(unknown.status == 404)
             let done = try await revert(#""import":"bad.hl7","apply":true"#, as: doctor)
@@ -82,6 +84,9 @@ import Testing
             let allergies = try await doctor.find("AllergyIntolerance")
             #expect(allergies.map { $0["code"]?.concept } == ["Allergen of Brandt"])
             #expect(allergies.allSatisfy(ClinicalState.isCurrent(allergy:)))
+
+            try await load("bad.hl7", "Brand")
+            #expect(try await doctor.get("/fhir/AllergyIntolerance").shows(#"Allergen of Brand""#))
         }
     }
 }

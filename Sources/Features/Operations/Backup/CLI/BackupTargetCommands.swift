@@ -15,8 +15,15 @@ struct BackupForgetCommand: AsyncParsableCommand {
     func run() async throws {
         let directory = DataDirectory(running.data)
         let location = try BackupLocation(from)
+        // One that cannot be read may be gone for good.
+        let listing = try? await withTimeout(BackupPlan.checkTime) { try await location.listing() }
         try CommandFailure.telling {
             try directory.requireGenesis()
+            guard listing?.all(.snapshotEnd).isEmpty ?? true else {
+                throw NodeError(
+                    .conflict, "\(location.name) still holds a backup",
+                    hint: "delete it first, or erasures would not reach it")
+            }
             guard try FormerBackups.has(location, in: directory) else {
                 throw NodeError(
                     .notFound, "this node has not used \(location.name)",

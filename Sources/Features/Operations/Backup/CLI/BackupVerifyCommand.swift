@@ -50,7 +50,7 @@ struct BackupVerifyCommand: AsyncParsableCommand {
         if let damage = summary.damage.first {
             throw CommandFailure(
                 .checkFailed, "damaged", "the backup is damaged: \(damage)",
-                hint: "run `cairn doctor` at its node, which then repairs it")
+                hint: "`cairn doctor` makes its node write a new snapshot, or says why it cannot")
         }
         let later = isOwn ? try laterWrites(at: own, than: copy, beforeMs: startMs) : []
         try requireCurrent(summary, lacking: later, nowMs: startMs)

@@ -126,6 +126,9 @@ struct RestoreCommand: AsyncParsableCommand {
             "\(data): \(Counted.text(summary.files, "file")), \(summary.bytes) bytes, as of "
                 + "\(Instant.format(Int64(clamping: summary.createdMs))), network \(summary.network)"
         )
+        if until != nil {
+            Output.line("later writes were left out, and stay in the backup's history")
+        }
         Output.line(
             "start it with cairn serve --data \(data)"
                 + (drill ? "; it is read-only, and contacts nobody" : ", and your usual options"))

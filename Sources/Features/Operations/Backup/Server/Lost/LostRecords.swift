@@ -80,6 +80,9 @@ package final class LostRecords: RecordLossSource, HealthSource, BackgroundWorke
                         || FileSystem.exists(context.configuration.directory.outbox))
             )
             try periods.write(period, as: name)
+            if period.isUncertain, let awaited = Review.awaited {
+                try reviews.write(Review(), as: awaited)
+            }
             try FileSystem.remove(path)
             all[name] = period
             restore = (name, period)

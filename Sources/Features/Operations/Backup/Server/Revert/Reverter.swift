@@ -12,6 +12,7 @@ struct Reverter: RouteHandler {
 
     private static let pageSize = 500
     private static let batchSize = 50
+    private static let undoneSystem = "urn:cairn:import"
 
     let context: RouteContext
 
@@ -90,7 +91,11 @@ struct Reverter: RouteHandler {
         func keep(_ reason: String) -> Step {
             Step(item: Item(record: row.reference, action: .keep, reason: reason))
         }
-        if row.isImportNote { return keep("it is the history of the import") }
+        if row.isImportNote {
+            var step = keep("it is the history of the import")
+            step.entry = try await markingUndone(row)
+            return step
+        }
         if row.type == "Binary" { return keep("files are not changed") }
         let before = versions[newest...].drop { own.contains($0.place.transaction) }
         let earlier = before.first.flatMap { $0.row.deleted ? nil : $0.row }
@@ -117,6 +122,19 @@ struct Reverter: RouteHandler {
                 reason: hasOlder
                     ? "somebody else wrote that version, after some of these writes" : nil),
             entry: .updating(row.reference, with: content, etag: row.deleted ? nil : row.etag))
+    }
+
+    /// Tags an import's Provenance, so that `Filing` does not take the same input for a repeat.
+    private func markingUndone(_ note: VersionRow) async throws -> JSONObject? {
+        guard note.type == "Provenance", !note.deleted else { return nil }
+        let json = try await reader.read(type: note.type, id: note.fhirID).parsed()
+        let tags = json["meta"]?.items("tag") ?? []
+        guard !tags.contains(where: { $0["system"]?.string == Self.undoneSystem }) else {
+            return nil
+        }
+        let all = tags.map { JSONObject(copying: $0) } + [.coding(Self.undoneSystem, "reverted")]
+        let meta = json["meta"]?.setting(["tag": all])
+        return .updating(note.reference, with: json.setting(["meta": meta]), etag: note.etag)
     }
 
     /// A version without what the server sets.

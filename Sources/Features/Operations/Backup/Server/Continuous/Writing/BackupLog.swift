@@ -37,6 +37,8 @@ struct BackupLog {
     /// As they were last shipped.
     private var generation: [UInt8] = []
     private var nodeKeys: [UInt8] = []
+    /// A snapshot can be restored only with a commit after its start.
+    private var needsCommit = false
 
     private var vault: Vault { node.records.committer.vault }
 
@@ -57,7 +59,8 @@ struct BackupLog {
     }
 
     /// A snapshot from which a restore can replay the rounds to come.
-    func beginSnapshot() -> BackupSnapshot {
+    mutating func beginSnapshot() -> BackupSnapshot {
+        needsCommit = true
         writer.uploader.forgetUses()
         return BackupSnapshot(
             first: writer.next.with(.snapshot), files: files, vault: vault,
@@ -83,7 +86,9 @@ struct BackupLog {
             try await writer.flush()
             try await writer.add(keys: rows)
         }
-        guard writer.hasEntries || former != current else { return try await shipNodeKeys() }
+        guard exchange(&needsCommit, with: false) || writer.hasEntries || former != current else {
+            return try await shipNodeKeys()
+        }
         let point = RestorePoint(
             timeMs: timeMs, hasAllAcknowledged: plan.waits, height: height,
             generation: UInt64(networkOrder: Digest.sha256(current).bytes.prefix(8)))
@@ -104,7 +109,7 @@ struct BackupLog {
         // After encrypting, since the storage root key may have been rotated meanwhile.
         try await shipNodeKeys()
         try await uploader.put(encrypted, as: commit.name, at: uploader.folder(of: commit))
-        try await uploader.requireMounted()
+        try await uploader.didCommit(commit)
         let checkpoint = commit.series.networkOrder + commit.number.networkOrder
         vault.catalogue.changes.confirm(checkpoint)
         vault.keystore.store.changes.confirm(checkpoint)

@@ -226,6 +226,7 @@ struct BackupSeries: Sendable {
         while true {
             try await Task.sleep(for: Heartbeat.interval)
             try requireOwner(await uploader.location.listing())
+            try await uploader.requireLastCommit()
             try await beat(isStopped: false)
         }
     }

@@ -18,6 +18,7 @@ final class BackupUploader: Sendable {
     private let damagedBlobs: Set<String>
     private let blobs = Mutex(Blobs())
     private let lastFolder = Mutex<(block: UInt64, backend: any StorageBackend)?>(nil)
+    private let lastCommit = Mutex<BackupObject?>(nil)
     private let nodeKeys = Mutex<[String: Digest]>([:])
 
     /// Begins a series at the target.
@@ -67,6 +68,23 @@ final class BackupUploader: Sendable {
         guard location.isFolder else { return }
         for copy in series.copies where try await location.marks.head(copy.name) != nil { return }
         throw NodeError(.damaged, "the backup has disappeared from its target")
+    }
+
+    /// Refuses a target that has gone back in time, as when an older copy of a share is mounted.
+    func requireLastCommit() async throws {
+        guard let last = lastCommit.withLock({ $0 }),
+            try await folder(of: last).head(last.name) == nil,
+            // A newer snapshot may have replaced it meanwhile.
+            lastCommit.withLock({ $0 }) == last
+        else { return }
+        throw NodeError(.damaged, "the newest part of the backup has disappeared from its target")
+    }
+
+    /// Called before a commit's writes are acknowledged. A bucket is checked only at heartbeats.
+    func didCommit(_ commit: BackupObject) async throws {
+        if location.isFolder { try await requireLastCommit() }
+        try await requireMounted()
+        lastCommit.withLock { $0 = commit }
     }
 
     func put(_ encrypted: [UInt8], as name: String, at backend: any StorageBackend) async throws {
