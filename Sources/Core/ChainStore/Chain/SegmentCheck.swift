@@ -4,7 +4,8 @@ import LedgerCore
 package struct SegmentCheck {
     /// The offset after the last whole record.
     package private(set) var end: Int
-    /// The height that follows that record; `nil` if the bytes had none, and began after the header.
+    /// The height that follows that record; `nil` if the bytes had none, and began after the
+    /// header.
     package private(set) var nextHeight: UInt64?
 
     /// How many bytes from the start of the file `init` needs as `header`.

@@ -199,8 +199,8 @@ struct BackupTests {
         #expect(Set(after).isSuperset(of: before))
     }
 
-    /// An empty folder is replaced. A symbolic link or a mount point cannot be.
-    @Test func restoreAcceptsAnEmptyFolderButNotASymlink() async throws {
+    /// Like a mount point, a symbolic link cannot be replaced by a folder.
+    @Test func restoreFillsAnEmptyFolderInPlace() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path + "/node")
         try backup(node, folder)
@@ -210,10 +210,11 @@ struct BackupTests {
         try FileManager.default.createDirectory(
             atPath: disk, withIntermediateDirectories: false)
         try FileManager.default.createSymbolicLink(atPath: link, withDestinationPath: disk)
-        let error = #expect(throws: NodeError.self) { try restore(folder, to: "link") }
+        _ = try restore(folder, to: "link")
+        #expect(FileSystem.exists(DataDirectory(disk).genesis))
+        #expect(try !FileSystem.names(in: disk).contains { $0.contains("restoring") })
+        let error = #expect(throws: NodeError.self) { try restore(folder, to: "disk") }
         #expect(error?.code == .conflict)
-        let restored = try restore(folder, to: "disk")
-        #expect(FileSystem.exists(restored.genesis))
     }
 
     /// Who puts an older catalogue back, with what follows from it, hides records. After a restore

@@ -39,7 +39,7 @@ import Testing
             let erased = try net[0].node.records.row(named: "Patient/erased", type: nil).record
             _ = try await officer.erase(.record("Patient/erased"))
 
-            let asked = #""person":"\#(nurse.caller.person)","since":"2020-01-01T00:00:00Z""#
+            let asked = try #""person":"\#(nurse.caller.person)","since":"2020-01-01T00:00:00Z""#
             let expected = [
                 "Patient/changed": "restore", "Patient/deleted": "restore", "Patient/new": "delete",
                 "Patient/edited": "keep", "Patient/treated": "keep", "\(erased)": "keep",
@@ -54,7 +54,8 @@ import Testing
             #expect(try await doctor.get("/fhir/Patient/new").status == 410)
             #expect(try await Set(revert(asked, as: doctor).values) == ["unchanged", "keep"])
 
-            let others = #"{"person":"\#(doctor.caller.person)","since":"2020-01-01T00:00:00Z"}"#
+            let others = try
+                #"{"person":"\#(doctor.caller.person)","since":"2020-01-01T00:00:00Z"}"#
             #expect(try await nurse.post("/api/v1/reverts", json: others).status == 403)
         }
     }
@@ -70,8 +71,8 @@ import Testing
                     "AL1|1|DA|^Allergen of \(family)|SV",
                 ].joined(separator: "\r")
                 let reply = try await doctor.send(
-                    "POST", "/api/v1/imports", headers: ["cairn-source": file],
-                    body: Array(message.utf8))
+                    "POST", "/api/v1/imports", body: Array(message.utf8),
+                    headers: ["cairn-source": file])
                 try #require(reply.shows("stored"), "\(reply.text)")
             }
             try await load("good.hl7", "Brandt")

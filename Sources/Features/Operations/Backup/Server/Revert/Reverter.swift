@@ -1,6 +1,7 @@
 import CairnKit
 
-/// POST /api/v1/reverts: gives records their earlier content as new versions, written by the caller.
+/// POST /api/v1/reverts: gives records their earlier content as new versions, written by the
+/// caller.
 struct Reverter: RouteHandler {
     private typealias Item = RevertReport.Item
 

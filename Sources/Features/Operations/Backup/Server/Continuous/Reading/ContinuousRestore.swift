@@ -51,6 +51,7 @@ struct ContinuousRestore {
         if hasLoss || end != seen.lastCommit || listing.isAbandoned {
             point.hasAllAcknowledged = false
         }
+        point.height = point.height ?? end.detail
         try FormerBackups.note(location, in: draft.directory)
         try TargetClaim.noteRestore(seen, takesOver: options.takesOver, in: draft.directory)
         try draft.finish(
