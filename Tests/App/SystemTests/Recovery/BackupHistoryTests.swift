@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import Backup
+
 /// What a continuous backup gives back after an erasure, an attack or damage.
 @Suite struct BackupHistoryTests {
     private let folder: TempFolder

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import Backup
+
 @Suite struct ContinuousBackupTests {
     private let folder: TempFolder
 

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import Backup
+
 /// This program beside the released ones.
 @Suite(
     .serialized,
