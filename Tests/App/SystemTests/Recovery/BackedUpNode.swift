@@ -46,17 +46,15 @@ struct BackedUpNode {
             }.map { "\(target)/\($0)" })
     }
 
-    /// - Returns: what `cairn erasure show` says of it.
+    /// - Returns: the outcome.
     @discardableResult
     func erase(_ reference: String) async throws -> String {
         let me = try #require(
             try await node.client().get("/api/v1/people/me").object["id"] as? String)
         _ = try await node.output(["person", "grant", "privacy-officer", me])
-        let done = try await node.output([
+        return try await node.output([
             "erase", reference, "--ground", "unlawful", "--out", data + ".certificate",
         ])
-        let id = try #require(done.firstMatch(of: /[0-9a-f]{64}/), "\(done)").0
-        return try await node.output(["erasure", "show", String(id)])
     }
 
     func restore(into folder: String, _ options: [String] = []) async throws -> CommandResult {

@@ -117,6 +117,7 @@ import Testing
         try await forced.client().waitUntilItWrites()
         try await site.expect("backup", "not current")
         #expect(try await client.put(resource: "Patient/b").status == 503)
+        #expect(try await forced.stop().exit == 0)
     }
 
     @Test(.soak, arguments: ["locked", "append-only"])

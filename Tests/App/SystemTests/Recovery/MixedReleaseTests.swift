@@ -45,7 +45,9 @@ struct MixedReleaseTests {
         try await released.node.client().put(resource: "Patient/old")
         let copy = folder.path + "/copy"
         #expect(try await released.restore(into: copy, ["--drill"]).exit == 0)
-        #expect(try await RunningServer.start(copy).client().get("/fhir/Patient/old").status == 200)
+        let drill = try await RunningServer.start(copy)
+        #expect(try await drill.client().get("/fhir/Patient/old").status == 200)
+        #expect(try await drill.stop().exit == 0)
 
         let site = BackedUpNode(node: try await upgrade(released.node))
         try await site.node.client().waitUntilItWrites()
