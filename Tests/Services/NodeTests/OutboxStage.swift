@@ -34,10 +34,12 @@ struct OutboxStage {
         #expect(try await stage.damage() == [])
     }
 
-    /// What `cairn verify` finds damaged in the stopped clinic.
+    /// What `cairn verify` finds damaged in the stopped clinic, apart from records that a restore lost.
     func damage() async throws -> [String] {
-        try await DataVerifier(nodes.directory).run().findings.filter { $0.severity == .damage }
-            .map { "\($0)" }
+        try await DataVerifier(nodes.directory).run().findings.filter {
+            $0.severity == .damage && $0.part != VerificationReport.lostPart
+        }
+        .map { "\($0)" }
     }
 
     func cut() async throws {

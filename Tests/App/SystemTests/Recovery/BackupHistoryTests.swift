@@ -118,6 +118,7 @@ import Testing
         try await site.expect("backup", "not current")
         #expect(try await client.put(resource: "Patient/b").status == 503)
         #expect(try await forced.stop().exit == 0)
+        #expect(try await site.verify().stderr.contains("outdated"))
     }
 
     @Test(.soak, arguments: ["locked", "append-only"])

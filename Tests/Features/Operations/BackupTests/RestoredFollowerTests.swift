@@ -81,7 +81,7 @@ struct RestoredFollowerTests {
         #expect(
             FileManager.default.contentsEqual(atPath: again.lost, andPath: directory.lost))
         let report = try await DataVerifier(directory).run()
-        #expect(report.isSound, "\(report.findings)")
+        #expect(report.findings.filter { $0.severity == .damage }.map(\.place) == ["/lost-records"])
         #expect(report.findings.count { $0.reason.contains("is lost") } == 2)
     }
 

@@ -60,7 +60,7 @@ import Testing
         }
     }
 
-    @Test func anImportIsUndoneByItsFileName() async throws {
+    @Test func onlyTheNewestImportOfAFileNameIsUndone() async throws {
         try await TestNetwork.with(["Clinic"]) { net in
             let doctor = net[0].administrator
             func load(_ file: String, _ family: String) async throws {
@@ -75,18 +75,18 @@ import Testing
                     headers: ["cairn-source": file])
                 try #require(reply.shows("stored"), "\(reply.text)")
             }
-            try await load("good.hl7", "Brandt")
-            try await load("in/bad.hl7", "Brand")
-            let unknown = try await doctor.post("/api/v1/reverts", json: #"{"import":"ad.hl7"}"#)
+            try await load("in/daily.hl7", "Brandt")
+            try await load("in/daily.hl7", "Brand")
+            let unknown = try await doctor.post("/api/v1/reverts", json: #"{"import":"ly.hl7"}"#)
             #expect(unknown.status == 404)
-            let done = try await revert(#""import":"bad.hl7","apply":true"#, as: doctor)
+            let done = try await revert(#""import":"daily.hl7","apply":true"#, as: doctor)
             #expect(!done.values.contains("fail"), "\(done)")
             #expect(try await doctor.find("Patient").map { $0.at("name.family") } == ["Brandt"])
             let allergies = try await doctor.find("AllergyIntolerance")
             #expect(allergies.map { $0["code"]?.concept } == ["Allergen of Brandt"])
             #expect(allergies.allSatisfy(ClinicalState.isCurrent(allergy:)))
 
-            try await load("bad.hl7", "Brand")
+            try await load("daily.hl7", "Brand")
             #expect(try await doctor.get("/fhir/AllergyIntolerance").shows(#"Allergen of Brand""#))
         }
     }

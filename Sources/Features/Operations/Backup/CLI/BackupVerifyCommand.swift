@@ -78,12 +78,15 @@ struct BackupVerifyCommand: AsyncParsableCommand {
         throws -> [UInt64]
     {
         let id = try NodeIdentity.open(copy).node
-        var height: UInt64 = 0
-        _ = try ChainLog.inspect(directory: copy.chain) { height = $0.height }
+        // After a take-over, the backup may have other blocks at the same heights.
+        var headers = Set<Digest>()
+        _ = try ChainLog.inspect(directory: copy.chain) {
+            headers.insert(.sha256(try Block(bytes: $0.payload).headerBytes))
+        }
         var times = [UInt64]()
         _ = try ChainLog.inspect(directory: node.chain) { record in
-            guard record.height > height else { return }
             let block = try Block(bytes: record.payload)
+            guard !headers.contains(.sha256(block.headerBytes)) else { return }
             let timeMs = try Header(bytes: block.headerBytes).timeMs
             for transaction in try block.executedSubmissions().flatMap(\.transactions)
             where timeMs <= beforeMs && transaction.needsBackup(at: id) {

@@ -70,6 +70,12 @@ struct RevertCommand: AsyncParsableCommand {
         ]
         let parts = words.compactMap { action, text in counts[action].map { "\($0) \(text)" } }
         Output.line("writes from \(since) to \(until): \(parts.joined(separator: ", "))")
+        if importName != nil {
+            if self.since == nil {
+                Output.line("this is the newest import; --since takes earlier ones too")
+            }
+            Output.line("what it left in `cairn intake list` still waits there")
+        }
         if !apply, counts[.restore] ?? counts[.delete] != nil {
             Output.line("nothing was changed; repeat with --apply")
         }

@@ -12,7 +12,7 @@ struct WriteSelection {
     /// How far back an import is looked for by its file's name.
     private static let importWindow = Duration.days(14)
     /// A longer pause separates two imports of files with one name.
-    private static let importPause = Duration.minutes(10)
+    private static let importPause = Duration.seconds(3)
     private static let recordsMax = 200_000
 
     /// The newest first.
@@ -35,33 +35,39 @@ struct WriteSelection {
         try self.init(found)
     }
 
-    /// The newest import of a file with this name, or the one that a Provenance describes.
+    /// The import that a Provenance describes, or the newest one of a file with this name.
+    ///
+    /// - Parameter sinceMs: takes all imports of that name since then.
     init(import name: String, sinceMs: UInt64?, untilMs: UInt64, _ reader: RecordReader)
         async throws
     {
         let records = reader.records
-        let id = String(name.trimmingPrefix("Provenance/"))
-        let named = try records.index.version(ofImport: id)
+        let named = try records.index.version(ofImport: String(name.trimmingPrefix("Provenance/")))
         let namedMs = named.map { UInt64(clamping: $0.lastUpdatedMs) }
-        let window = named == nil ? Self.importWindow.ms : Self.importPause.ms
-        let startMs = sinceMs ?? max(namedMs ?? untilMs, window) - window
+        let startMs =
+            sinceMs ?? max(namedMs ?? untilMs, Self.importWindow.ms) - Self.importWindow.ms
         var found = [Written]()
+        var sources = Set<String>()
         try await Self.scan(min(startMs, untilMs)...untilMs, records) { written in
-            if let last = found.last, written.timeMs + Self.importPause.ms < last.timeMs {
-                return false
+            if let named {
+                if try records.index.transaction(of: named) == written.id { found = [written] }
+                return found.isEmpty
             }
-            guard written.author == found.first?.author ?? written.author else { return true }
-            let isPart =
-                if let named { try records.index.transaction(of: named) == written.id } else {
-                    try await Self.imports(name, written, reader)
-                }
-            if isPart { found.append(written) }
+            let isApart =
+                found.last.map { written.timeMs + Self.importPause.ms < $0.timeMs } == true
+            guard sinceMs != nil || !isApart else { return false }
+            guard let source = try await Self.source(named: name, of: written, reader) else {
+                return true
+            }
+            // An import has each row or message once.
+            guard sinceMs != nil || sources.insert(source).inserted else { return false }
+            found.append(written)
             return true
         }
         guard !found.isEmpty else {
             throw NodeError(
                 .notFound,
-                "no import of that name was found since \(Instant.format(Int64(startMs)))",
+                "no import of that name that you may read was found since \(Instant.format(Int64(startMs)))",
                 hint: "give an earlier --since. FHIR files leave no note of their name: undo them "
                     + "with --person, --since and --until")
         }
@@ -77,9 +83,9 @@ struct WriteSelection {
         }
     }
 
-    /// Whether a transaction has the Provenance of an import from a file of this name.
-    private static func imports(_ name: String, _ written: Written, _ reader: RecordReader)
-        async throws -> Bool
+    /// The file's path and the place in it, if a transaction imports from a file of this name.
+    private static func source(named name: String, of written: Written, _ reader: RecordReader)
+        async throws -> String?
     {
         for record in written.records {
             guard let row = try reader.records.index.version(record: record, 1),
@@ -87,14 +93,13 @@ struct WriteSelection {
                 try reader.records.index.transaction(of: row) == written.id,
                 try reader.records.index.found(record: record).map(reader.mayRead) == true
             else { continue }
-            // The file's path, and perhaps a place in it.
             let source =
                 try await reader.records.open(row).parsed()["entity"]?.first?["what"]?["display"]?
                 .string ?? ""
             let file = name.split(separator: "/").last ?? ""
-            if ("/\(source), ").contains("/\(file), ") { return true }
+            if ("/\(source), ").contains("/\(file), ") { return source }
         }
-        return false
+        return nil
     }
 
     /// Visits the transactions that wrote records, the newest first, until `visit` returns `false`.

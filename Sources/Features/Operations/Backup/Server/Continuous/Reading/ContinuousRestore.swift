@@ -52,6 +52,13 @@ struct ContinuousRestore {
             point.hasAllAcknowledged = false
         }
         point.height = point.height ?? end.detail
+        if !options.isDrill, case .offline = key, !seen.isStopped, let beat = seen.heartbeat?.beat,
+            beat.timeMs + Heartbeat.silence.ms > WallClock.nowMs()
+        {
+            Output.error(
+                "warning: this node was running a moment ago; never run two copies of it, and use "
+                    + "--drill to rehearse\n")
+        }
         try FormerBackups.note(location, in: draft.directory)
         try TargetClaim.noteRestore(seen, takesOver: options.takesOver, in: draft.directory)
         try draft.finish(

@@ -147,7 +147,8 @@ extension ContinuousBackup: WriteBarrier {
         }
         throw NodeError(
             .unavailable, "the change is in effect, but has not reached the backup",
-            hint: "retry with the same Idempotency-Key: nothing is stored twice")
+            hint: "it is shipped once the target is back; a retry with the same Idempotency-Key "
+                + "stores nothing twice")
     }
 }
 
