@@ -124,7 +124,7 @@ package struct ServeCommand: AsyncParsableCommand {
         // once.
         let directory = keys.directory(data)
         try CommandFailure.telling { try RestoreDraft.requireFinished(directory) }
-        guard FileSystem.isAbsent(directory.drill) else {
+        guard !FileSystem.exists(directory.drill) else {
             return try await serveDrill(directory, settings)
         }
         try await run(settings, in: directory)
@@ -192,43 +192,6 @@ package struct ServeCommand: AsyncParsableCommand {
         let hl7 = try await mllp.services(files.hl7, node, logger)
         try await serve(service, imaging + hl7 + [gateway, ready], peerServer)
         await keepers.shutdown()
-    }
-
-    /// Opens the node's log, and says there which network this is.
-    static func logger(_ node: CairnNode, _ level: Logger.Level) -> Logger {
-        let logger = JSONLogHandler.logger(
-            "cairn", sink: LogSink(path: node.configuration.directory.log + "/cairn.log"),
-            level: level, clock: WallClock.nowMs)
-        logger.notice(
-            node.isNew ? "founded a network" : "opened the network",
-            metadata: [
-                "network": "\(node.identity.genesis.digest)", "node": "\(node.identity.node)",
-                "height": "\(node.engine.head.tip.height)",
-                "recoveredBlocks": "\(node.recoveredBlocks)",
-            ])
-        return logger
-    }
-
-    /// Logs warnings about settings that the operator may not have intended.
-    private func warn(
-        _ address: ListenAddress, _ directory: DataDirectory, _ unheeded: [String],
-        _ logger: Logger
-    ) throws {
-        if Installation.isQuickBuild { logger.warning("\(Installation.quickBuildWarning)") }
-        if !unheeded.isEmpty {
-            logger.warning(
-                "these settings are ignored: they were fixed when the network was created",
-                metadata: ["settings": "\(unheeded.joined(separator: ", "))"])
-        }
-        if keys.secretsFrom != nil, try directory.keysFile.protection() == .file {
-            logger.warning(
-                "the node's keys have no passphrase; set one with `cairn secrets protect`")
-        }
-        if !address.isLoopback, listener.tlsCertificate == nil {
-            logger.warning(
-                "serving plain HTTP beyond loopback; use --tls-certificate or a TLS proxy",
-                metadata: ["listen": "\(address.urlHost):\(address.port)"])
-        }
     }
 
     private func serve(

@@ -15,7 +15,8 @@ extension LostVersions {
             report.lostVersions += 1
             report.warn(
                 "records", "record \(version.record) version \(version.number)",
-                "the version is lost: it was written or erased after the restored backup, or is damaged"
+                "the version is lost: it was written or erased after the restored backup, "
+                    + "or is damaged"
             )
         }
     }

@@ -32,19 +32,17 @@ struct NetworkVersionTests {
 
         let file = network.folder.path + "/act"
         let made = try await hospital.run(
-            ["network", "activate", "--after", "6", "--out", file])
-        #expect(made.exit == 0, "\(made)")
+            ["network", "activate", "--after", "12", "--out", file])
+        #expect(made.exit == 0 && made.stderr.contains("all must sign before block"), "\(made)")
         let half = try await hospital.run(["network", "submit", file])
         #expect(half.exit == 3 && half.stderr.contains("unknown-contract"), "\(half)")
-        // The six blocks count from the last signature.
-        for _ in 0..<8 { #expect(try await Self.patient(hospital).status == 201) }
         let stamped = try await clinic.run(["network", "stamp", file])
         #expect(
             stamped.exit == 0 && stamped.stderr.contains("activate access 1, approvals 1"),
             "\(stamped)")
         let whole = try await hospital.run(["network", "submit", file])
         #expect(whole.exit == 0, "\(whole)")
-        for _ in 0..<8 { #expect(try await Self.patient(clinic).status == 201) }
+        for _ in 0..<13 { #expect(try await Self.patient(clinic).status == 201) }
         try await network.agree()
         for server in [hospital, clinic] {
             let rows = try await Self.contracts(server)

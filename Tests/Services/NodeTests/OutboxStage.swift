@@ -34,7 +34,7 @@ struct OutboxStage {
         #expect(try await stage.damage() == [])
     }
 
-    /// What `cairn verify` finds damaged in the stopped clinic, apart from records that a restore lost.
+    /// What `cairn verify` finds damaged in the stopped clinic, apart from a restore's losses.
     func damage() async throws -> [String] {
         try await DataVerifier(nodes.directory).run().findings.filter {
             $0.severity == .damage && $0.part != VerificationReport.lostPart

@@ -136,7 +136,8 @@ struct NetworkActivateCommand: AsyncParsableCommand {
             if status.members > 1, !isRelative {
                 Output.error(
                     "warning: all must sign before block \(status.height + after), because version "
-                        + "\(ContractVersions.relativeVersion) of members is not active; raise --after if that is too soon\n"
+                        + "\(ContractVersions.relativeVersion) of members is not active; "
+                        + "raise --after if that is too soon\n"
                 )
             }
             let height =

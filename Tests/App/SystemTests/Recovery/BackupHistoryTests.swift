@@ -131,7 +131,8 @@ import Testing
             (service.stdout.contains("ready"), service.stderr)
         }
         func target(as account: String) -> String {
-            "s3://\(kind)/cairn?endpoint=http://127.0.0.1:\(port)&credentials=\(folder.path)/\(account)"
+            "s3://\(kind)/cairn?endpoint=http://127.0.0.1:\(port)"
+                + "&credentials=\(folder.path)/\(account)"
         }
         let site = try BackedUpNode(in: folder, to: target(as: kind), ["--backup-wait"])
         for start in 1...3 {

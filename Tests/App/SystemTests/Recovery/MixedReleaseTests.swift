@@ -26,6 +26,14 @@ struct MixedReleaseTests {
         let older = network.members[1]
         let upgraded = try await upgrade(network.members[0])
         try await upgraded.client().waitUntilItWrites()
+        if release.commit == DemoUpgradeTests.releases.last?.commit {
+            // Its command counts the blocks from the last signature, which 0.6.0 would misread.
+            let wallet = upgraded.settings.data + "/wallets/administrator.wallet"
+            let early = try await ChildProcess(
+                program, ["network", "activate", "--server", upgraded.url, "--wallet", wallet]
+            ).result(timeoutSeconds: 60)
+            try #require(early.stderr.contains("would fork"), "\(early)")
+        }
         try await network.decide(["network", "activate", "--after", "30"], by: [upgraded, older])
         try await Network.eventually("the older member halts", seconds: 120) {
             let answer = try await older.client().put(resource: "Organization/o", #""name":"O""#)

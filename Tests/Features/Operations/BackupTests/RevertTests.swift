@@ -66,7 +66,8 @@ import Testing
             func load(_ file: String, _ family: String) async throws {
                 let time = family == "Brandt" ? "20250301" : "20250302"
                 let message = [
-                    #"MSH|^~\&|HIS|HIS|CAIRN|CAIRN|\#(time)080000+0000||ADT^A08|\#(family)|P|2.5.1"#,
+                    #"MSH|^~\&|HIS|HIS|CAIRN|CAIRN|\#(time)080000+0000||"#
+                        + #"ADT^A08|\#(family)|P|2.5.1"#,
                     "PID|1||77^^^HIS^MR||\(family)^Ilse||19600102|F",
                     "AL1|1|DA|^Allergen of \(family)|SV",
                 ].joined(separator: "\r")

@@ -42,7 +42,7 @@ struct BackupPruneCommand: AsyncParsableCommand {
         discussion: """
             A node does this itself. Use the command if its account may not delete, with the \
             credentials of one that may. The node can go on running.
-            """, examples: "--from s3://backups/cairn?credentials=admin.keys --data ./data")
+            """, examples: "--from s3://backups/cairn?credentials=admin.keys")
 
     @Option(help: "The backup's folder or s3:// URL.") var from: String
     @OptionGroup var running: BackupNodeOptions

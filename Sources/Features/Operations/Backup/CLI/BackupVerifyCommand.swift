@@ -105,7 +105,8 @@ struct BackupVerifyCommand: AsyncParsableCommand {
         }
         throw CommandFailure(
             .checkFailed, "stale",
-            "the backup is outdated: it is as of \(Instant.format(Int64(clamping: summary.createdMs))), and "
+            "the backup is outdated: it is as of "
+                + "\(Instant.format(Int64(clamping: summary.createdMs))), and "
                 + (later.isEmpty
                     ? "the node went on without it"
                     : "lacks \(Counted.text(later.count, "transaction"))"),

@@ -56,8 +56,7 @@ struct RestoreCommand: AsyncParsableCommand {
             that precedes the damage is restored, and the command exits with 1.
             """,
         examples: "--from ../backup --offline-key recovery.key --data ./data",
-        "--from ../backup --offline-key recovery.key --data ./data --until 2026-01-31T08:00:00Z",
-        "--from ../backup --offline-key recovery.key --data ./drill --drill",
+        "--from ../backup --offline-key safe.key --data ./drill --drill",
         "--from ../backup --keys ../safe/cairn.keys --data ./data")
 
     /// Damaged objects that are named.
@@ -83,7 +82,7 @@ struct RestoreCommand: AsyncParsableCommand {
         guard !drill || !takeOver else { throw ValidationError("a drill takes nothing over") }
         guard until == nil || untilMs != nil else {
             throw ValidationError(
-                "--until must have seconds and a zone, as in 2026-01-31T08:00:00Z or …08:00:00+01:00"
+                "--until must have seconds and a zone, as in 2026-01-31T08:00:00+01:00"
             )
         }
     }
@@ -124,7 +123,8 @@ struct RestoreCommand: AsyncParsableCommand {
         }
         Output.line(
             "\(data): \(Counted.text(summary.files, "file")), \(summary.bytes) bytes, as of "
-                + "\(Instant.format(Int64(clamping: summary.createdMs))), network \(summary.network)"
+                + "\(Instant.format(Int64(clamping: summary.createdMs))), "
+                + "network \(summary.network)"
         )
         if until != nil {
             Output.line("later writes were left out, and stay in the backup's history")

@@ -9,7 +9,7 @@ struct RevertCommand: AsyncParsableCommand {
             changed later, erased records and files stay as they are, and are listed. Exits with 3 \
             if a record could not be read or written. See docs/operations/backup.md.
             """, examples: "--import register.csv",
-        "--person 7f3a… --since 2026-01-31T08:00:00Z --apply")
+        "--person me --since 2026-01-31T08:00:00Z --apply")
 
     @Option(
         name: .customLong("import"),

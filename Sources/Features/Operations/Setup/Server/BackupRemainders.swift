@@ -23,7 +23,8 @@ struct BackupRemainders: RemainderSource {
                 Remainder(
                     "older keys in the backup",
                     because: kept.untilMs.map { "it is locked until \(FHIRTime.minute($0))" }
-                        ?? "the node may not delete there; an operator must run `cairn backup prune`"
+                        ?? "the node may not delete there; an operator must run "
+                        + "`cairn backup prune`"
                 ))
         }
         return remainders

@@ -102,7 +102,8 @@ extension Doctor {
         }
         if let (description, atMs) = status.damage {
             remarks.append(
-                "A new snapshot has replaced damage found on \(FHIRTime.minute(Int64(clamping: atMs))), "
+                "A new snapshot has replaced damage found on "
+                    + "\(FHIRTime.minute(Int64(clamping: atMs))), "
                     + "but earlier points may not restore: \(description).")
         }
         return remarks

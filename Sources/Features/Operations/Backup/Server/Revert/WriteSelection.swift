@@ -67,7 +67,8 @@ struct WriteSelection {
         guard !found.isEmpty else {
             throw NodeError(
                 .notFound,
-                "no import of that name that you may read was found since \(Instant.format(Int64(startMs)))",
+                "no import of that name that you may read was found since "
+                    + Instant.format(Int64(clamping: startMs)),
                 hint: "give an earlier --since. FHIR files leave no note of their name: undo them "
                     + "with --person, --since and --until")
         }

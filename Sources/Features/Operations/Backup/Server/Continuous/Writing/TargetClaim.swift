@@ -17,7 +17,8 @@ struct TargetState: Sendable {
 
     /// Changes whenever the owner does anything.
     var fingerprint: String {
-        "\(history.marks.newestSeries ?? 0) \(heartbeat?.beat.timeMs ?? 0) \(lastCommit?.name ?? "")"
+        "\(history.marks.newestSeries ?? 0) \(heartbeat?.beat.timeMs ?? 0) "
+            + (lastCommit?.name ?? "")
     }
 
     var isStopped: Bool {
@@ -100,8 +101,8 @@ final class TargetClaim: Sendable {
         var status = stat()
         gethostname(&host, host.count - 1)
         stat(directory.genesis, &status)
-        return
-            "\(Digest.sha256(host.map(UInt8.init(bitPattern:)) + UInt64(status.st_ino).networkOrder))"
+        let bytes = host.map(UInt8.init(bitPattern:)) + UInt64(status.st_ino).networkOrder
+        return "\(Digest.sha256(bytes))"
     }
 
     static func noteRestore(_ seen: TargetState, takesOver: Bool, in draft: DataDirectory) throws {
@@ -240,7 +241,8 @@ final class TargetClaim: Sendable {
                 .conflict,
                 "another copy of this node has written to \(location.name) since this one was made",
                 hint: "never run two copies. For a drill, restore with --drill. Otherwise stop the "
-                    + "other and restore again, or add --take-over to go on without its later writes"
+                    + "other and restore again, or add --take-over to go on without "
+                    + "its later writes"
             ))
     }
 
