@@ -23,7 +23,7 @@ struct CommandTests {
         ["channel", "close"],
         ["proof"], ["disclose"], ["verify"], ["sample"], ["bench"], ["snapshot"],
         ["snapshot", "export"],
-        ["snapshot", "verify"], ["backup"], ["restore"], ["audit"], ["audit", "diff"],
+        ["snapshot", "verify"], ["backup"], ["restore"], ["revert"], ["audit"], ["audit", "diff"],
         ["audit", "erasure"], ["erase"], ["erasure"], ["erasure", "list"], ["erasure", "approve"],
         ["erasure", "refuse"], ["erasure", "appeal"], ["erasure", "certificate"],
         ["erasure", "hold"], ["erasure", "lift"], ["erasure", "retention"], ["erasure", "show"],
