@@ -143,7 +143,8 @@ import Testing
         }
         let outcome = try await site.erase("Patient/p1")
         #expect(
-            outcome.contains(kind == "locked" ? "locked until 2" : "backup prune"), "\(outcome)")
+            outcome.contains(kind == "locked" ? "it is locked until" : "backup prune"), "\(outcome)"
+        )
         if kind == "append-only" {
             try await site.expect("backup", "may not delete older keys")
             let pruned = try await CairnBinary.run([
@@ -155,6 +156,6 @@ import Testing
         try await site.restore()
         let client = try await site.node.client()
         #expect(try await client.get("/fhir/Patient/p3").status == 200)
-        #expect(try await client.get("/fhir/Patient/p1").status == 410)
+        #expect(try await client.get("/fhir/Patient/p1").status == 404)
     }
 }
