@@ -155,6 +155,7 @@ struct NetworkRestoreTests {
         try await Network.eventually("the notice ends") {
             (try await !clinic.warnsOfLoss(chart), "")
         }
+        _ = try await client.submitEmptyForm("/lost-records/end")
         _ = try await network.hospital.stop()
         let verified = try await CairnBinary.run(["verify", "--data", data])
         #expect(verified.exit == 0 && !verified.stdout.contains("version is lost"), "\(verified)")

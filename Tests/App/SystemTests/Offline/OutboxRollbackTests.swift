@@ -53,6 +53,7 @@ struct OutboxRollbackTests {
         site.reconnect()
         try await expectFinal(versions: 4)
         #expect(try await clinic.observationVersions().map(\.value) == ["4", "3", "2", "1"])
+        _ = try await clinic.client().submitEmptyForm("/lost-records/end")
         try await site.network.stopAndVerify()
     }
 
