@@ -118,6 +118,55 @@ import Testing
         }
     }
 
+    @Test func hiddenAndUnnamedDosesAreNotLeftOutOfTheTotals() async throws {
+        try await Clinic.with { clinic in
+            func record(_ id: String, _ members: String, minutes: Int64) async throws {
+                try await clinic.site.put(
+                    "MedicationAdministration", id,
+                    #","status":"completed","subject":{"reference":"Patient/41"},"#
+                        + #""dosage":{"dose":{"value":1000,"unit":"mg"}},"#
+                        + #""effectiveDateTime":"\#(moment(inMinutes: minutes))",\#(members)"#)
+            }
+            func hidden(_ medicine: String) -> String {
+                #""medicationCodeableConcept":{"text":"\#(medicine)"},"meta":{"security":[{"#
+                    + #""system":"http://terminology.hl7.org/CodeSystem/v3-ActCode","code":"HIV"}]}"#
+            }
+            try await prescribe(
+                "p", "Paracetamol", #"{"text":"1 g po q4h prn"}"#, as: clinic.doctor)
+            try await prescribe("m", "Amoxicillin", #"{"text":"1 g iv q8h"}"#, as: clinic.doctor)
+            var policy = WireAccessPolicy()
+            policy.restricted = Sensitivity.hiv.bit
+            let officer = try await clinic.site.enrol(.privacyOfficer)
+            _ = try await officer.stamp("basis", ConsentContractCommand.policy(policy).bytes)
+
+            try await record("other", hidden("Dolutegravir"), minutes: -1_210)
+            #expect(try await give("p-1", "1 g", minutes: -1_200, clinic).status == 204)
+            for hours: Int64 in [15, 10, 5] {
+                try await record("h\(hours)", hidden("Acetaminophen"), minutes: -60 * hours)
+            }
+            let fifth = try await give("p-1", "1 g", minutes: 0, clinic)
+            #expect(fifth.shows("doses that you may not read", "say why"), "\(fifth.text)")
+            #expect(!fifth.shows("5000 mg") && !fifth.shows("Acetaminophen"))
+            #expect(try await give("p-1", "1 g", minutes: 0, reason: "Asked", clinic).status == 204)
+            let issue = try #require(await clinic.doctor.find("DetectedIssue").first)
+            #expect(issue.items("implicated").count == 1)
+
+            let request = #","request":{"reference":"MedicationRequest/m"}"#
+            try await record("early", hidden("Amoxicillin") + request, minutes: -270)
+            let soon = try await give("m-1", "1 g", minutes: 0, clinic)
+            #expect(soon.shows("doses that you may not read"), "\(soon.text)")
+            try await clinic.site.put(
+                "Encounter", "e",
+                #","status":"in-progress","class":{"code":"IMP"},"#
+                    + #""subject":{"reference":"Patient/41"}"#)
+            #expect(try await clinic.nurse.get("/care/round").shows("may not read all"))
+
+            let code = #""medicationCodeableConcept":{"coding":[{"system":"urn:x","code":"7"}]}"#
+            try await record("coded", code, minutes: -30)
+            #expect(try await give("m-1", "1 g", minutes: 0, clinic).shows("names no medicine"))
+        }
+    }
+
     @Test func dosesAddUpOverADayAndAcrossRoutes() async throws {
         try await Clinic.with { clinic in
             let most =

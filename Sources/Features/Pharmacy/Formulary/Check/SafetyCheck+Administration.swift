@@ -3,9 +3,10 @@ package import CairnKit
 /// One dose that was given, or is about to be.
 package struct GivenDose: Sendable {
     let medicine: ProposedMedicine
-    let atMs: Int64
+    /// When it was given.
+    package let atMs: Int64
     /// The reference of its prescription.
-    let order: String?
+    package let order: String?
     /// `nil` if it is not stored yet.
     let record: Identifier?
 
@@ -27,6 +28,14 @@ package struct GivenDose: Sendable {
     }
 }
 
+extension SafetyAlert {
+    /// Stands for all that doses add which the nurse may not read, and names none.
+    package static let hiddenDoses = SafetyAlert(
+        kind: .dose, severity: .severe,
+        text: "Dose: together with doses that you may not read, this may be too much or too "
+            + "soon. Ask a doctor first.")
+}
+
 /// Adds up doses by ingredient, across prescriptions and routes.
 extension SafetyCheck {
     private typealias Bound = (most: Measure, span: DoseLimit.Span)
@@ -36,7 +45,24 @@ extension SafetyCheck {
     private static let togetherMs = Duration.minutes(210).signedMs
 
     /// `notChecked` has only the doses that could not be added.
-    func report(giving dose: GivenDose, after all: [GivenDose], prescribed: ProposedMedicine)
+    ///
+    /// - Parameter hidden: count too, but the report says no more of them than that they matter.
+    func report(
+        giving dose: GivenDose, after shown: [GivenDose], hidden: [GivenDose],
+        prescribed: ProposedMedicine
+    ) -> SafetyReport {
+        var report = totals(giving: dose, after: shown, prescribed: prescribed)
+        guard !hidden.isEmpty else { return report }
+        let whole = totals(giving: dose, after: shown + hidden, prescribed: prescribed)
+        if whole.alerts != report.alerts || whole.notChecked != report.notChecked {
+            report.alerts.append(.hiddenDoses)
+        }
+        return report
+    }
+
+    private func totals(
+        giving dose: GivenDose, after all: [GivenDose], prescribed: ProposedMedicine
+    )
         -> SafetyReport
     {
         let product = resolve(dose.medicine)
@@ -46,6 +72,12 @@ extension SafetyCheck {
         guard !product.staysLocal else { return report }
         let near = all.filter { abs($0.atMs - dose.atMs) < Duration.days(7).signedMs }
             .map { (dose: $0, product: resolve($0.medicine)) }
+        for (other, product) in near
+        where other.order != dose.order && other.medicine.text.isEmpty && !product.isRecognised
+            && abs(other.atMs - dose.atMs) < Duration.days(1).signedMs
+        {
+            report.skip("A recent dose names no medicine that can be read. Check the total.")
+        }
         for ingredient in product.ingredients.isEmpty ? [prescribed.name] : product.ingredients {
             let same = near.filter {
                 $0.dose.order == dose.order

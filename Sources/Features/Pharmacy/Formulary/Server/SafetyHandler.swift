@@ -64,14 +64,16 @@ package struct SafetyHandler: RouteHandler {
     }
 
     /// Checks a dose that is about to be given, together with earlier ones.
+    ///
+    /// - Parameter hidden: those that the caller may not read.
     package func safetyCheck(
-        giving dose: GivenDose, after earlier: [GivenDose], prescribed: ProposedMedicine,
-        for patient: StoredVersion
+        giving dose: GivenDose, after earlier: [GivenDose], hidden: [GivenDose],
+        prescribed: ProposedMedicine, for patient: StoredVersion
     ) async throws -> SafetyReport {
         var check = try await RecordCheck(of: patient, reader)
         try await check.read(for: [prescribed])
         return try SafetyCheck(prescribed, check.profile, services).report(
-            giving: dose, after: earlier, prescribed: prescribed)
+            giving: dose, after: earlier, hidden: hidden, prescribed: prescribed)
     }
 
     /// Checks a new allergy against the current medicines.

@@ -52,6 +52,13 @@ private struct CheckedLine {
         return last.isEmpty ? "No dose is recorded." : last.joined(separator: "; ") + "."
     }
 
+    /// Whether a dose of this prescription among others makes one at this time too soon.
+    func isSoon(atMs ms: Int64, after doses: [GivenDose]) -> Bool {
+        let times = doses.filter { $0.order == order.stored.row.reference }.map(\.atMs)
+        guard !times.isEmpty else { return false }
+        return item.schedule.isSoon(atMs: ms, after: times + item.given.map(\.startMs)) ?? true
+    }
+
     /// What the nurse must confirm before a dose at this time.
     func warnings(atMs ms: Int64, dose typed: String) -> [String] {
         var warnings = order.caveat.map { ["it is \($0)"] } ?? []
@@ -79,7 +86,8 @@ private struct CheckedLine {
 extension EntryForm {
     static let round = EntryForm(
         name: "round", label: translatable("Medication round"), title: "Medication round",
-        hint: "Only what is prescribed at this site is listed. The medication list has the rest.",
+        hint: "This lists what is prescribed at this site, as far as you may read it. The "
+            + "medication list has other sites' medicines too.",
         roles: CareRoles.clinicians,
         isTranslated: false, next: { _ in "/care/round" },
         fields: { chart in
@@ -134,6 +142,7 @@ extension Chart {
         let time = try handler.past("time", values)
         if let discharge = try await discharge() { confirm([discharge]) }
         var given = round.given
+        let hidden = try await round.hiddenDoses(handler)
         var entries = [JSONObject]()
         for line in lines {
             let own = values.within(line.prefix)
@@ -142,7 +151,7 @@ extension Chart {
                 entries.append(try administration(line, own, at: time, fullURL: url))
                 guard own["outcome"] == "given" else { continue }
                 let atMs = LocalTime(time)?.ms ?? handler.nowMs
-                let alerts = try await check(line, own, atMs: atMs, after: &given)
+                let alerts = try await check(line, own, atMs: atMs, after: &given, hidden: hidden)
                 entries += try alerts.map { try issue($0, line, own, administration: url) }
             } catch let error as FormError {
                 throw error.prefixed(line.prefix)
@@ -155,7 +164,8 @@ extension Chart {
     ///
     /// - Returns: the severe alerts against which it is given.
     private func check(
-        _ line: CheckedLine, _ values: FormValues, atMs: Int64, after given: inout [GivenDose]
+        _ line: CheckedLine, _ values: FormValues, atMs: Int64, after given: inout [GivenDose],
+        hidden: [GivenDose]
     ) async throws -> [SafetyAlert] {
         let order = line.order
         if let refusal = line.check.refusal {
@@ -165,10 +175,13 @@ extension Chart {
             of: order.json, amount: values["dose"], route: line.step?["route"], atMs: atMs,
             order: order.stored.row.reference)
         let totals = try await SafetyHandler(handler.context).safetyCheck(
-            giving: dose, after: given, prescribed: ProposedMedicine(resource: order.json),
-            for: patient.stored)
+            giving: dose, after: given, hidden: hidden,
+            prescribed: ProposedMedicine(resource: order.json), for: patient.stored)
+        var alerts = line.check.alerts + totals.alerts
+        if !alerts.contains(.hiddenDoses), line.isSoon(atMs: atMs, after: hidden) {
+            alerts.append(.hiddenDoses)
+        }
         given.append(dose)
-        let alerts = line.check.alerts + totals.alerts
         let warnings = line.warnings(atMs: atMs, dose: values["dose"] ?? "") + totals.notChecked
         guard alerts.isEmpty || values["reason"]?.contains(where: \.isLetter) == true else {
             let all = alerts.map(\.text) + warnings + ["To give it, say why."]

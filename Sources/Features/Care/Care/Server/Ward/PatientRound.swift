@@ -42,11 +42,15 @@ struct RoundLine {
 
 /// A patient's prescriptions on the ward, and all her recorded doses.
 struct PatientRound {
-    static let hiddenNotice = "You may not read all prescriptions. Ask a doctor what else is due."
+    static let hiddenNotice =
+        "You may not read all prescriptions and doses. Ask a doctor what else is due."
+    private static let recorded = ["completed", "in-progress", "not-done", "stopped"]
 
     let lines: [RoundLine]
-    /// Whether an inpatient has an active prescription that the reader may not see.
+    /// Whether an inpatient has an active prescription that the reader may not see, or such a dose
+    /// of a listed one.
     let hasHidden: Bool
+    private let subjects: [Identifier]
     private let doses: [CareRecord]
     private let medicines: [MedicationEntry]
 
@@ -58,16 +62,19 @@ struct PatientRound {
         let doses = try await care.search(
             "MedicationAdministration",
             [
-                ("patient", patient.id), ("status", "completed,in-progress,not-done,stopped"),
+                ("patient", patient.id), ("status", Self.recorded.joined(separator: ",")),
                 ("_sort", "-effective-time"),
             ], atMost: SearchQuery.countMax)
         let zone = care.zone
         let offset = zone.isKnown ? zone.local(LocalTime(ms: care.nowMs)).offsetMinutes : nil
         let current = Set(list.current.map(\.stored.row.reference))
-        hasHidden = try stay?.isStay == true && Self.hides(patient, care)
+        let orders = list.current.filter { $0.isPrescription && !$0.isCopy }
+        let subjects = try care.reader.combined(patient.stored.row.record).subjects
+        hasHidden = try stay?.isStay == true && Self.hides(besides: orders, of: subjects, care)
+        self.subjects = subjects
         self.doses = doses
         medicines = list.current + list.past
-        lines = list.current.filter { $0.isPrescription && !$0.isCopy }.map { order in
+        lines = orders.map { order in
             // A changed prescription is a new record, and its predecessor's doses still count.
             let requests = [
                 order.stored.row.reference, order.json.reference("priorPrescription")?.literal,
@@ -87,32 +94,57 @@ struct PatientRound {
         }.sorted { $0.rank < $1.rank }
     }
 
-    private static func hides(_ patient: CareRecord, _ care: CareReader) throws -> Bool {
-        guard let subject = try care.records.index.subject(of: patient.stored.row.record) else {
-            return false
+    private static func hides(
+        besides orders: [MedicationEntry], of subjects: [Identifier], _ care: CareReader
+    ) throws -> Bool {
+        guard !subjects.isEmpty else { return false }
+        let active = [.subject(anyOf: subjects), CopyMark.absent, status(["active"])]
+        guard try care.hidden("MedicationRequest", active).isEmpty else { return true }
+        guard !orders.isEmpty else { return false }
+        let requests = orders.map {
+            ReferenceMatch(type: "MedicationRequest", id: $0.stored.row.fhirID)
         }
-        let clauses: [IndexClause] = [
-            .subject(anyOf: [subject]), CopyMark.absent,
-            .token(parameter: "status", anyOf: [.anySystem(code: "active")]),
+        let doses: [IndexClause] = [
+            .subject(anyOf: subjects), .reference(parameter: "request", anyOf: requests),
+            status(recorded),
         ]
-        let query = IndexQuery(type: "MedicationRequest", clauses: clauses, limit: .max)
-        return try care.records.index.rows(query, in: .whole).contains {
-            try !care.reader.judge($0, .read).decision.isPermitted
-        }
+        return try !care.hidden("MedicationAdministration", doses).isEmpty
+    }
+
+    private static func status(_ codes: [String]) -> IndexClause {
+        .token(parameter: "status", anyOf: codes.map { .anySystem(code: $0) })
     }
 
     /// What she was given, of any medicine and under any prescription.
-    var given: [GivenDose] {
-        doses.filter(\.wasGiven).map { dose in
-            let request = dose.json.reference("request")?.literal
-            let order = medicines.first { $0.stored.row.reference == request }
-            let dosage = dose.json["dosage"]
-            return GivenDose(
-                of: order?.json ?? dose.json,
-                amount: dosage?.quantity("dose")?.displayText ?? dosage?["text"]?.filled,
-                route: dosage?["route"], atMs: dose.startMs, order: request,
-                record: dose.stored.row.record)
-        }
+    var given: [GivenDose] { doses.filter(\.wasGiven).map(given) }
+
+    /// The doses that the reader may not see. They MUST NOT be shown or named.
+    func hiddenDoses(_ care: CareReader) async throws -> [GivenDose] {
+        guard !subjects.isEmpty else { return [] }
+        let rows = try care.hidden(
+            "MedicationAdministration", [.subject(anyOf: subjects), Self.status(Self.recorded)])
+        return try await care.records.open(rows, isDecided: true).map { try CareRecord($0) }
+            .filter(\.wasGiven).map(given)
+    }
+
+    private func given(_ dose: CareRecord) -> GivenDose {
+        let request = dose.json.reference("request")?.literal
+        let order = medicines.first { $0.stored.row.reference == request }
+        let dosage = dose.json["dosage"]
+        return GivenDose(
+            of: order?.json ?? dose.json,
+            amount: dosage?.quantity("dose")?.displayText ?? dosage?["text"]?.filled,
+            route: dosage?["route"], atMs: dose.startMs, order: request,
+            record: dose.stored.row.record)
+    }
+}
+
+extension CareReader {
+    /// The matching records that the caller may not read.
+    fileprivate func hidden(_ type: String, _ clauses: [IndexClause]) throws -> [VersionRow] {
+        let query = IndexQuery(type: type, clauses: clauses, limit: .max)
+        return try records.index.rows(query, in: .whole)
+            .filter { try !reader.judge($0, .read).decision.isPermitted }.map(\.row)
     }
 }
 
