@@ -10,7 +10,7 @@ struct OptionSetting: Sendable {
     let name: String
     let read: @Sendable (any SingleValueDecodingContainer) throws -> Default
 
-    /// One for each option but `--config`.
+    /// One for each option but `--config` and `--take-over`, which must not apply to every start.
     static let all: [OptionSetting] = [
         OptionSetting("data", \.dataFolder),
         OptionSetting("member", \.member),
@@ -62,7 +62,6 @@ struct OptionSetting: Sendable {
         OptionSetting("backupKey", \.backup.backupKey),
         OptionSetting("backupWait", \.backup.backupWait),
         OptionSetting("backupKeep", \.backup.backupKeep),
-        OptionSetting("takeOver", \.backup.takeOver),
         OptionSetting("coldLogs", \.backup.coldLogs),
         OptionSetting("coldLogsDays", \.backup.coldLogsDays),
         OptionSetting("anchorRPC", \.anchor.anchorRPC),

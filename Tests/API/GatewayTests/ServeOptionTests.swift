@@ -26,7 +26,7 @@ struct ServeOptionTests {
         #expect(options.count > 40)
         for option in options {
             let flag = try #require((option["preferredName"] as? [String: String])?["name"])
-            guard !["config", "help"].contains(flag) else { continue }
+            guard !["config", "help", "take-over"].contains(flag) else { continue }
             let isFlag = option["kind"] as? String == "flag"
             let isList = option["isRepeating"] as? Bool == true
             let word = flag.replacing("-", with: "")
@@ -55,6 +55,7 @@ struct ServeOptionTests {
         #expect(try command(["join": "link"], ["--snapshot=file"]).snapshot == "file")
         #expect(throws: ValidationError.self) { try command([:], ["--snapshot=file"]) }
         #expect(throws: ValidationError.self) { try command(["sample": true], ["--join=link"]) }
+        #expect(throws: CommandFailure.self) { try command(["takeOver": true], []) }
     }
 
     @Test(arguments: [

@@ -89,6 +89,26 @@ struct CommandBackupTests {
         #expect(verified.exit == 0, "\(verified)")
     }
 
+    @Test(.soak) func aLaterWriteFailsItsVerificationUnlessAllowedFor() async throws {
+        let folder = try TempFolder("backup")
+        let server = try await RunningServer.start(folder.path + "/data")
+        func verify(_ options: String...) async throws -> CommandResult {
+            try await CairnBinary.run(
+                [
+                    "backup", "verify", "--from", folder.path + "/copy", "--keys",
+                    folder.path + "/keys", "--data", server.data, "--scratch", folder.path,
+                ] + options, environment: Self.passphrase)
+        }
+        try await server.client().put(resource: "Patient/a")
+        #expect(try await backup(server.data, folder).result(timeoutSeconds: 120).exit == 0)
+        #expect(try await verify().exit == 0)
+        try await server.client().put(resource: "Patient/b")
+        let stale = try await verify()
+        #expect(stale.exit == 1 && stale.stderr.contains("lacks 1 transaction"), "\(stale)")
+        let allowed = try await verify("--grace-hours", "36")
+        #expect(allowed.exit == 0 && allowed.stdout.contains("not protected"), "\(allowed)")
+    }
+
     /// Cut off anywhere, a backup leaves the one before, and a restore leaves no folder.
     @Test(.soak) func killedAnywhereItLeavesAWholeOneOrNone() async throws {
         let node = try await StoppedNode.make(seed: 65)

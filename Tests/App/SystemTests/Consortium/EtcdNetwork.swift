@@ -66,18 +66,26 @@ final class EtcdNetwork: Sendable {
     @discardableResult
     func admit(_ member: MemberNode, by voters: [MemberNode]) async throws -> String {
         let link = try await voters[0].output(["network", "invite"])
+        let (joining, id) = try await askToJoin(member, at: voters[0], link: link)
+        try await decide(["network", "admit", id, "--yes"], by: voters)
+        try await member.adopt(joining)
+        return link
+    }
+
+    /// Starts a new member's node, and waits until the inviting member has its request.
+    func askToJoin(_ member: MemberNode, at inviter: MemberNode, link: String) async throws
+        -> (process: ChildProcess, id: String)
+    {
         let joining = try member.spawn(["--member", member.name, "--join", link])
         var id = ""
         try await Network.eventually("\(member.name) asks to join") {
             guard joining.isRunning else { throw Problem(description: joining.stderr) }
-            let waiting = try await voters[0].output(["network", "requests"])
+            let waiting = try await inviter.output(["network", "requests"])
             let line = waiting.split(separator: "\n").first { $0.contains(member.name) }
             id = String(line?.prefix { $0 != " " } ?? "")
             return (!id.isEmpty, joining.stderr)
         }
-        try await decide(["network", "admit", id, "--yes"], by: voters)
-        try await member.adopt(joining)
-        return link
+        return (joining, id)
     }
 
     /// Runs a command at the first voter. If it makes a proposal, the others approve in turn until

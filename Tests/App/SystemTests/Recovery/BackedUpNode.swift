@@ -75,6 +75,16 @@ struct BackedUpNode {
             NSTemporaryDirectory(),
         ])
     }
+
+    /// Leaves an empty mount point in the target's place, as when a share is unmounted.
+    func unmount() throws {
+        try node.server().signal(SIGSTOP)
+        try FileManager.default.moveItem(atPath: target, toPath: target + ".away")
+        try FileManager.default.createDirectory(atPath: target, withIntermediateDirectories: false)
+        try node.server().signal(SIGCONT)
+    }
+
+    func mount() { #expect(rename(target + ".away", target) == 0) }
 }
 
 extension BackedUpNode {

@@ -95,6 +95,55 @@ import Testing
         try await site.expect("backup", "is missing")
     }
 
+    @Test(.soak) func aLongLogExpiresAfterItsDaysAndADamagedBlobIsReplaced() async throws {
+        let clock = try await SetClock()
+        var settings = site.node.settings
+        settings.arguments += ["--backup-keep", "2"]
+        settings.environment = clock.environment
+        let node = MemberNode(name: "Hospital", settings)
+        try await node.start()
+        try await BackedUpNode(node: node).setUp()
+        // Each write is a round, and a folder has 4,096 of them.
+        for number in 0..<4_200 { try await node.client().put(resource: "Patient/p\(number)") }
+        let rounds = site.target + "/continuous/rounds"
+        #expect(try FileManager.default.contentsOfDirectory(atPath: rounds).count == 2)
+        #expect(try await drill([], "p0", "p4199") == [200, 200])
+
+        let start = Date()
+        var client = try await node.client()
+        for day in 1...4 {
+            let snapshots = try site.objects(.snapshotEnd)
+            try clock.set(Int64(day) * 25 * 3_600)
+            try await Network.eventually("the snapshot of day \(day)") {
+                (try !site.objects(.snapshotEnd).isSubset(of: snapshots), node.log)
+            }
+            let token = try await clock.run(["token"], at: node.server()).stdout
+            client = HTTPClient(url: node.url, token: token.trimmingCharacters(in: .newlines))
+            #expect(try await client.put(resource: "Patient/d\(day)").status == 201)
+        }
+        try await Network.eventually("the first days are deleted") {
+            (try FileManager.default.contentsOfDirectory(atPath: rounds).count == 1, node.log)
+        }
+        func until(hours: Double) -> [String] {
+            ["--until", (start + hours * 3_600).ISO8601Format()]
+        }
+        #expect(try await drill(until(hours: 60), "p0", "d2", "d3") == [200, 200, 404])
+        let expired = try await site.restore(into: site.data + "2", until(hours: 30))
+        #expect(expired.stderr.contains("history begins at"), "\(expired)")
+
+        let blobs = site.target + "/continuous/blobs/"
+        for name in try FileManager.default.subpathsOfDirectory(atPath: blobs) where name.count > 62
+        {
+            try Data("rotten".utf8).write(to: URL(filePath: blobs + name))
+        }
+        try await client.wait("/api/v1/checks", for: "was altered")
+        try await Network.eventually("the blobs are replaced", seconds: 180) {
+            _ = try await client.get("/api/v1/checks")
+            let restored = try await site.restore(into: "\(site.data)-\(UUID())", ["--drill"])
+            return (restored.exit == 0, "\(restored)")
+        }
+    }
+
     @Test(.soak) func aRestoredCopyTakesOverOnlyFromASilentOwner() async throws {
         try await site.node.start()
         try await site.setUp()

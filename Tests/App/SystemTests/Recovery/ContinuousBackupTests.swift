@@ -74,12 +74,7 @@ import Testing
         let client = try await site.node.client()
         try await client.put(resource: "Patient/a")
         let snapshots = try site.objects(.snapshotEnd)
-        // As when a share is unmounted.
-        try site.node.server().signal(SIGSTOP)
-        try FileManager.default.moveItem(atPath: site.target, toPath: site.target + ".away")
-        try FileManager.default.createDirectory(
-            atPath: site.target, withIntermediateDirectories: false)
-        try site.node.server().signal(SIGCONT)
+        try site.unmount()
         for _ in 0..<2 {
             #expect(try await client.put(resource: "Patient/b", key: "b").status == 503)
         }
@@ -92,7 +87,7 @@ import Testing
         try await site.node.start()
         try await site.expect("backup", "the target is empty")
         #expect(try FileManager.default.contentsOfDirectory(atPath: site.target) == [])
-        #expect(rename(site.target + ".away", site.target) == 0)
+        site.mount()
         try await client.waitUntilItWrites()
         #expect(try snapshots.count == 1 && snapshots == site.objects(.snapshotEnd))
         let forgotten = try await CairnBinary.run([
@@ -131,11 +126,45 @@ import Testing
         #expect(try await site.verify().stderr.contains("outdated"))
         try await without.kill()
         try FileManager.default.removeItem(atPath: site.data)
-        try await site.restore()
+        let restored = try await site.restore(into: site.data, ["--take-over"])
+        #expect(restored.exit == 1 && restored.stderr.contains("outdated"), "\(restored)")
+        try await site.node.start()
         try await site.node.client().waitUntilItWrites()
         #expect(try await site.node.client().warnsOfLoss("/patients/a"))
         try await site.node.stop()
         #expect(try await CairnBinary.run(["verify", "--data", site.data]).exit == 1)
+    }
+
+    @Test(.soak, .enabled(if: EtcdNetwork.isPossible, "etcd is missing"))
+    func anAdmissionWaitsForTheBackupAndAnEarlierPointCatchesUp() async throws {
+        let network = try await EtcdNetwork(members: 1, etcdCount: 1, onEtcd: false) {
+            _, settings, _ in
+            settings.arguments += ["--backup-to", settings.data + ".backup"]
+        }
+        let founder = BackedUpNode(node: network.members[0])
+        try await founder.setUp()
+        let clinic = MemberNode(
+            name: "Clinic",
+            .init(
+                data: folder.path + "/clinic", port: try Network.freePort(),
+                peerPort: try Network.freePort()))
+        let link = try await founder.node.output(["network", "invite"])
+        let (joining, id) = try await network.askToJoin(clinic, at: founder.node, link: link)
+        try founder.unmount()
+        let admitted = try await founder.node.run(["network", "admit", id, "--yes"])
+        #expect(admitted.exit != 0 && admitted.stderr.contains("backup"), "\(admitted)")
+        try await Task.sleep(for: .seconds(10))
+        #expect(joining.isRunning && !joining.stdout.contains("ready"), "\(joining.stderr)")
+        founder.mount()
+        try await clinic.adopt(joining)
+
+        let before = Date().formatted(Date.ISO8601FormatStyle(includingFractionalSeconds: true))
+        try await clinic.client().waitUntilItWrites()
+        let head = try await network.agree([founder.node, clinic])
+        try await founder.destroy()
+        try await founder.restore(["--until", before])
+        try await founder.node.client().waitUntilItWrites()
+        #expect(try await network.agree([founder.node, clinic]).height > head.height)
     }
 
     @Test(.soak, .enabled(if: S3Service.isThere, "\(S3Service.absence)"))

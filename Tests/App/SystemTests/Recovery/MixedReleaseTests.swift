@@ -28,10 +28,7 @@ struct MixedReleaseTests {
         try await upgraded.client().waitUntilItWrites()
         if release.commit == DemoUpgradeTests.releases.last?.commit {
             // Its command counts the blocks from the last signature, which 0.6.0 would misread.
-            let wallet = upgraded.settings.data + "/wallets/administrator.wallet"
-            let early = try await ChildProcess(
-                program, ["network", "activate", "--server", upgraded.url, "--wallet", wallet]
-            ).result(timeoutSeconds: 60)
+            let early = try await run(program, ["network", "activate"], at: upgraded)
             try #require(early.stderr.contains("would fork"), "\(early)")
         }
         try await network.decide(["network", "activate", "--after", "30"], by: [upgraded, older])
@@ -41,6 +38,50 @@ struct MixedReleaseTests {
         }
         try await upgraded.client().waitUntilItWrites()
         try await network.agree([upgraded, try await upgrade(older)])
+    }
+
+    /// 0.7.0 proposes an activation whose height 0.6.0 reads differently.
+    @Test(.soak) func aForkStopsWritesUntilTheOtherMemberIsRestored() async throws {
+        let places = try DemoUpgradeTests.releases.map { try TempFolder($0.commit) }
+        defer { withExtendedLifetime(places) {} }
+        var programs = [String]()
+        for (release, place) in zip(DemoUpgradeTests.releases, places) {
+            programs.append(try await release.unpack(into: place))
+        }
+        let network = try await EtcdNetwork(members: 2, etcdCount: 1) { _, settings, _ in
+            settings.program = programs[0]
+        }
+        var first = try await change(network.members[0], to: programs[2])
+        var second = try await change(network.members[1], to: programs[2])
+        try await second.client().waitUntilItWrites()
+        let data = second.settings.data
+        let key = data + ".key"
+        let files = ["--keys", data + ".keys", "--data", data, "--offline-key"]
+        _ = try await second.output(
+            ["escrow", "offline-key", "create", "--out", key, "--public", key + ".pub"])
+        let saved = try await ChildProcess(
+            programs[2], ["backup", "--to", data + ".backup"] + files + [key + ".pub"]
+        ).result(timeoutSeconds: 60)
+        try #require(saved.exit == 0, "\(saved)")
+        let proposal = try Network.proposal(
+            await run(programs[2], ["network", "activate", "--after", "3"], at: first))
+
+        first = try await change(first, to: nil)
+        second = try await change(second, to: programs[1])
+        let approved = try await run(programs[1], ["network", "approve", proposal], at: second)
+        try #require(approved.stdout.contains("carried-out"), "\(approved)")
+        try await first.client().wait("/readyz", for: "another history")
+        let refused = try await first.client().put(resource: "Patient/a")
+        #expect(refused.status == 503 && refused.text.contains("Forks"), "\(refused)")
+
+        try await second.stop()
+        try FileManager.default.removeItem(atPath: data)
+        let restored = try await CairnBinary.run(
+            ["restore", "--from", data + ".backup"] + files + [key])
+        try #require(restored.exit == 0, "\(restored)")
+        second = try await change(second, to: nil)
+        for member in [first, second] { try await member.client().waitUntilItWrites() }
+        try await network.agree([first, second])
     }
 
     @Test(.soak) func aContinuousBackupOfTheLastReleaseRestoresAndGoesOn() async throws {
@@ -68,11 +109,25 @@ struct MixedReleaseTests {
     }
 
     private func upgrade(_ member: MemberNode) async throws -> MemberNode {
-        try await member.stop()
+        try await change(member, to: nil)
+    }
+
+    /// Restarts a member with a release's program, or with this one.
+    private func change(_ member: MemberNode, to program: String?) async throws -> MemberNode {
+        if member.isRunning { try await member.stop() }
         var settings = member.settings
-        settings.program = nil
-        let upgraded = MemberNode(name: member.name, settings)
-        try await upgraded.start()
-        return upgraded
+        settings.program = program
+        let changed = MemberNode(name: member.name, settings)
+        try await changed.start()
+        return changed
+    }
+
+    private func run(_ program: String, _ command: [String], at member: MemberNode) async throws
+        -> CommandResult
+    {
+        let wallet = member.settings.data + "/wallets/administrator.wallet"
+        return try await ChildProcess(
+            program, command + ["--server", member.url, "--wallet", wallet]
+        ).result(timeoutSeconds: 60)
     }
 }

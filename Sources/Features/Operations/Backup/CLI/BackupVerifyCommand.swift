@@ -9,8 +9,7 @@ struct BackupVerifyCommand: AsyncParsableCommand {
             Restores it into a scratch folder, replays the ledger, decrypts every record and \
             compares it with the ledger, then deletes the copy. It contacts no member and no \
             storage backend. Without --offline-key, the keys in --data open a continuous backup. \
-            Exits with 1 if the backup is damaged, or lacks writes of the node in --data: any, for \
-            a continuous backup, and those older than 36 hours for a periodic one.
+            Exits with 1 if the backup is damaged, or lacks writes of the node in --data.
             """,
         examples: "--from ../backup --data ./data",
         "--from ../backup --offline-key recovery.key")
@@ -22,6 +21,8 @@ struct BackupVerifyCommand: AsyncParsableCommand {
     @OptionGroup var running: BackupNodeOptions
     @Option(help: "A folder with room for the whole node. It briefly holds unprotected keys.")
     var scratch = "/var/tmp"
+    @Option(help: "Accept a backup that lacks only writes of so many last hours.")
+    var graceHours: UInt16 = 0
     @OptionGroup var node: KeyOptions
     @OptionGroup var output: OutputOptions
 
@@ -99,7 +100,7 @@ struct BackupVerifyCommand: AsyncParsableCommand {
     private func requireCurrent(_ summary: Restore.Summary, lacking later: [UInt64], nowMs: UInt64)
         throws
     {
-        let graceMs = source.keys == nil ? 0 : BackupTarget.ageMax.ms
+        let graceMs = Duration.hours(Int(graceHours)).ms
         guard summary.isAbandoned || later.contains(where: { $0 + graceMs <= nowMs }) else {
             return
         }
@@ -110,7 +111,9 @@ struct BackupVerifyCommand: AsyncParsableCommand {
                 + (later.isEmpty
                     ? "the node went on without it"
                     : "lacks \(Counted.text(later.count, "transaction"))"),
-            hint: source.keys == nil ? "`cairn doctor` says why" : "back up again")
+            hint: source.keys == nil
+                ? "`cairn doctor` says why"
+                : "back up again; a node that is in use needs --grace-hours, such as 36")
     }
 
     private func tell(_ report: VerificationReport, _ summary: Restore.Summary, laterWrites: Int) {

@@ -53,7 +53,7 @@ struct RestoreCommand: AsyncParsableCommand {
             Every file is checked, and nothing is overwritten. The next start replays the whole \
             chain, which takes time, and fetches newer blocks from the other members. Charts that \
             may lack records say so until staff review them. Of a damaged continuous backup, all \
-            that precedes the damage is restored, and the command exits with 1.
+            that precedes the damage is restored. It then exits with 1, as for an outdated backup.
             """,
         examples: "--from ../backup --offline-key recovery.key --data ./data",
         "--from ../backup --offline-key safe.key --data ./drill --drill",
@@ -101,17 +101,20 @@ struct RestoreCommand: AsyncParsableCommand {
                     + "`cairn backup` made"
             )
         }
-        if summary.isAbandoned {
-            Output.error("warning: the node went on without this backup, which is outdated\n")
-        }
         for damage in summary.damage.prefix(Self.linesMax) { Output.error("warning: \(damage)\n") }
         report(summary)
-        guard summary.hasLoss else { return }
-        throw CommandFailure(
-            .checkFailed, "damaged",
-            "the backup is damaged: \(data) was restored and can be started, but records are lost",
-            hint: "use another copy of the backup if you have one; otherwise start the node, and "
-                + "have staff go through Lost records")
+        if summary.hasLoss { throw loss("damaged", "the backup is damaged") }
+        if summary.isAbandoned {
+            throw loss("stale", "the node went on without this backup, which is outdated")
+        }
+    }
+
+    private func loss(_ code: String, _ cause: String) -> CommandFailure {
+        CommandFailure(
+            .checkFailed, code,
+            "\(cause): \(data) was restored and can be started, but records are lost",
+            hint: "use another backup if you have one; otherwise start the node, and have staff "
+                + "go through Lost records")
     }
 
     private func report(_ summary: Restore.Summary) {

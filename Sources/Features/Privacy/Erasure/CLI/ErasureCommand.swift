@@ -118,8 +118,8 @@ struct ErasureCertificateCommand: AsyncParsableCommand {
             Output.error(TerminalText.escaped(note) + "\n")
         }
         Output.error(
-            "note: older key backups can still decrypt older data backups; replace both with "
-                + "`cairn backup`\n"
+            "note: older key backups can still decrypt older data backups; if you make periodic "
+                + "ones, replace both with `cairn backup`\n"
         )
     }
 
