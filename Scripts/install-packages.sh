@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # Installs the system packages that are missing (Debian, Ubuntu). Says nothing when all are there.
 #
-# usage: Scripts/install-packages.sh [--tests | --ceph | --packaging | --image | --openid | --rust | --valgrind]
+# usage: Scripts/install-packages.sh [--tests | --ceph | --clients | --packaging | --image
+#                                    | --openid | --rust | --valgrind]
 #   --tests      also what only the tests use
 #   --ceph       also Ceph, a second S3 service for them: 70 MB
+#   --clients    also Java, ab, h2load and nginx, the soak's HTTP clients: 150 MB
 #   --packaging  also what make install and make package use
 #   --image      also buildah and debootstrap, with which the soak builds the image
 #   --openid     also Glewlwyd, the soak's OpenID provider
@@ -50,6 +52,9 @@ if [ "${1:-}" = --tests ]; then
 fi
 [ "${1:-}" != --ceph ] || needed+=(
     ceph-mon:bin/ceph-mon ceph-osd:bin/ceph-osd radosgw:bin/radosgw
+)
+[ "${1:-}" != --clients ] || needed+=(
+    default-jdk-headless:bin/javac apache2-utils:bin/ab nghttp2-client:bin/h2load nginx:sbin/nginx
 )
 [ "${1:-}" != --packaging ] || needed+=(binutils:bin/strip patchelf:bin/patchelf)
 [ "${1:-}" != --image ] || needed+=(
@@ -125,6 +130,7 @@ services=()
 [[ " ${missing[*]} " != *" etcd-server "* ]] || services+=(etcd)
 [[ " ${missing[*]} " != *" prometheus "* ]] || services+=(prometheus)
 [[ " ${missing[*]} " != *" glewlwyd "* ]] || services+=(glewlwyd)
+[[ " ${missing[*]} " != *" nginx "* ]] || services+=(nginx)
 policy=/usr/sbin/policy-rc.d
 owns_policy=
 

@@ -91,7 +91,11 @@ package final class GatewayResponder: Sendable {
         if isProblem {
             response = try await ResponseEncoding(request.head, target).encode(response)
         }
-        if request.method == .head { response = response.createHeadResponse() }
+        if request.method == .head {
+            let length = response.headers[.contentLength]
+            response = response.createHeadResponse()
+            response.headers[.contentLength] = length
+        }
         response.headers.set(HTTPField(name: .requestID, value: requestID))
         sites.mark(&response)
         if let body, !body.isDrained {

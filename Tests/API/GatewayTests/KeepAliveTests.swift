@@ -3,6 +3,8 @@ import Testing
 
 /// Several requests on one connection.
 @Suite(.serialized, .sharedServer) struct KeepAliveTests {
+    private static let stream = "/api/v1/ledger/main/events"
+
     private func request(_ line: String, _ fields: String..., body: String = "") -> String {
         let length = body.isEmpty ? [] : ["Content-Length: \(body.utf8.count)"]
         return ([line + " HTTP/1.1", "Host: localhost"] + fields + length + ["", body]).joined(
@@ -15,6 +17,17 @@ import Testing
             try socket.write(Array(requests.joined().utf8))
             return try requests.map { try socket.readResponse(isHead: $0.hasPrefix("HEAD")) }
         }
+    }
+
+    /// The response to a request, after which the server must close.
+    private func last(_ request: String) async throws -> TestResponse {
+        let text = request + self.request("GET /livez")
+        let (answer, rest) = try await TestSocket.with(port: SharedServer.server.port) { socket in
+            try socket.write(Array(text.utf8))
+            return (try socket.readResponse(), try socket.readToEnd())
+        }
+        #expect(answer.headers["connection"] == "close" && rest.isEmpty)
+        return answer
     }
 
     @Test func pipelinedRequestsAreAnsweredInOrder() async throws {
@@ -50,11 +63,57 @@ import Testing
     }
 
     @Test func anUnreadBodyIsNeverTakenForARequest() async throws {
+        let answer = try await last(request("POST /fhir/Patient", body: request("GET /livez")))
+        #expect(answer.status == 401)
+    }
+
+    @Test(arguments: ["Upgrade, HTTP2-Settings", "keep-alive , upgrade"])
+    func anOfferToUpgradeIsIgnored(options: String) async throws {
+        let token = "Authorization: Bearer \(try await SharedServer.server.token())"
+        let offer = "Connection: \(options)\r\nUpgrade: h2c"
+        let create = request(
+            "POST /fhir/Basic", token, offer, "Content-Type: application/fhir+json",
+            body: #"{"resourceType":"Basic","code":{"text":"offered"}}"#)
         let answers = try await pipeline([
-            request("POST /fhir/Patient", body: request("GET /fhir/Patient")),
-            request("GET /livez"),
+            request("GET /livez", offer), create, request("GET /livez", offer),
+            request("GET /fhir/Patient"),
         ])
-        #expect(answers.map(\.status) == [401, 200])
+        #expect(answers.map(\.status) == [200, 201, 200, 401])
+        #expect(answers[1].text.contains("offered"))
+    }
+
+    @Test func aTunnelIsRefusedAndNothingFollowsIt() async throws {
+        #expect(try await last(request("CONNECT localhost:1")).status >= 400)
+    }
+
+    @Test func anEmptyChunkedBodyIsNoBody() async throws {
+        let empty = request("GET /fhir/metadata", "Transfer-Encoding: chunked") + "0\r\n\r\n"
+        let answers = try await pipeline([empty, request("GET /livez")])
+        #expect(answers.map(\.status) == [200, 200])
+    }
+
+    @Test func anUnknownTransferCodingIsRefused() async throws {
+        let answer = try await last(request("POST /fhir", "Transfer-Encoding: gzip, chunked"))
+        #expect(answer.status == 400 && answer.text.contains("transfer coding"))
+    }
+
+    @Test func headStatesNoLengthForAStream() async throws {
+        let token = "Authorization: Bearer \(try await SharedServer.server.token())"
+        let answers = try await pipeline([
+            request("HEAD \(Self.stream)", token), request("HEAD /livez"), request("GET /livez"),
+        ])
+        #expect(answers.map(\.status) == [200, 200, 200])
+        #expect(answers.map { $0.headers["content-length"] } == [nil, "3", "3"])
+    }
+
+    @Test func anOldClientGetsNoChunksAndNoSecondResponse() async throws {
+        for fields in ["", "Connection: keep-alive\r\n"] {
+            #expect(try await last("GET /livez HTTP/1.0\r\n\(fields)\r\n").status == 200)
+        }
+        let token = "Authorization: Bearer \(try await SharedServer.server.token())"
+        let text = request("GET \(Self.stream)", token).replacing("HTTP/1.1", with: "HTTP/1.0")
+        let answer = try await pipeline([text])[0]
+        #expect(answer.status == 200 && answer.headers["transfer-encoding"] == nil)
     }
 
     @Test func aMalformedRequestIsRefusedAfterTheOnesBeforeIt() async throws {
@@ -72,13 +131,8 @@ import Testing
         #expect(statuses == [200, 200])
     }
 
-    @Test(arguments: ["/livez", "/fhir/metadata"])
-    func aConnectionClosesAfterItsLastResponse(path: String) async throws {
-        let text = request("GET \(path)", "Connection: close") + request("GET /livez")
-        let (answer, rest) = try await TestSocket.with(port: SharedServer.server.port) { socket in
-            try socket.write(Array(text.utf8))
-            return (try socket.readResponse(), try socket.readToEnd())
-        }
-        #expect(answer.status == 200 && rest.isEmpty)
+    @Test(arguments: ["/livez", "/fhir/metadata"], ["close", "Close", "TE, close"])
+    func aConnectionClosesAfterItsLastResponse(path: String, options: String) async throws {
+        #expect(try await last(request("GET \(path)", "Connection: \(options)")).status == 200)
     }
 }

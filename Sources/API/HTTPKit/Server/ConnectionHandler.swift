@@ -15,6 +15,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
     private let requests: RequestQueue
     private let connections: OpenConnections
     private let isSecure: Bool
+    private let decoder: RequestDecoder
     /// Writes below the encoder; `nil` once the connection is closed.
     private var wire: ChannelHandlerContext?
     /// The last request's header fields. Most come again, and are then not validated again.
@@ -23,6 +24,10 @@ final class ConnectionHandler: ChannelDuplexHandler {
     /// Requests whose answers have not ended.
     private var underWay = 0
     private var isReading = false
+    /// Whether the request that is being read offers an upgrade.
+    private var offersUpgrade = false
+    /// The version of the request after which the connection ends, once that has come.
+    private var finalVersion: HTTPVersion?
     private var isStopping = false
     private var hasAnswered = false
     private var lastActive = NIODeadline.now()
@@ -30,11 +35,12 @@ final class ConnectionHandler: ChannelDuplexHandler {
 
     init(
         _ requests: RequestQueue, _ connections: OpenConnections, isSecure: Bool,
-        encoder: ChannelHandlerContext
+        decoder: RequestDecoder, encoder: ChannelHandlerContext
     ) {
         self.requests = requests
         self.connections = connections
         self.isSecure = isSecure
+        self.decoder = decoder
         wire = encoder
     }
 
@@ -95,7 +101,8 @@ final class ConnectionHandler: ChannelDuplexHandler {
         lastActive = .now()
         switch Self.unwrapInboundIn(data) {
         case .head(let head):
-            do { requests.add(.head(try request(head))) } catch {
+            guard finalVersion == nil else { return requests.close() }
+            do { requests.add(.head(try framed(head))) } catch {
                 return requests.close(isMalformed: true)
             }
             // The connection counts as idle until the request is authenticated.
@@ -106,10 +113,30 @@ final class ConnectionHandler: ChannelDuplexHandler {
         case .end:
             isReading = false
             requests.add(.end)
+            decoder.hasStopped = offersUpgrade
+            offersUpgrade = false
         }
     }
 
     func channelReadComplete(context: ChannelHandlerContext) { requests.wake() }
+
+    /// The request, with exactly `Connection: close` if it is the connection's last.
+    private func framed(_ head: HTTPRequestHead) throws -> HTTPRequest {
+        var request = try request(head)
+        // NIO undoes only the chunks, and would pass other codings off as content.
+        if let coding = request.headerFields.value(.transferEncoding),
+            coding.lowercased() != "chunked"
+        {
+            throw HTTPParserError.invalidHeaderToken
+        }
+        let mayStop = head.method == .CONNECT || request.headerFields.contains(.upgrade)
+        offersUpgrade = mayStop && RequestDecoder.offersUpgrade(head)
+        if head.version.minor == 0 || !head.isKeepAlive || mayStop && !offersUpgrade {
+            finalVersion = head.version
+            request.headerFields[.connection] = "close"
+        }
+        return request
+    }
 
     private func request(_ head: HTTPRequestHead) throws -> HTTPRequest {
         guard head.uri.utf8.first == UInt8(ascii: "/") else {
@@ -167,7 +194,13 @@ final class ConnectionHandler: ChannelDuplexHandler {
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
         switch Self.unwrapOutboundIn(data) {
         case .head(let head):
-            context.write(Self.wrapOutboundOut(.head(.init(head))), promise: promise)
+            var head = HTTPResponseHead(head)
+            if finalVersion == .http1_0, underWay == 1 {
+                // Such a client knows neither interim responses nor chunks.
+                guard head.status.code >= 200 else { return promise?.succeed() ?? () }
+                head.version = .http1_0
+            }
+            context.write(Self.wrapOutboundOut(.head(head)), promise: promise)
         case .body(let bytes):
             context.write(Self.wrapOutboundOut(.body(.byteBuffer(bytes))), promise: promise)
         case .end(let trailers):

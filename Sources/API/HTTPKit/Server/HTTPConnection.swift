@@ -17,29 +17,31 @@ final class HTTPConnection: ServerChildChannelValue {
 
     /// Sets up the channel, on its event loop.
     init(_ channel: any Channel, _ connections: OpenConnections, isSecure: Bool) throws {
-        var limits = NIOHTTPDecoderLimitConfiguration()
-        limits.maxHeaderFieldSize = GatewayLimits.headerBytesMax
-        limits.maxHeaderListSize = GatewayLimits.headerBytesMax
-        limits.maxHeaderFieldCount = GatewayLimits.headerFieldsMax
         let pipeline = channel.pipeline.syncOperations
         let encoder = HTTPResponseEncoder()
+        let decoder = RequestDecoder()
+        // A decoder that runs holds back at most one header field.
         try pipeline.addHandlers(
-            encoder, ByteToMessageHandler(HTTPRequestDecoder(limitConfiguration: limits)))
+            encoder,
+            ByteToMessageHandler(decoder, maximumBufferSize: 2 * GatewayLimits.headerBytesMax))
         self.channel = channel
         requests = RequestQueue(channel)
         let handler = ConnectionHandler(
-            requests, connections, isSecure: isSecure,
+            requests, connections, isSecure: isSecure, decoder: decoder,
             encoder: try pipeline.context(handler: encoder))
         try pipeline.addHandler(handler)
         self.handler = NIOLoopBound(handler, eventLoop: channel.eventLoop)
     }
 
     /// Sends a response. It waits while the client does not read, so that answers cannot pile up.
-    func send(_ response: Response) async throws {
+    ///
+    /// - Parameter isHead: it answers HEAD, so that no chunk may follow even without a length.
+    func send(_ response: Response, isHead: Bool = false) async throws {
         let status = HTTPResponseStatus(
             statusCode: response.status.code, reasonPhrase: response.status.reasonPhrase)
         guard let size = response.body.contentLength, size <= Self.wholeBytesMax,
-            status.mayHaveResponseBody, response.headers.contains(.contentLength)
+            status.mayHaveResponseBody,
+            isHead && size == 0 || response.headers.contains(.contentLength)
         else {
             channel.writeAndFlush(HTTPResponsePart.head(response.head), promise: nil)
             return try await response.body.write(StreamWriter(channel: channel))

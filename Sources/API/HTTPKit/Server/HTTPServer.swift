@@ -64,13 +64,17 @@ package final class HTTPServer: Sendable {
                 response = Response(status: .internalServerError)
             }
             response.headers.set(date)
-            try await connection.send(response)
-            if request.headers.value(.connection) == "close" { return }
+            if request.headers.value(.connection) == "close" {
+                response.headers[.connection] = "close"
+            }
+            try await connection.send(response, isHead: request.method == .head)
+            if response.headers.value(.connection) == "close" { return }
         }
         guard connection.requests.endsInMalformedHead else { return }
         let problem = NodeError(
             .badRequest, "malformed HTTP request",
-            hint: "check the method, and that the headers are within 48 KiB and 100 fields")
+            hint: "use HTTP/1.1 with a known method, no transfer coding but chunked, and headers "
+                + "within 48 KiB and 100 fields")
         try await connection.send(
             .json(
                 ProblemResponse.bytes(problem, isFHIR: true), status: .badRequest, isFHIR: true,

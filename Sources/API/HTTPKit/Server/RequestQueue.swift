@@ -76,9 +76,20 @@ final class RequestQueue: Sendable {
         while true {
             await wait(turn)
             guard let part = take(turn) else { return nil }
-            guard case .head(let head) = part else { continue }
+            guard case .head(var head) = part else { continue }
+            if head.headerFields.contains(.transferEncoding), !head.headerFields.contains(.expect),
+                await isEmptyBody(turn)
+            {
+                head.headerFields[.transferEncoding] = nil
+            }
             return Request(head: head, body: body(turn))
         }
+    }
+
+    /// Waits for a body's first chunk. Some clients send every request in chunks.
+    private func isEmptyBody(_ turn: Int) async -> Bool {
+        await wait(turn)
+        return state.withLock { if case .end = $0.parts.first { true } else { false } }
     }
 
     /// A body that has arrived in one piece, or none, needs no stream.
