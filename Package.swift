@@ -171,7 +171,7 @@ struct Feature {
 
 let features = [
     Feature(
-        .privacy, "AuditReports", uses: ["Consent", "Directory"], [.tests],
+        .privacy, "AuditReports", uses: ["Consent", "Directory", "ReleasesContract"], [.tests],
         testsUse: ["Care", "Genomes", "PatientHome", "Releases", "SampleData"]
     ),
     Feature(.privacy, "BreakGlass", [.assets, .tests], testsUse: ["Inbox"], settings: unoptimised),
@@ -359,7 +359,8 @@ let features = [
     Feature(
         .operations, "Programs", uses: ["CFeatureFiles", "Wasm"],
         [.contract, .assets, .embedded, .tests],
-        testsUse: ["ChannelTestSupport", "Channels", "StandardContracts"], settings: unoptimised),
+        testsUse: ["ChannelTestSupport", "Channels", "ChildProcess", "StandardContracts"],
+        settings: unoptimised),
     Feature(
         .operations, "PublicAnchor",
         uses: ["CEthereum", "CFeatureFiles", "Genomes", "Insurance", "Studies"],

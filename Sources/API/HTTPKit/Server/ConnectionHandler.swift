@@ -15,7 +15,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
     private let requests: RequestQueue
     private let connections: OpenConnections
     private let isSecure: Bool
-    private let decoder: RequestDecoder
+    private let parser: RequestParser
     /// Writes below the encoder; `nil` once the connection is closed.
     private var wire: ChannelHandlerContext?
     /// The last request's header fields. Most come again, and are then not validated again.
@@ -35,12 +35,12 @@ final class ConnectionHandler: ChannelDuplexHandler {
 
     init(
         _ requests: RequestQueue, _ connections: OpenConnections, isSecure: Bool,
-        decoder: RequestDecoder, encoder: ChannelHandlerContext
+        parser: RequestParser, encoder: ChannelHandlerContext
     ) {
         self.requests = requests
         self.connections = connections
         self.isSecure = isSecure
-        self.decoder = decoder
+        self.parser = parser
         wire = encoder
     }
 
@@ -113,7 +113,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
         case .end:
             isReading = false
             requests.add(.end)
-            decoder.hasStopped = offersUpgrade
+            parser.hasStopped = offersUpgrade
             offersUpgrade = false
         }
     }
@@ -130,7 +130,7 @@ final class ConnectionHandler: ChannelDuplexHandler {
             throw HTTPParserError.invalidHeaderToken
         }
         let mayStop = head.method == .CONNECT || request.headerFields.contains(.upgrade)
-        offersUpgrade = mayStop && RequestDecoder.offersUpgrade(head)
+        offersUpgrade = mayStop && RequestParser.offersUpgrade(head)
         if head.version.minor == 0 || !head.isKeepAlive || mayStop && !offersUpgrade {
             finalVersion = head.version
             request.headerFields[.connection] = "close"

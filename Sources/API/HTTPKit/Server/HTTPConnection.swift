@@ -19,15 +19,15 @@ final class HTTPConnection: ServerChildChannelValue {
     init(_ channel: any Channel, _ connections: OpenConnections, isSecure: Bool) throws {
         let pipeline = channel.pipeline.syncOperations
         let encoder = HTTPResponseEncoder()
-        let decoder = RequestDecoder()
-        // A decoder that runs holds back at most one header field.
+        let parser = RequestParser()
+        // A parser that runs holds back at most one header field.
         try pipeline.addHandlers(
             encoder,
-            ByteToMessageHandler(decoder, maximumBufferSize: 2 * GatewayLimits.headerBytesMax))
+            ByteToMessageHandler(parser, maximumBufferSize: 2 * GatewayLimits.headerBytesMax))
         self.channel = channel
         requests = RequestQueue(channel)
         let handler = ConnectionHandler(
-            requests, connections, isSecure: isSecure, decoder: decoder,
+            requests, connections, isSecure: isSecure, parser: parser,
             encoder: try pipeline.context(handler: encoder))
         try pipeline.addHandler(handler)
         self.handler = NIOLoopBound(handler, eventLoop: channel.eventLoop)

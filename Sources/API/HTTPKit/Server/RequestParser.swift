@@ -4,12 +4,12 @@ import NIOHTTP1
 /// NIO's request decoder, which goes on after an offer to upgrade (RFC 9110 section 7.8).
 ///
 /// NIO's stops there for good, and buffers all that follows. This one then replaces it.
-final class RequestDecoder: ByteToMessageDecoder {
+final class RequestParser: ByteToMessageDecoder {
     typealias InboundOut = HTTPServerRequestPart
 
     /// Set at the end of a request for which `offersUpgrade` holds.
     var hasStopped = false
-    private var decoder = RequestDecoder.makeDecoder()
+    private var decoder = RequestParser.makeDecoder()
 
     private static func makeDecoder() -> HTTPRequestDecoder {
         var limits = NIOHTTPDecoderLimitConfiguration()
