@@ -132,7 +132,7 @@ import Testing
                     + #""system":"http://terminology.hl7.org/CodeSystem/v3-ActCode","code":"HIV"}]}"#
             }
             try await prescribe(
-                "p", "Paracetamol", #"{"text":"1 g po q4h prn"}"#, as: clinic.doctor)
+                "p", "Paracetamol", #"{"text":"1 g po q6h prn"}"#, as: clinic.doctor)
             try await prescribe("m", "Amoxicillin", #"{"text":"1 g iv q8h"}"#, as: clinic.doctor)
             var policy = WireAccessPolicy()
             policy.restricted = Sensitivity.hiv.bit
