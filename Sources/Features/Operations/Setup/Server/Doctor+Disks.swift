@@ -167,7 +167,10 @@ extension Doctor {
                 .failed, "\(made), but is on the same disk as the data.",
                 remedy: "Back up to another disk.", command: backupCommand(to: "FOLDER"))
         }
-        return Check(.passed, made + ". Its key file was not checked.")
+        return Check(
+            .passed,
+            made + ", and lacks all later writes, which `serve --backup-to` would protect. "
+                + "Its key file was not checked.")
     }
 
     /// A backup copies only the backends in `DIR/providers`. Fragments there and on other machines
