@@ -47,6 +47,23 @@ struct BackupScrub {
         }
     }
 
+    /// The damaged blobs among some. It reads on for as long as it keeps finding them, so that one
+    /// new snapshot replaces all that an attack or a failing disk has left.
+    func damagedBlobs(among names: Set<String>) async throws -> Set<String> {
+        var damaged = Set<String>()
+        var start = ContinuousClock.now
+        var bytes = 0
+        for name in names.shuffled() {
+            guard bytes < Self.bytesMax, start + Self.timeMax > .now else { break }
+            do { bytes += try await size(ofBlob: name) } catch is BackupDamage {
+                damaged.insert(name)
+                start = .now
+                bytes = 0
+            }
+        }
+        return damaged
+    }
+
     /// 0 for one that has expired meanwhile.
     private func size(ofBlob name: String) async throws -> Int {
         let blobs = history.location.blobs

@@ -110,15 +110,19 @@ package final class ContinuousBackup: BackgroundWorker {
         guard history.marks.newestSeries == end.series else {
             throw NodeError(.damaged, "the backup has disappeared from its target")
         }
+        let scrub = BackupScrub(history: history, end: end, nodeKeys: keys)
         do {
-            try await BackupScrub(history: history, end: end, nodeKeys: keys)
-                .run(used: used, ignoring: seen.damagedBlobs.subtracting(used), isBrief: isBrief)
+            try await scrub.run(
+                used: used, ignoring: seen.damagedBlobs.subtracting(used), isBrief: isBrief)
             return nil
         } catch let damage as BackupDamage {
             try await uploader.requireMounted()
+            // After a restart, it is not known which blobs the newest snapshot uses.
+            let stored = Set(try await plan.location.blobs.allNames())
+            let others = try await scrub.damagedBlobs(among: stored)
             state.change { [nowMs = node.records.clock()] state in
                 state.isDamaged = true
-                state.damagedBlobs.insert(damage.name)
+                state.damagedBlobs.formUnion(others.union([damage.name]))
                 state.status.damage = (damage.description, nowMs)
                 state.status.problem = "it is damaged, and a new snapshot is under way"
             }
