@@ -33,6 +33,12 @@ final class SnapshotStage: Sendable {
         }
         try await nodes.agree()
         nodes.clocks.set(firstMs: beyondWindowMs, secondMs: beyondWindowMs)
+        // The second node takes the jump for silence, and refuses writes until it has reconnected.
+        let jumpedMs = nodes.clocks.second()
+        try await TwoNodes.eventually("the second node has reconnected") {
+            nodes.node.follower.map(\.status).map { $0.isConnected && $0.heardMs >= jumpedMs }
+                == true
+        }
         for number in 0..<3 {
             _ = try await nodes.node.records.create(
                 type: "Patient", body: TestNode.patient("New \(number)"), nodes.request())
