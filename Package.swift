@@ -325,9 +325,7 @@ let features = [
         .fhir, "Profiles", uses: ["Terminology"], [.embedded, .tests],
         testsUse: ["AdminCLI", "FHIROperations", "LocalEtcd", "Replicas"], settings: strict),
     Feature(.fhir, "Reindexing", settings: unoptimised),
-    Feature(
-        .fhir, "Terminology", uses: ["CFeatureFiles"], [.assets, .embedded, .tests],
-        testsUse: ["Care", "Profiles"]),
+    Feature(.fhir, "Terminology", [.assets, .tests], testsUse: ["Care", "Profiles"]),
     Feature(.fhir, "Views", [.tests], testsUse: ["AuditReports"], settings: strict),
     Feature(.operations, "Accounts", uses: ["Governance"], [.assets], settings: unoptimised),
     Feature(

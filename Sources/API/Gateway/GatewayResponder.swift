@@ -125,12 +125,7 @@ package final class GatewayResponder: Sendable {
                 {
                     outcome = try await handlers.cdsClient(request.head, path: target.path)
                 }
-                do {
-                    outcome = try outcome ?? authenticate(request.head, channel, origin)
-                } catch let error as NodeError where error.code == .unauthorized && origin == nil {
-                    outcome = try await handlers.providerAccount(request.head)
-                    if outcome == nil { throw error }
-                }
+                outcome = try outcome ?? authenticate(request.head, channel, origin)
             } catch {
                 guard ConsoleProblem.isStartPage(request, target, handlers.routes) else {
                     throw error
@@ -148,7 +143,7 @@ package final class GatewayResponder: Sendable {
                 .badRequest, "the URL is too long", hint: "send long searches by POST to _search")
         }
         switch match {
-        case .unknown: throw target.notFound
+        case .unknown: throw NodeError(.notFound, "nothing exists at this path")
         case .otherMethod(let allowed): throw MethodNotAllowed(allowed: allowed)
         case .found(let route, let arguments):
             record.pattern = route.pattern

@@ -65,7 +65,6 @@ package struct GatewayServer: Service {
             tokens: node.secrets.verifier,
             replays: node.replays, sessions: sessions, cookie: cookie, audience: audience,
             address: PublicURL(said: configuration.publicURL, host: configuration.host),
-            directory: node.configuration.directory,
             applications: AuthorizationServer(store: GrantFiles(node)), passkeys: node.passkeys,
             idTokens: IDTokenSigner(store: GrantFiles(keyOf: node)))
         NodeGauges.install(

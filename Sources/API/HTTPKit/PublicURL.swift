@@ -36,20 +36,6 @@ package struct PublicURL: Sendable {
         return secure == said ? secure : url
     }
 
-    /// Scheme, host and port for the links in a response: the configured ones, whatever `Host` a
-    /// proxy sends. But a container's published loopback port is of no use to other containers.
-    func origin(_ head: HTTPRequest) -> String {
-        guard let said, !said.hasPrefix("http://") || Self.isLoopback(head) else {
-            return Origin.url(head)
-        }
-        return said
-    }
-
-    /// Whether a request names a loopback host.
-    static func isLoopback(_ head: HTTPRequest) -> Bool {
-        head.authority.flatMap { loopbackPort($0[...]) } != nil
-    }
-
     /// Whether a request that was signed for a host and port was signed for this node.
     ///
     /// - Parameter local: the connection's local address, which is accepted without configuration.

@@ -28,10 +28,6 @@ package final class Authenticator: Sendable {
     package let address: PublicURL
     /// The OAuth grants and tokens of applications.
     package let applications: AuthorizationServer
-    /// The registered applications.
-    let clientsFile: ParsedFile<ClientRegistry>
-    /// The member's OpenID provider.
-    package let accountsFile: ParsedFile<OpenIDProvider>
     /// Records the use of passkeys; `nil` records nothing.
     let passkeys: PasskeyTable?
     /// The published keys by which applications authenticate.
@@ -45,7 +41,6 @@ package final class Authenticator: Sendable {
         routes: RouteTable, people: PeopleDirectory, home: Identifier, tokens: TokenVerifier,
         replays: ReplayGuard,
         sessions: Sessions, cookie: SessionCookie, audience: String, address: PublicURL,
-        directory: DataDirectory,
         applications: AuthorizationServer = AuthorizationServer(), passkeys: PasskeyTable? = nil,
         idTokens: IDTokenSigner = IDTokenSigner()
     ) {
@@ -58,12 +53,6 @@ package final class Authenticator: Sendable {
         self.cookie = cookie
         self.audience = audience
         self.address = address
-        clientsFile = ParsedFile(directory.clientsFile, limitBytes: ClientRegistry.bytesMax) {
-            try? ClientRegistry(json: $0)
-        }
-        accountsFile = ParsedFile(directory.accountsFile, limitBytes: OpenIDProvider.bytesMax) {
-            OpenIDProvider(json: $0)
-        }
         self.applications = applications
         self.passkeys = passkeys
         self.idTokens = idTokens
@@ -87,15 +76,13 @@ package final class Authenticator: Sendable {
             throw Authenticator.refusal("the request has no host", hint: "send a Host header")
         }
         if let parts = SignedRequestParts(ifSigned: head) {
-            do {
-                guard address.isOwn(parts.authority, at: local) else {
-                    throw Authenticator.refusal(
-                        "the request was signed for an address other than this node's",
-                        hint: "use the node's listening address, or have its operator configure "
-                            + "the other one: cairn serve --public-url URL")
-                }
-                return try signed(parts, nowMs: nowMs)
-            } catch { return try signedForPublicURL(parts, nowMs: nowMs, or: error) }
+            guard address.isOwn(parts.authority, at: local) else {
+                throw Authenticator.refusal(
+                    "the request was signed for an address other than this node's",
+                    hint: "use the node's listening address, or have its operator configure "
+                        + "the other one: cairn serve --public-url URL")
+            }
+            return try signed(parts, nowMs: nowMs)
         }
         let fields = head.headerFields[values: .authorization]
         if fields.isEmpty, let secret = cookie.secret(head.headerFields) {
@@ -123,9 +110,7 @@ package final class Authenticator: Sendable {
         _ head: HTTPRequest, forwardedFor caller: Caller, nowMs: UInt64
     ) throws -> Outcome {
         if let parts = SignedRequestParts(head), RequestVerifier.isSigned(parts) {
-            do { return try signed(parts, nowMs: nowMs) } catch {
-                return try signedForPublicURL(parts, nowMs: nowMs, or: error)
-            }
+            return try signed(parts, nowMs: nowMs)
         }
         // The other node's ledger may be older.
         guard let person = try people.person(caller.person),
@@ -141,21 +126,6 @@ package final class Authenticator: Sendable {
             key: caller.key, evidence: caller.evidence)
         current.scope = caller.scope
         return Outcome(caller: current, signature: nil, session: nil)
-    }
-
-    /// Checks a signature again for the public URL, since a proxy may have replaced `Host`.
-    private func signedForPublicURL(
-        _ parts: SignedRequestParts, nowMs: UInt64, or error: any Error
-    ) throws -> Outcome {
-        guard (error as? NodeError)?.code == .unauthorized,
-            let authority = address.said.flatMap(HTTPURL.init(base:))?.authority,
-            authority != parts.authority.lowercased()
-        else { throw error }
-        let original = SignedRequestParts(
-            method: parts.method, authority: authority, path: parts.path, query: parts.query,
-            headers: parts.headers)
-        guard let outcome = try? signed(original, nowMs: nowMs) else { throw error }
-        return outcome
     }
 
     private func signed(_ parts: SignedRequestParts, nowMs: UInt64) throws -> Outcome {
@@ -216,8 +186,7 @@ package final class Authenticator: Sendable {
         }
         let isAllowed =
             SessionGuard.isChange(head.method)
-            ? SessionGuard.allowsChange(head, session, at: address)
-            : SessionGuard.allowsReading(head)
+            ? SessionGuard.allowsChange(head, session) : SessionGuard.allowsReading(head)
         guard isAllowed else {
             throw NodeError(
                 .forbidden, "a session cookie alone is not sufficient for this request",
@@ -252,7 +221,7 @@ package final class Authenticator: Sendable {
     }
 
     /// The credentials of `Bearer …` (RFC 6750 section 2.1) or `DPoP …`; the scheme in any case.
-    package static func credentials(_ value: String, _ scheme: String) -> String? {
+    private static func credentials(_ value: String, _ scheme: String) -> String? {
         var value = value
         return value.withUTF8 { bytes in
             let blank = UInt8(ascii: " ")

@@ -69,15 +69,14 @@ extension Loader {
             switch status {
             case 200..<400 where BundleWrites.writes(entry):
                 result.count(
-                    Loader.effect(entry, status, answer["response"], isReplay: response.isReplay),
-                    entry.request?.interaction.type)
+                    Loader.effect(entry, status, answer["response"], isReplay: response.isReplay))
             case 200..<400: break
             case 409
             where entry.request?.method == .put && entry.request?.interaction.changedRecord != nil:
                 // Sent on its own, the update's signature can name the version it replaces.
                 try await send(
                     resource: Array(entry.resource?.rawBytes ?? []), place: here, file: digest,
-                    source: entry.resource, migrates: false, into: &result)
+                    source: entry.resource, into: &result)
             default:
                 let body = answer["response"]?["outcome"].map { Array($0.rawBytes) } ?? []
                 let error = ErrorBody.read(status: status, body)

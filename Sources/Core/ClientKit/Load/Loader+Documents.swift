@@ -14,7 +14,7 @@ extension Loader {
                 title: name, mediaType: MediaType.of(name: name, head: head),
                 patient: options.patient)
             let sent = try await binary(file.path, document)
-            result.count(LoadEffect(creation: sent.response), "Binary")
+            result.count(LoadEffect(creation: sent.response))
             guard let binary = Loader.reference(sent.response, type: "Binary") else {
                 throw ClientError.unexpected(what: "a created Binary has no Location")
             }
@@ -22,7 +22,7 @@ extension Loader {
                 .post, "/fhir/DocumentReference",
                 document.reference(binary: binary, sizeBytes: sent.sizeBytes),
                 key: "\(sent.key)-1")
-            result.count(LoadEffect(creation: answer), "DocumentReference")
+            result.count(LoadEffect(creation: answer))
             result.documents = 1
         } catch let error as ClientError {
             result.fail(LoadPlace(file.path), error)

@@ -3,23 +3,16 @@ import LedgerCore
 
 extension Loader {
     /// Limits retries after conflicts with concurrent writers.
-    static let attemptsMax = 3
-
-    static let contended = ClientError.refused(
-        status: 409,
-        .init(
-            code: "conflict", message: "other writers keep changing this resource",
-            hint: "try again"))
+    private static let attemptsMax = 3
 
     /// Sends one resource: PUT under its id, else POST.
     ///
     /// - Parameters:
     ///   - file: the hash of the whole file, for the idempotency key of a POST.
     ///   - source: the resource in its parsed file, where `content` is only a part of that.
-    ///   - migrates: `false` sends it as it is.
     func send(
         resource content: [UInt8], place: LoadPlace, file: Digest, source: JSONView? = nil,
-        migrates: Bool = true, into result: inout LoadResult
+        into result: inout LoadResult
     ) async throws {
         let root: JSONView
         do {
@@ -34,19 +27,14 @@ extension Loader {
                 place, code: "structure", "not a FHIR resource: resourceType is missing\(hint)")
         }
         do {
-            let migrated = migrates ? try await migrated(root) : nil
-            let effect: LoadEffect
             if let target = Loader.target(of: root) {
-                effect = try await put(target, migrated?.resource ?? root, place)
+                result.count(try await put(target, root, place))
             } else {
                 let response = try await write(
-                    .post, "/fhir/\(RequestTarget.segment(type))",
-                    migrated?.content(loadedAs: 1) ?? Array(root.rawBytes),
+                    .post, "/fhir/\(RequestTarget.segment(type))", Array(root.rawBytes),
                     key: "\(file)-\(place.number)")
-                effect = LoadEffect(creation: response)
+                result.count(LoadEffect(creation: response))
             }
-            result.count(effect, type)
-            if effect != .existing { result.warnings += migrated?.warnings ?? [] }
         } catch let error as ClientError {
             result.fail(place, error, source: source ?? root)
         } catch let error as JSONError {
@@ -59,11 +47,7 @@ extension Loader {
         guard let type = resource["resourceType"]?.string, !type.isEmpty,
             let id = resource["id"]?.string, !id.isEmpty
         else { return nil }
-        return target(type: type, id: id)
-    }
-
-    static func target(type: String, id: String) -> String {
-        "/fhir/\(RequestTarget.segment(type))/\(RequestTarget.segment(id))"
+        return "/fhir/\(RequestTarget.segment(type))/\(RequestTarget.segment(id))"
     }
 
     /// Sends one signed write.
@@ -96,11 +80,15 @@ extension Loader {
             } catch let error as ClientError {
                 guard case .follows(let record, let version, _) = error else { throw error }
                 if try await serverHolds(resource, at: target) { return .existing }
-                if survey.isSuperseded(target, at: place) { return .existing }
+                if await twins.isSuperseded(target, at: place) { return .existing }
                 follows = StampedRequest.Follows(record: record, version: version)
             }
         }
-        throw Loader.contended
+        throw ClientError.refused(
+            status: 409,
+            .init(
+                code: "conflict", message: "other writers keep changing this resource",
+                hint: "try again"))
     }
 
     /// Whether the newest version at `target` equals this resource. False if it was deleted, or is
@@ -116,12 +104,8 @@ extension Loader {
             default: throw error
             }
         }
-        return try await isEqual(resource, held: try JSONDocument(parsing: held.body).root)
-    }
-
-    /// Whether storing a resource would give what the node holds.
-    func isEqual(_ resource: JSONView, held: JSONView) async throws -> Bool {
-        let comparison = HeldComparison(sent: resource, held: held)
+        let comparison = HeldComparison(
+            sent: resource, held: try JSONDocument(parsing: held.body).root)
         guard comparison.isEqual else { return false }
         for reference in comparison.conditional where try await !leads(reference) { return false }
         return true
