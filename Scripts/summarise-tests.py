@@ -14,6 +14,8 @@ import xml.etree.ElementTree as ElementTree
 
 # How many of the slowest tests are named.
 SLOWEST: int = 20
+# How much of a failure's message is repeated.
+CAUSE_LENGTH: int = 600
 
 
 def suite_failures(events: str) -> list[str]:
@@ -25,7 +27,7 @@ def suite_failures(events: str) -> list[str]:
             suite = event.get("testID", "")
             if event.get("kind") == "issueRecorded" and "(" not in suite:
                 cause = " ".join(message["text"] for message in event["messages"])
-                failures.append(f"{suite} {cause[:600]}")
+                failures.append(f"{suite} {cause[:CAUSE_LENGTH]}")
     return failures
 
 
@@ -39,6 +41,8 @@ def main(path: str, events: str | None = None) -> int:
     skipped = [case for case in cases if case.find("skipped") is not None]
     for case in failed:
         print(f"failed: {case.get('classname')} {case.get('name')}")
+        for failure in case.findall("failure")[:3]:
+            print("  " + " ".join(failure.get("message", "").split())[:CAUSE_LENGTH])
     for failure in suite_failures(events) if events else []:
         print(f"failed: {failure}")
     slowest = sorted(cases, key=lambda case: -float(case.get("time") or 0))[:SLOWEST]
