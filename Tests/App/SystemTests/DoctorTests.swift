@@ -90,7 +90,9 @@ import Testing
             environment: ["CAIRN_PASSPHRASE": "for the backup"])
         try await expect(.failed, "same disk")
         try await follow("backup", server, ["FOLDER": away.path, "KEYFILE": keys])
-        try await expect(.passed, "was made on")
+        try await expect(.passed, "has every write")
+        #expect(try await server.client().put(resource: "Patient/later").status == 201)
+        try await expect(.failed, "lacks the writes since then")
 
         let backends = (1...9).map {
             [

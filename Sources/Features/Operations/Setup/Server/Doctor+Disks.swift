@@ -18,7 +18,7 @@ extension Doctor {
         return code.count - code.dataShards
     }
 
-    /// Passes if any backup is recent, whole and on another disk.
+    /// Passes if any backup is current, whole and on another disk.
     func backup() async throws -> Check {
         if let former = await services.all(FormerBackups.self).first?.remaining().first {
             return Check(
@@ -36,7 +36,7 @@ extension Doctor {
         var latest: Check?
         for path in try BackupPlaces(directory).paths.reversed() {
             let check = await Check.run("backup") { try backup(at: path) }
-            if check.status == .passed { return try strandedFragments() ?? check }
+            if check.status == .passed { return check }
             latest = latest ?? check
         }
         return latest
@@ -167,10 +167,27 @@ extension Doctor {
                 .failed, "\(made), but is on the same disk as the data.",
                 remedy: "Back up to another disk.", command: backupCommand(to: "FOLDER"))
         }
-        return Check(
-            .passed,
-            made + ", and lacks all later writes, which `serve --backup-to` would protect. "
-                + "Its key file was not checked.")
+        if let stranded = try strandedFragments() { return stranded }
+        guard try !hasWrites(afterMs: manifest.createdMs) else {
+            return Check(
+                .failed, "\(made), and lacks the writes since then.",
+                remedy: "Back up again. Only a continuous backup protects every write.",
+                command: commands.local("serve --backup-to TARGET"))
+        }
+        return Check(.passed, "\(made), and has every write. Its key file was not checked.")
+    }
+
+    private func hasWrites(afterMs ms: UInt64) throws -> Bool {
+        for height in (0...node.engine.head.tip.height).reversed() {
+            guard let block = try node.reader.block(height),
+                try Header(bytes: block.headerBytes).timeMs >= ms
+            else { break }
+            let transactions = try block.executedSubmissions().flatMap(\.transactions)
+            if transactions.contains(where: { $0.needsBackup(at: node.identity.node) }) {
+                return true
+            }
+        }
+        return false
     }
 
     /// A backup copies only the backends in `DIR/providers`. Fragments there and on other machines

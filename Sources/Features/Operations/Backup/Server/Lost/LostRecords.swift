@@ -80,8 +80,7 @@ package final class LostRecords: RecordLossSource, HealthSource, BackgroundWorke
                         || FileSystem.exists(context.configuration.directory.outbox))
             )
             try periods.write(period, as: name)
-            // Every periodic backup is older than the node, which is no sign of a loss.
-            if period.isUncertain, point.height != nil, let awaited = Review.awaited {
+            if period.isUncertain, let awaited = Review.awaited {
                 try reviews.write(Review(), as: awaited)
             }
             try FileSystem.remove(path)
@@ -176,9 +175,8 @@ package final class LostRecords: RecordLossSource, HealthSource, BackgroundWorke
 
     private func noteAwaited() throws {
         guard let name = Review.awaited, !isBehind else { return }
-        let wasAwaited = try reviews.read(name) != nil
-        let isAwaited = try hasUnreviewedLoss && (wasAwaited || !current().positions.isEmpty)
-        guard isAwaited != wasAwaited else { return }
+        let isAwaited = hasUnreviewedLoss
+        guard try isAwaited != (reviews.read(name) != nil) else { return }
         try isAwaited ? reviews.write(Review(), as: name) : reviews.remove(name)
     }
 
