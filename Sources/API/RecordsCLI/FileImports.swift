@@ -74,7 +74,7 @@ struct FileImports: Sendable {
     /// outline, because its members come in any order and a narrative may be long.
     private static func head(of file: LoadPlan.File) throws -> [UInt8]? {
         guard file.kind == .document || file.kind == .bundle else { return nil }
-        let head = try OpenFile(file.path).read(max: headBytes)
+        let head = try file.open().read(max: headBytes)
         guard file.kind == .bundle else { return head }
         let words = head.split(separator: UInt8(ascii: "\""))
         func has(_ word: String) -> Bool { words.contains(Array(word.utf8)[...]) }

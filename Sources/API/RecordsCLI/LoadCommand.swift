@@ -14,16 +14,17 @@ struct LoadCommand: AsyncParsableCommand {
         abstract:
             "Load FHIR, HL7 v2, DICOM, EDF, spreadsheets and documents from files and folders.",
         discussion: """
-            Reads FHIR JSON and XML: bundles, single resources, arrays and NDJSON, in any \
-            order. Transaction and batch bundles are sent as they are, once: a later run counts \
-            them as already there, even if their records have changed. Other resources are stored \
-            under their id, or under a new one if they have none. A .json file that is not FHIR \
-            fails. HL7 v2 messages, C-CDA documents, DICOM files, EDF recordings and CSV or \
-            .xlsx tables are recognised by content and filed with their patients; what cannot \
-            be matched or mapped waits in `cairn intake`. Any other file is stored as a document, \
-            a Binary with a DocumentReference, unless it contains secret keys. Running a load \
-            again stores nothing twice. A FHIR package (.tgz) is installed for validation, which \
-            needs an administrator's wallet.
+            Reads FHIR JSON and XML: bundles, single resources, arrays, NDJSON, gzipped JSON and a \
+            bulk export's manifest, in any order. Transaction and batch bundles are sent as they \
+            are, once: a later run counts them as already there, even if their records have \
+            changed. Other resources are stored under their id, or under a new one if they have \
+            none. Versions from another server are stored oldest first, and never over a later \
+            change. A .json file that is not FHIR fails. HL7 v2 messages, C-CDA documents, DICOM \
+            files, EDF recordings and CSV or .xlsx tables are recognised by content and filed with \
+            their patients; what cannot be matched or mapped waits in `cairn intake`. Any other \
+            file is stored as a document, a Binary with a DocumentReference, unless it contains \
+            secret keys. Running a load again stores nothing twice. A FHIR package (.tgz) is \
+            installed for validation, which needs an administrator's wallet.
 
             """,
         examples: """
@@ -32,6 +33,7 @@ struct LoadCommand: AsyncParsableCommand {
               cairn load --dry-run --date-format dmy register.csv
               cairn load --option timezone=+01:00 results.hl7
               cairn load --json export.ndjson
+              cairn load --source-base https://old.example.org/fhir export/
               cairn load --as-document --patient 7f3a readings.json
             """)
 
@@ -41,6 +43,7 @@ struct LoadCommand: AsyncParsableCommand {
     @Flag(help: "Store every file as a document, without reading or importing it.")
     var asDocument = false
     @Option(help: "Number of concurrent requests, 1 to 64.") var concurrency = 4
+    @OptionGroup var migration: MigrationOptions
     @OptionGroup var importing: ImportOptions
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
@@ -59,7 +62,8 @@ struct LoadCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let plan = LoadPlan(paths: paths, asDocuments: asDocument, xml: FHIRXML.self)
+        let plan = LoadPlan(
+            paths: paths, asDocuments: asDocument, xml: FHIRXML.self, gzip: GzipFile.self)
         guard plan.fileCount > 0 || plan.unreadable.isEmpty else {
             let first = plan.unreadable.first.map { CommandFailure($0.error) }
             throw first ?? .usage("there is nothing to load", hint: "name files or folders")
@@ -78,7 +82,10 @@ struct LoadCommand: AsyncParsableCommand {
             let imports = FileImports(
                 client: client, options: importing, patient: patient, isSilent: output.json)
             let files = asDocument ? [] : try await imports.recognise(plan)
-            let rest = rest(of: plan, without: Set(files.map(\.path) + archives))
+            let imported = Set(files.map(\.path) + archives)
+            var rest = plan
+            // In a dry run the loader only reports the files that cannot be read.
+            rest.remove { importing.dryRun || imported.contains($0) }
             var summary = FileImports.Summary()
             let packages = try await imports.install(archives, &summary)
             let contracts: ContractsStatus?
@@ -96,6 +103,7 @@ struct LoadCommand: AsyncParsableCommand {
                     nowMs: await client.stampClock(network.channel)))
             loader.options.concurrency = concurrency
             loader.options.patient = patient
+            migration.apply(to: &loader.options)
             let loaded = try await loader.run(rest) { display.show($0) }
             var report = LoadReport(
                 isDryRun: importing.dryRun, loaded: loaded, imported: summary, packages: packages)
@@ -109,14 +117,5 @@ struct LoadCommand: AsyncParsableCommand {
             return report
         }
         try report.end(asJSON: output.json)
-    }
-
-    /// What the loader sends. In a dry run it only reports the files that cannot be read.
-    private func rest(of plan: LoadPlan, without imported: Set<String>) -> LoadPlan {
-        guard importing.dryRun || !imported.isEmpty else { return plan }
-        let files = importing.dryRun ? [] : plan.phases.values.joined().map(\.path)
-        return LoadPlan(
-            paths: files.filter { !imported.contains($0) } + plan.unreadable.map(\.path),
-            xml: FHIRXML.self)
     }
 }

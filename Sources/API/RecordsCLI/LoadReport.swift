@@ -23,7 +23,16 @@ struct LoadReport: Sendable {
 
     /// Prints the report, and throws the error that sets the exit code.
     func end(asJSON: Bool) throws {
-        if asJSON { Output.json(json) } else { (packageLines + lines).forEach(Output.line) }
+        if asJSON {
+            Output.json(json)
+        } else {
+            for (text, count) in warnings {
+                Output.error(
+                    TerminalText.escaped("warning (\(Counted.text(count, "time"))): \(text)") + "\n"
+                )
+            }
+            (packageLines + lines + reconciliation).forEach(Output.line)
+        }
         if let stopped = loaded.stopped ?? imported.stopped {
             let failure = CommandFailure(stopped)
             throw CommandFailure(
@@ -32,6 +41,28 @@ struct LoadReport: Sendable {
         }
         if loaded.hasServerFailure || imported.hasServerFailure { throw QuietExit(status: .server) }
         if failed > 0 { throw QuietExit(status: .refused) }
+        guard loaded.types.values.allSatisfy({ $0.refused == 0 }) else {
+            throw CommandFailure(
+                .refused, "incomplete", "the counts of resources read and stored differ",
+                hint: "the files may have changed during the load; run it again")
+        }
+    }
+
+    private var warnings: [(key: String, value: Int)] { loaded.warnings.sorted { $0.key < $1.key } }
+    private var types: [(key: String, value: LoadTally)] { loaded.types.sorted { $0.key < $1.key } }
+
+    /// The table of counts by type, which ends a migration.
+    private var reconciliation: [String] {
+        guard loaded.isMigration else { return [] }
+        let width = (types.map(\.key.count) + ["type".count]).max() ?? 0
+        func row(_ name: String, _ cells: [String]) -> String {
+            name + String(repeating: " ", count: width - name.count)
+                + cells.map { String(repeating: " ", count: max(11 - $0.count, 1)) + $0 }.joined()
+        }
+        return ["", row("type", ["read", "stored", "unchanged", "refused"])]
+            + types.map {
+                row($0, [$1.read, $1.stored, $1.unchanged, $1.refused].map(String.init))
+            }
     }
 
     private var lines: [String] {
@@ -66,6 +97,12 @@ struct LoadReport: Sendable {
         let failures = loaded.failures.map {
             FileImports.Remark(place: $0.place.description, key: $0.code, message: $0.message)
         }
+        let counts = types.map { type, tally in
+            JSONObject.report([
+                "type": type, "read": tally.read, "stored": tally.stored,
+                "unchanged": tally.unchanged, "refused": tally.refused,
+            ])
+        }
         return JSONObject.report([
             "created": created, "updated": updated, "existing": existing, "failed": failed,
             "documents": loaded.documents, "imported": imported.stored,
@@ -74,6 +111,7 @@ struct LoadReport: Sendable {
             "perSecond": JSONValue.number(Self.tenths(perSecond)),
             "failures": Self.json(failures + imported.failures, key: "code"),
             "waiting": Self.json(imported.waiting, key: "id"), "packages": packages,
+            "types": counts, "warnings": warnings.map { JSONObject(["message": $0, "count": $1]) },
         ]).bytes
     }
 

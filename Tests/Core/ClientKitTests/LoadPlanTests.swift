@@ -142,7 +142,7 @@ import Testing
     }
 
     /// The newest version comes first there, and would be overwritten by the oldest.
-    @Test func aHistoryIsNotLoaded() throws {
+    @Test func aHistoryWithoutVersionIdsIsNotLoaded() throws {
         let version = #"{"resource":{"resourceType":"Patient","id":"1"}}"#
         let bundle = #"{"resourceType":"Bundle","type":"history","entry":[\#(version)]}"#
         try withFolder(["h.json": bundle]) { folder in

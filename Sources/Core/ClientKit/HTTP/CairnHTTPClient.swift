@@ -16,6 +16,8 @@ package struct CairnHTTPClient: Sendable {
     /// The contracts used to verify state proofs and to explain refusals.
     let contracts: ContractRegistry
     package var retries = RetryPlan()
+    /// Replaces the network, for a node's requests to itself.
+    package var transport: (@Sendable (ClientRequest) async throws -> ClientResponse)?
     private let http: HTTPClient
     /// For large bodies, whose upload can outlast the read timeout.
     private let uploads: HTTPClient
@@ -177,7 +179,14 @@ package struct CairnHTTPClient: Sendable {
         do throws(ClientError) {
             let prepared = try prepared(request)
             do {
-                return .success(try await execute(prepared, request.body))
+                guard let response = try await transport?(request) else {
+                    return .success(try await execute(prepared, request.body))
+                }
+                return .success(
+                    HTTPClientResponse(
+                        status: .init(statusCode: response.status),
+                        headers: HTTPHeaders(response.headers),
+                        body: .bytes(ByteBuffer(bytes: response.body))))
             } catch {
                 if case .file(let path, _, _) = request.body,
                     (error as? HTTPClientError) == .bodyLengthMismatch

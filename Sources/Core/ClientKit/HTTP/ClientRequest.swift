@@ -48,6 +48,13 @@ package struct ClientResponse: Sendable {
     let headers: [(name: String, value: String)]
     package let body: [UInt8]
 
+    /// - Parameter headers: with names in lower case.
+    package init(status: Int, headers: [(name: String, value: String)], body: [UInt8]) {
+        self.status = status
+        self.headers = headers
+        self.body = body
+    }
+
     /// The parsed body; `nil` if it is not JSON.
     var json: JSONView? { try? JSONDocument(parsing: body).root }
 

@@ -4,8 +4,7 @@ import LedgerCore
 /// The first pass over a file: its hash, and a commitment where one is asked for.
 enum FileDigest {
     /// SHA-256 of the content.
-    static func of(path: String) throws(ClientError) -> Digest {
-        let file = try OpenFile(path)
+    static func of(_ file: any ByteReader) throws(ClientError) -> Digest {
         var hasher = ContentDigest.Hasher()
         while true {
             let bytes = try file.read(max: FileChunks.sizeBytes)

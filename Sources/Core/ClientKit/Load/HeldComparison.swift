@@ -3,7 +3,7 @@ import FHIR
 /// Compares a resource of a file with the one that a server holds under its id.
 ///
 /// The order of members does not count, numbers are equal digit for digit, and what the server sets
-/// itself is passed over: `id`, `meta.versionId` and `meta.lastUpdated`.
+/// itself is passed over: `id`, `meta.versionId` and `meta.lastUpdated`. So are the tags of a load.
 struct HeldComparison {
     /// A conditional reference in the file, and the server's resolved reference.
     struct Conditional: Hashable {
@@ -35,9 +35,14 @@ struct HeldComparison {
     private mutating func sameMeta(_ sent: JSONView?, _ held: JSONView?) -> Bool {
         var own = sent.map(HeldComparison.members) ?? [:]
         var other = held.map(HeldComparison.members) ?? [:]
-        for name in ["versionId", "lastUpdated"] {
+        for name in ["versionId", "lastUpdated", "tag"] {
             own[name] = nil
             other[name] = nil
+        }
+        let tags = [sent, held].map(SourceVersion.otherTags)
+        guard tags[0].count == tags[1].count else { return false }
+        for (left, right) in zip(tags[0], tags[1]) where !same(left, right, name: "tag") {
+            return false
         }
         return same(own, other)
     }

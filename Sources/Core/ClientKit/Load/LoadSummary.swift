@@ -18,7 +18,15 @@ package struct LoadSummary: Sendable {
     package var stopped: ClientError?
     /// Whether any failure was a server error or a missing response.
     package var hasServerFailure = false
+    /// What became of the resources of each type.
+    package var types: [String: LoadTally] = [:]
+    /// Each warning, with how often it applies.
+    package var warnings: [String: Int] = [:]
+    /// Whether the files are another server's export.
+    package var isMigration = false
 
+    /// Distinct warnings that are kept. Input can vary their texts without end.
+    private static let warningsMax = 100
     /// Failures that are kept to be listed at the end.
     package static let failuresKeptMax = 1_000
     /// Failures that get a line and column: finding those scans the file each time.
@@ -49,9 +57,34 @@ package struct LoadSummary: Sendable {
         updated += result.updated
         existing += result.existing
         documents += result.documents
+        for (type, effect) in result.effects { types[type, default: LoadTally()].count(effect) }
+        for warning in result.warnings {
+            let isKept = warnings[warning] != nil || warnings.count < Self.warningsMax
+            warnings[isKept ? warning : "further warnings", default: 0] += 1
+        }
         failed += result.failures.count
         hasServerFailure = hasServerFailure || result.hasServerFailure
         failures += result.failures.prefix(max(LoadSummary.failuresKeptMax - failures.count, 0))
+    }
+}
+
+/// The counts of one resource type. What was read is counted apart from what was sent, so nothing
+/// can go missing unseen.
+package struct LoadTally: Sendable {
+    package var read = 0
+    package var stored = 0
+    package var unchanged = 0
+
+    /// All that is not on the node, whatever the reason.
+    package var refused: Int { read - stored - unchanged }
+
+    /// The name under which a `resourceType` is counted.
+    static func name(_ type: String?) -> String {
+        type.flatMap { FHIRDefinitions.shared.isResourceType($0) ? $0 : nil } ?? "unknown"
+    }
+
+    fileprivate mutating func count(_ effect: LoadEffect) {
+        if effect == .existing { unchanged += 1 } else { stored += 1 }
     }
 }
 
@@ -105,6 +138,8 @@ struct LoadResult: Sendable {
     var updated = 0
     var existing = 0
     var documents = 0
+    var effects: [(type: String, effect: LoadEffect)] = []
+    var warnings: [String] = []
     var failures: [LoadSummary.Failure] = []
     /// Failed preconditions: a conditional reference may name what the load has not sent yet.
     var deferred: [LoadSummary.Failure] = []
@@ -113,9 +148,13 @@ struct LoadResult: Sendable {
     var sizeBytes = 0
     var stops: ClientError?
 
-    /// - Parameter source: the resource as parsed from the file, to locate a validation error.
-    mutating func fail(_ place: LoadPlace, _ error: ClientError, source: JSONView? = nil) {
-        var message = error.message
+    /// - Parameters:
+    ///   - source: the resource as parsed from the file, to locate a validation error.
+    ///   - note: follows the error's message.
+    mutating func fail(
+        _ place: LoadPlace, _ error: ClientError, source: JSONView? = nil, note: String = ""
+    ) {
+        var message = error.message + note
         // The place names the file already.
         if case .file(place.path, let cause) = error { message = cause }
         var status = 0
@@ -146,7 +185,8 @@ struct LoadResult: Sendable {
         }
     }
 
-    mutating func count(_ effect: LoadEffect) {
+    mutating func count(_ effect: LoadEffect, _ type: String?) {
+        effects.append((LoadTally.name(type), effect))
         switch effect {
         case .created: created += 1
         case .updated: updated += 1

@@ -75,17 +75,19 @@ struct LoadWorkReader {
                     place, file: digest, content: Array(resource.rawBytes), source: resource)
             }
         }
-        // A history lists the newest versions first, and has no resource for deletions.
-        guard root["type"]?.isString("history") != true else {
-            throw .file(
-                path: file.path,
-                cause: "is a history bundle of past versions; load a search result instead")
-        }
+        let isHistory = root["type"]?.isString("history") == true
         var work = [LoadWork]()
         let entries = root["entry"].map { Array($0.elements) } ?? []
         let parts = BundleParts(entries)
         for (index, entry) in entries.enumerated() {
-            guard let resource = entry["resource"] else { continue }
+            guard let resource = entry["resource"] ?? (isHistory ? deletion(entry) : nil) else {
+                if isHistory { throw unversioned(file, entry: index) }
+                continue
+            }
+            // A history lists the newest version first, which the oldest would overwrite.
+            guard !isHistory || SourceVersion(statedBy: resource) != nil else {
+                throw unversioned(file, entry: index)
+            }
             let place = LoadPlace(file.path, .entry(index))
             let content: [UInt8]
             do throws(Edits.Failure) {
@@ -96,5 +98,32 @@ struct LoadWorkReader {
             work.append(.entry(place, file: digest, content: content, source: resource))
         }
         return work
+    }
+
+    private static func unversioned(_ file: LoadPlan.File, entry: Int) -> ClientError {
+        .file(
+            path: file.path,
+            cause: "is a history, but Bundle.entry[\(entry)] does not say which version it is")
+    }
+
+    /// The resource that stands for a deletion in a history.
+    private static func deletion(_ entry: JSONView) -> JSONView? {
+        guard entry["request"]?["method"]?.isString("DELETE") == true,
+            let url = entry["request"]?["url"]?.string
+        else { return nil }
+        let type: String
+        let id: String
+        switch ReferenceTarget(url) {
+        case .relative(let name, let key, _), .absolute(_, let name?, let key?):
+            type = name
+            id = key
+        default: return nil
+        }
+        let tag = entry["response"]?["etag"]?.string
+        let meta = JSONObject([
+            "versionId": tag.map { String($0.trimmingPrefix("W/").filter { $0 != "\"" }) },
+            "lastUpdated": entry["response"]?["lastModified"], "deleted": true,
+        ])
+        return try? JSONObject(["resourceType": type, "id": id, "meta": meta]).parsed()
     }
 }

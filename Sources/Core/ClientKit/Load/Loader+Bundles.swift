@@ -35,7 +35,7 @@ extension Loader {
             .post, "/fhir", headers: headers(key: "\(digest)-0"),
             body: .bytes(bytes, digest: Digest.sha256(bytes)))
         let plain = request
-        if let stamp = try stamps.bundle(bundle) {
+        if let stamp = try stamps?.bundle(bundle) {
             request.headers.append(("Cairn-Stamp", stamp.header))
         }
         let response: ClientResponse
@@ -69,14 +69,15 @@ extension Loader {
             switch status {
             case 200..<400 where BundleWrites.writes(entry):
                 result.count(
-                    Loader.effect(entry, status, answer["response"], isReplay: response.isReplay))
+                    Loader.effect(entry, status, answer["response"], isReplay: response.isReplay),
+                    entry.request?.interaction.type)
             case 200..<400: break
             case 409
             where entry.request?.method == .put && entry.request?.interaction.changedRecord != nil:
                 // Sent on its own, the update's signature can name the version it replaces.
                 try await send(
                     resource: Array(entry.resource?.rawBytes ?? []), place: here, file: digest,
-                    source: entry.resource, into: &result)
+                    source: entry.resource, migrates: false, into: &result)
             default:
                 let body = answer["response"]?["outcome"].map { Array($0.rawBytes) } ?? []
                 let error = ErrorBody.read(status: status, body)

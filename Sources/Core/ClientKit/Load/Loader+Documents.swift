@@ -14,7 +14,7 @@ extension Loader {
                 title: name, mediaType: MediaType.of(name: name, head: head),
                 patient: options.patient)
             let sent = try await binary(file.path, document)
-            result.count(LoadEffect(creation: sent.response))
+            result.count(LoadEffect(creation: sent.response), "Binary")
             guard let binary = Loader.reference(sent.response, type: "Binary") else {
                 throw ClientError.unexpected(what: "a created Binary has no Location")
             }
@@ -22,7 +22,7 @@ extension Loader {
                 .post, "/fhir/DocumentReference",
                 document.reference(binary: binary, sizeBytes: sent.sizeBytes),
                 key: "\(sent.key)-1")
-            result.count(LoadEffect(creation: answer))
+            result.count(LoadEffect(creation: answer), "DocumentReference")
             result.documents = 1
         } catch let error as ClientError {
             result.fail(LoadPlace(file.path), error)
@@ -33,7 +33,9 @@ extension Loader {
     private func binary(
         _ path: String, _ document: LoadDocument
     ) async throws -> (response: ClientResponse, key: Digest, sizeBytes: Int) {
-        let pending = stamps.begin()
+        guard let pending = stamps?.begin() else {
+            throw ClientError.file(path: path, cause: "is a document, which needs a signature")
+        }
         let pass = try FileDigest.committing(path: path, secret: pending.secret)
         let key = document.key(file: pass.digest)
         let stamp = try pending.finish(pass.commitment)

@@ -3,16 +3,23 @@ import LedgerCore
 
 extension Loader {
     /// Limits retries after conflicts with concurrent writers.
-    private static let attemptsMax = 3
+    static let attemptsMax = 3
+
+    static let contended = ClientError.refused(
+        status: 409,
+        .init(
+            code: "conflict", message: "other writers keep changing this resource",
+            hint: "try again"))
 
     /// Sends one resource: PUT under its id, else POST.
     ///
     /// - Parameters:
     ///   - file: the hash of the whole file, for the idempotency key of a POST.
     ///   - source: the resource in its parsed file, where `content` is only a part of that.
+    ///   - migrates: `false` sends it as it is.
     func send(
         resource content: [UInt8], place: LoadPlace, file: Digest, source: JSONView? = nil,
-        into result: inout LoadResult
+        migrates: Bool = true, into result: inout LoadResult
     ) async throws {
         let root: JSONView
         do {
@@ -27,14 +34,19 @@ extension Loader {
                 place, code: "structure", "not a FHIR resource: resourceType is missing\(hint)")
         }
         do {
+            let migrated = migrates ? try await migrated(root) : nil
+            let effect: LoadEffect
             if let target = Loader.target(of: root) {
-                result.count(try await put(target, root, place))
+                effect = try await put(target, migrated?.resource ?? root, place)
             } else {
                 let response = try await write(
-                    .post, "/fhir/\(RequestTarget.segment(type))", Array(root.rawBytes),
+                    .post, "/fhir/\(RequestTarget.segment(type))",
+                    migrated?.content(loadedAs: 1) ?? Array(root.rawBytes),
                     key: "\(file)-\(place.number)")
-                result.count(LoadEffect(creation: response))
+                effect = LoadEffect(creation: response)
             }
+            result.count(effect, type)
+            if effect != .existing { result.warnings += migrated?.warnings ?? [] }
         } catch let error as ClientError {
             result.fail(place, error, source: source ?? root)
         } catch let error as JSONError {
@@ -47,20 +59,45 @@ extension Loader {
         guard let type = resource["resourceType"]?.string, !type.isEmpty,
             let id = resource["id"]?.string, !id.isEmpty
         else { return nil }
-        return "/fhir/\(RequestTarget.segment(type))/\(RequestTarget.segment(id))"
+        return target(type: type, id: id)
     }
 
-    /// Sends one signed write.
+    static func target(type: String, id: String) -> String {
+        "/fhir/\(RequestTarget.segment(type))/\(RequestTarget.segment(id))"
+    }
+
+    /// Sends one write, which succeeds only after the version that it `follows`.
     func write(
         _ method: ClientRequest.Method, _ target: String, _ body: [UInt8], key: String? = nil,
         follows: StampedRequest.Follows? = nil
     ) async throws -> ClientResponse {
-        let stamp = try stamps.write(body[...], follows: follows)
-        return try await client.send(
-            ClientRequest(
-                method, target,
-                headers: headers(key: key) + [(name: "Cairn-Stamp", value: stamp.header)],
-                body: .bytes(body, digest: Digest.sha256(body))))
+        var request = ClientRequest(
+            method, target, headers: headers(key: key),
+            body: .bytes(body, digest: Digest.sha256(body)))
+        if let stamp = try stamps?.write(body[...], follows: follows) {
+            request.headers.append(("Cairn-Stamp", stamp.header))
+        } else if method == .put {
+            return try await send(unsigned: request, follows: follows)
+        }
+        return try await client.send(request)
+    }
+
+    /// Keeps an update without a signature from overwriting a version that it has not seen.
+    private func send(unsigned request: ClientRequest, follows: StampedRequest.Follows?)
+        async throws -> ClientResponse
+    {
+        let parts = request.target.split(separator: "/").map(String.init)
+        if let newest = try newestVersion?(parts[1], parts[2]), newest != follows {
+            throw ClientError.follows(
+                record: newest.record, version: newest.version,
+                .init(code: "conflict", message: "the resource has another version", hint: ""))
+        }
+        var request = request
+        if let follows { request.headers.append(("If-Match", "W/\"\(follows.version)\"")) }
+        let response = try await client.send(request)
+        guard follows == nil, response.status != 201 else { return response }
+        let message = "replaced what another writer created at the same moment; see its history"
+        throw ClientError.refused(status: 409, .init(code: "conflict", message: message, hint: ""))
     }
 
     /// Stores a resource under its id, unless the server already has identical content.
@@ -80,15 +117,11 @@ extension Loader {
             } catch let error as ClientError {
                 guard case .follows(let record, let version, _) = error else { throw error }
                 if try await serverHolds(resource, at: target) { return .existing }
-                if await twins.isSuperseded(target, at: place) { return .existing }
+                if survey.isSuperseded(target, at: place) { return .existing }
                 follows = StampedRequest.Follows(record: record, version: version)
             }
         }
-        throw ClientError.refused(
-            status: 409,
-            .init(
-                code: "conflict", message: "other writers keep changing this resource",
-                hint: "try again"))
+        throw Loader.contended
     }
 
     /// Whether the newest version at `target` equals this resource. False if it was deleted, or is
@@ -104,8 +137,12 @@ extension Loader {
             default: throw error
             }
         }
-        let comparison = HeldComparison(
-            sent: resource, held: try JSONDocument(parsing: held.body).root)
+        return try await isEqual(resource, held: try JSONDocument(parsing: held.body).root)
+    }
+
+    /// Whether storing a resource would give what the node holds.
+    func isEqual(_ resource: JSONView, held: JSONView) async throws -> Bool {
+        let comparison = HeldComparison(sent: resource, held: held)
         guard comparison.isEqual else { return false }
         for reference in comparison.conditional where try await !leads(reference) { return false }
         return true

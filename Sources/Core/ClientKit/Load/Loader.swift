@@ -1,4 +1,5 @@
-import LedgerCore
+package import FHIR
+package import LedgerCore
 
 /// Sends what a plan names to a node, several pieces at a time.
 ///
@@ -6,11 +7,15 @@ import LedgerCore
 /// file's hash and the entry's number; a PUT is sent only where the server does not hold the same.
 package struct Loader: Sendable {
     let client: CairnHTTPClient
-    /// Signs writes.
-    let stamps: StampBuilder
+    /// Signs writes; `nil` if the node signs them.
+    let stamps: StampBuilder?
+    /// For unsigned writes, finds what the refusal of a signed one would name.
+    let newestVersion: VersionLookup?
     package var options = Options()
-    /// Resources that occur more than once in the current run.
-    private(set) var twins = LoadTwins([])
+    /// What the files of the current run contain.
+    private(set) var survey = LoadSurvey()
+    /// Whether a reference to a version in the load waits until that is stored.
+    private(set) var waitsForVersions = true
     /// In a retry pass, the deferred items; nothing else is sent or counted again.
     private var due: Set<LoadPlace>?
 
@@ -22,6 +27,12 @@ package struct Loader: Sendable {
         package var concurrency = 4
         /// The patient whom documents belong to: a FHIR id.
         package var patient: String?
+        /// The FHIR bases of the server that the data comes from. References there become relative.
+        package var sourceBases: [ServerBase] = []
+        /// The FHIR bases of other servers. References there stay.
+        package var externalBases: [ServerBase] = []
+        /// Whether an exported version is stored despite a conflict.
+        package var overwrites = false
 
         package init() {}
     }
@@ -29,6 +40,18 @@ package struct Loader: Sendable {
     package init(client: CairnHTTPClient, stamps: StampBuilder) {
         self.client = client
         self.stamps = stamps
+        newestVersion = nil
+    }
+
+    /// The newest version of a resource, also if that is a deletion.
+    package typealias VersionLookup =
+        @Sendable (_ type: String, _ id: String) throws -> StampedRequest.Follows?
+
+    /// A loader inside the node, which does not have the caller's key.
+    package init(client: CairnHTTPClient, newestVersion: @escaping VersionLookup) {
+        self.client = client
+        stamps = nil
+        self.newestVersion = newestVersion
     }
 
     /// Runs the plan; failures are counted and skipped, unless they would affect every request.
@@ -46,7 +69,17 @@ package struct Loader: Sendable {
             report(run.add(result))
         }
         var loader = self
-        loader.twins = LoadTwins(plan.phases[.resources] ?? [])
+        loader.survey = LoadSurvey(plan)
+        loader.options.sourceBases += plan.manifests.compactMap {
+            $0.base.flatMap { ServerBase($0) }
+        }
+        // The node makes references to itself relative.
+        if let own = ServerBase("\(client.server)/fhir") {
+            loader.options.externalBases.append(own)
+        }
+        run.summary.types = loader.survey.read.mapValues { LoadTally(read: $0) }
+        run.summary.isMigration = loader.survey.hasVersions || !plan.manifests.isEmpty
+        for manifest in plan.manifests { report(run.add(loader.check(manifest))) }
         for phase in LoadPlan.Phase.allCases {
             let stages: [LoadStage?] = phase == .resources ? LoadStage.allCases : [nil]
             for stage in stages {
@@ -55,9 +88,33 @@ package struct Loader: Sendable {
                 try await loader.retryDeferred(plan, since: stored, into: &run, report: report)
             }
         }
+        if run.deferred.contains(where: { $0.code == Self.awaitsVersion }) {
+            // Those versions were refused, or refer to each other.
+            loader.waitsForVersions = false
+            try await loader.retryDeferred(plan, since: -1, into: &run, report: report)
+        }
         if !run.deferred.isEmpty { report(run.add(LoadResult(failures: run.deferred))) }
         run.summary.seconds = run.seconds
         return run.summary
+    }
+
+    /// Reports what a manifest lists and the load does not have or apply.
+    private func check(_ manifest: ExportManifest) -> LoadResult {
+        var result = LoadResult()
+        let place = LoadPlace(manifest.path)
+        for text in manifest.shortfalls(read: survey.read) {
+            result.fail(place, code: "incomplete", text)
+        }
+        if !manifest.deleted.isEmpty {
+            result.fail(
+                place, code: "not-supported",
+                "lists deletions, which were not applied; load each line of those files as a "
+                    + "Bundle in a file of its own")
+        }
+        if !manifest.errors.isEmpty {
+            result.warnings = ["the exporting server reported problems; read the manifest's errors"]
+        }
+        return result
     }
 
     /// Sends the deferred places again, for as long as something new was stored since the last try.
@@ -90,14 +147,15 @@ package struct Loader: Sendable {
         let paths = due.map { Set($0.map(\.path)) }
         let files = (plan.phases[phase] ?? []).filter { paths?.contains($0.path) ?? true }
         let width = phase == .information ? 1 : max(options.concurrency, 1)
-        var reader = LoadWorkReader(files)
+        var collector = VersionCollector(files, survey) { work in
+            // A batch is sent whole again; idempotency keys cover its stored entries.
+            (stage == nil || stage == LoadStage(work))
+                && (work.place.part == .whole || isDue(work.place))
+        }
         try await withThrowingTaskGroup(of: LoadResult.self) { group in
             var active = 0
             while true {
-                while active < width, run.summary.stopped == nil, let work = reader.next() {
-                    guard stage == nil || stage == LoadStage(work) else { continue }
-                    // A batch is sent whole again; idempotency keys cover its stored entries.
-                    guard work.place.part == .whole || isDue(work.place) else { continue }
+                while active < width, run.summary.stopped == nil, let work = collector.next() {
                     group.addTask { try await perform(work) }
                     active += 1
                 }
@@ -108,8 +166,13 @@ package struct Loader: Sendable {
         }
     }
 
-    private func perform(_ work: LoadWork) async throws -> LoadResult {
-        switch work {
+    /// - Parameter work: one piece, or the versions of one resource.
+    private func perform(_ work: [LoadWork]) async throws -> LoadResult {
+        let versions = work.compactMap(ExportedVersion.init)
+        guard versions.isEmpty, let piece = work.first else {
+            return try await send(versions: versions)
+        }
+        switch piece {
         case .file(let file): return try await send(file: file)
         case .document(let file): return try await send(document: file)
         case .entry(let place, let digest, let content, let source):

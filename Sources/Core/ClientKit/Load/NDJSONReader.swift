@@ -5,7 +5,7 @@ import LedgerCore
 struct NDJSONReader {
     private let path: String
     private let digest: Digest
-    private let file: OpenFile
+    private let file: any ByteReader
     private var buffer: [UInt8] = []
     private var start = 0
     /// The next line, counted from 0.
@@ -14,10 +14,11 @@ struct NDJSONReader {
 
     init(_ file: LoadPlan.File) throws(ClientError) {
         path = file.path
-        digest = try FileDigest.of(path: file.path)
-        self.file = try OpenFile(file.path)
+        // This also refuses a damaged gzip file before any of its lines is sent.
+        digest = try FileDigest.of(try file.open())
+        self.file = try file.open()
         // One error, not one for each line.
-        guard !ByteOrderMark.isUTF16(try self.file.read(at: 0, max: 2)) else {
+        guard !ByteOrderMark.isUTF16(try file.open().read(max: 2)) else {
             throw .file(path: file.path, cause: "is UTF-16; save it as UTF-8")
         }
     }

@@ -1,0 +1,99 @@
+import FHIR
+
+/// What the files of a load contain, found in one pass before anything is sent.
+///
+/// A load may have millions of resources, so it keeps hashes of their ids.
+struct LoadSurvey: Sendable {
+    /// The number of resources of each type.
+    private(set) var read: [String: Int] = [:]
+    /// By the hash of a resource's target, how many of its occurrences are exported versions.
+    private var versionCounts: [Int: Int] = [:]
+    /// The hashes of targets with the source's version ids.
+    private var versions: Set<Int> = []
+    /// The last position of each repeated resource.
+    private var last: [String: LoadPlace] = [:]
+
+    /// Whether any resource has a version id or date from another server.
+    var hasVersions: Bool { versionCounts.values.contains { $0 > 0 } }
+
+    /// The survey of no files.
+    init() {}
+
+    init(_ plan: LoadPlan) {
+        var reader = LoadWorkReader(LoadPlan.Phase.allCases.flatMap { plan.phases[$0] ?? [] })
+        while let work = reader.next() {
+            switch work {
+            case .entry(let place, _, let content, _):
+                add(try? JSONDocument(parsing: content).root, at: place)
+            case .file(let file):
+                let bundle = try? BundleReader(JSONDocument(input: file.json()).root)
+                for entry in bundle?.entries ?? [] where BundleWrites.writes(entry) {
+                    count(entry.request?.interaction.type)
+                }
+            case .document:
+                count("Binary")
+                count("DocumentReference")
+            case .unreadable: break
+            }
+        }
+    }
+
+    private mutating func count(_ type: String?) { read[LoadTally.name(type), default: 0] += 1 }
+
+    private mutating func add(_ resource: JSONView?, at place: LoadPlace) {
+        count(resource?.resourceType)
+        guard let resource, let target = Loader.target(of: resource) else { return }
+        if contains(target) { last[target] = place }
+        let source = SourceVersion(statedBy: resource)
+        versionCounts[target.hashValue, default: 0] += source == nil ? 0 : 1
+        if let id = source?.id { versions.insert([target, id].hashValue) }
+    }
+
+    func contains(_ target: String) -> Bool { versionCounts[target.hashValue] != nil }
+
+    func contains(_ target: String, version: String) -> Bool {
+        versions.contains([target, version].hashValue)
+    }
+
+    /// How many exported versions of a resource the load has.
+    func versionCount(of target: String) -> Int { versionCounts[target.hashValue] ?? 0 }
+
+    /// Whether the same load names the resource again, later on. Then the last occurrence counts;
+    /// otherwise a repeated load would write each one again.
+    func isSuperseded(_ target: String, at place: LoadPlace) -> Bool {
+        last[target].map { $0 != place } ?? false
+    }
+
+    /// Whether any resource occurs more than once.
+    var hasRepetitions: Bool { !last.isEmpty }
+}
+
+/// Collects the versions of each resource, so that one worker sends them in order.
+struct VersionCollector {
+    private let survey: LoadSurvey
+    private var reader: LoadWorkReader
+    private let isWanted: (LoadWork) -> Bool
+    /// By their target, the versions of resources of which more are to come.
+    private var open: [String: [LoadWork]] = [:]
+
+    init(_ files: [LoadPlan.File], _ survey: LoadSurvey, isWanted: @escaping (LoadWork) -> Bool) {
+        self.survey = survey
+        reader = LoadWorkReader(files)
+        self.isWanted = isWanted
+    }
+
+    /// One piece of work, or all wanted versions of one resource.
+    mutating func next() -> [LoadWork]? {
+        while let work = reader.next() {
+            guard isWanted(work) else { continue }
+            guard survey.hasRepetitions, let target = ExportedVersion(work)?.target else {
+                return [work]
+            }
+            open[target, default: []].append(work)
+            if open[target]?.count == survey.versionCount(of: target) {
+                return open.removeValue(forKey: target)
+            }
+        }
+        return open.popFirst()?.value
+    }
+}

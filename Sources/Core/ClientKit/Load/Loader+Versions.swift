@@ -1,0 +1,148 @@
+import FHIR
+import LedgerCore
+
+/// Exported versions. They are stored oldest first, and never over a change that was made here.
+extension Loader {
+    /// What the load knows of a resource on the node.
+    private struct Known {
+        /// Its newest version; `nil` while it is taken not to exist.
+        var newest: StampedRequest.Follows?
+        /// `nil` if it need not be compared, because this load wrote the newest version.
+        var history: StoredHistory?
+    }
+
+    private enum Decision {
+        case unchanged, write
+        /// The file is an edited copy of the node's current version, and is stored as it is.
+        case edit
+    }
+
+    /// Sends the versions of one resource.
+    func send(versions all: [ExportedVersion]) async throws -> LoadResult {
+        var result = LoadResult()
+        result.sizeBytes = all.reduce(0) { $0 + $1.resource.rawBytes.count }
+        let type = all.first?.resource.resourceType
+        // Of several occurrences of one version, the last counts.
+        var seen = Set<SourceVersion>()
+        let versions = all.reversed().filter { seen.insert($0.source).inserted }.reversed()
+            .sorted { $0.source.precedes($1.source) }
+        for _ in versions.count..<all.count { result.count(.existing, type) }
+        var known = Known()
+        for (index, version) in versions.enumerated() where result.stops == nil {
+            // A version must not overtake one that is deferred.
+            if let first = result.deferred.first {
+                result.fail(version.place, code: first.code, first.message, status: 412)
+                continue
+            }
+            let isNewest = index == versions.count - 1
+            do {
+                result.count(try await store(version, isNewest, &known, &result), type)
+            } catch let error as ClientError {
+                let note = isNewest && known.newest != nil && known.history == nil
+                result.fail(
+                    version.place, error, source: version.original,
+                    note: note ? "; an earlier version is current" : "")
+            }
+        }
+        return result
+    }
+
+    private func store(
+        _ version: ExportedVersion, _ isNewest: Bool, _ known: inout Known,
+        _ result: inout LoadResult
+    ) async throws -> LoadEffect {
+        if version.isDeletion { return try await delete(version, isNewest, &known) }
+        let migrated = try await migrated(version.resource)
+        for _ in 0..<Loader.attemptsMax {
+            let decision = try await decide(version, migrated.resource, isNewest, known.history)
+            guard decision != .unchanged else { return .existing }
+            let body =
+                decision == .edit
+                ? Array(version.resource.rawBytes)
+                : migrated.content(loadedAs: (known.newest?.version ?? 0) + 1)
+            do {
+                let response = try await write(.put, version.target, body, follows: known.newest)
+                known = Known(newest: Self.written(response))
+                if decision == .write { result.warnings += migrated.warnings }
+                return response.status == 201 ? .created : .updated
+            } catch ClientError.follows(let record, let number, _) {
+                known = Known(
+                    newest: .init(record: record, version: number),
+                    history: try await StoredHistory(of: version.target, client))
+            }
+        }
+        throw Loader.contended
+    }
+
+    private func delete(_ version: ExportedVersion, _ isNewest: Bool, _ known: inout Known)
+        async throws -> LoadEffect
+    {
+        var number = known.newest?.version
+        if number == nil || known.history != nil {
+            let history = try await StoredHistory(of: version.target, client)
+            guard history.current != nil,
+                try await decide(version, version.resource, isNewest, history) != .unchanged
+            else { return .existing }
+            number = history.newestNumber
+        }
+        let condition = [(name: "If-Match", value: "W/\"\(number ?? 0)\"")]
+        let response = try await client.send(
+            ClientRequest(.delete, version.target, headers: condition))
+        known = Known(newest: Self.written(response))
+        return .updated
+    }
+
+    private static func written(_ response: ClientResponse) -> StampedRequest.Follows? {
+        guard let record = response.header("cairn-record").flatMap({ Identifier(hex: $0) }),
+            let version = StoredHistory.version(inTag: response.header("etag"))
+        else { return nil }
+        return StampedRequest.Follows(record: record, version: version)
+    }
+
+    /// Compares a version with what the node has.
+    ///
+    /// - Parameter migrated: its content as it would be stored.
+    /// - Throws: a conflict if storing it would undo something.
+    private func decide(
+        _ version: ExportedVersion, _ migrated: JSONView, _ isNewest: Bool,
+        _ history: StoredHistory?
+    ) async throws -> Decision {
+        guard let history else { return .write }
+        let source = version.source
+        let untouched = history.untouchedSource
+        func isOlder(than other: SourceVersion) -> Bool {
+            source.precedes(other) || source.isDated(before: other)
+        }
+        if let untouched, !isOlder(than: untouched), !history.contains(source) { return .write }
+        if !isNewest, version.isDeletion || history.contains(source) { return .unchanged }
+        guard let current = history.current else { return try conflict("was deleted on this node") }
+        if !version.isDeletion {
+            for sent in [migrated, version.resource] where try await isEqual(sent, held: current) {
+                return .unchanged
+            }
+        }
+        let own = SourceVersion(statedBy: current)
+        if source == own { return .edit }
+        if source == untouched { return .write }
+        if let loaded = SourceVersion(taggedOn: current) {
+            return try conflict(
+                untouched == nil && !isOlder(than: loaded)
+                    ? "was changed on this node since it was loaded"
+                    : "has a newer version on this node")
+        }
+        guard own?.isDated(before: source) == true else {
+            return try conflict("has other content on this node, which may be newer")
+        }
+        return .write
+    }
+
+    private func conflict(_ reason: String) throws(ClientError) -> Decision {
+        guard !options.overwrites else { return .write }
+        throw .refused(
+            status: 409,
+            .init(
+                code: "conflict",
+                message: "conflict: the resource \(reason); --overwrite stores the file's version",
+                hint: ""))
+    }
+}
