@@ -91,8 +91,11 @@ import Testing
     @Test func whatComesAgainEndsItForGood() throws {
         let first = try admit(try started(), nowMs: 1)
         let second = try refresh(try started(), first.refresh, nowMs: 2)
-        #expect(throws: OAuthError.self) { try refresh(try started(), first.refresh, nowMs: 3) }
-        #expect(throws: OAuthError.self) { try refresh(try started(), second.refresh, nowMs: 4) }
+        // The node may have died before it answered.
+        _ = try refresh(try started(), first.refresh, nowMs: 3)
+        let late = 2 + AuthorizationServer.retryMs
+        #expect(throws: OAuthError.self) { try refresh(try started(), first.refresh, nowMs: late) }
+        #expect(throws: OAuthError.self) { try refresh(try started(), second.refresh, nowMs: late) }
         #expect(store.all().isEmpty)
         // Who gives back an access token from before a restart means the whole.
         let other = try admit(try started(), nowMs: 5)

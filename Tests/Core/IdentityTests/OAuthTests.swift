@@ -219,12 +219,13 @@ import Testing
                     "org.example.charts://back",
                 ], launch: "https://launch.example/", person: nil, keys: [])
         ]
-        for site in ["https://charts.example", "http://[::1]:3000"] {
+        for site in ["https://charts.example", "http://[::1]:3000", "http://[::1]:5173"] {
             #expect(registry.hasSite(site), "\(site)")
         }
         for site in [
             "http://charts.example", "https://charts.example:444", "https://charts.example.evil",
             "https://b.example", "https://launch.example", "org.example.charts://back", "null", "",
+            "http://localhost:3000", "http://[::1].evil.example",
         ] { #expect(!registry.hasSite(site), "\(site)") }
     }
 }
@@ -277,17 +278,45 @@ import Testing
         let first = try exchange(try code())
         let old = try #require(first.refresh)
         let second = try server.refresh(old, client: "app", key: nil, nowMs: 3)
-        #expect(!isOpen(first.access) && isOpen(second.access))
+        #expect(isOpen(first.access) && isOpen(second.access))
         let kept = try #require(second.refresh)
         #expect(!isOpen(old) && !isOpen(kept))
         #expect(throws: OAuthError.self) {
             try server.refresh(old, client: "app", key: nil, nowMs: 4)
         }
-        #expect(!isOpen(second.access, nowMs: 5))
+        #expect(!isOpen(first.access, nowMs: 5) && !isOpen(second.access, nowMs: 5))
         let last = try #require(second.refresh)
         #expect(throws: OAuthError.self) {
             try server.refresh(last, client: "app", key: nil, nowMs: 6)
         }
+    }
+
+    @Test(arguments: [0, 1]) func aRefreshWhoseAnswerWasLostCanBeRepeated(kept: Int) throws {
+        let first = try exchange(try code())
+        let answers = try [3, 4].map {
+            try server.refresh(try #require(first.refresh), client: "app", key: nil, nowMs: $0)
+        }
+        let next = try server.refresh(
+            try #require(answers[kept].refresh), client: "app", key: nil, nowMs: 5)
+        #expect(isOpen(next.access, nowMs: 6))
+        // Whoever holds the other answer is not the client.
+        let other = try #require(answers[1 - kept].refresh)
+        #expect(throws: OAuthError.self) {
+            try server.refresh(other, client: "app", key: nil, nowMs: 7)
+        }
+        #expect(!isOpen(next.access, nowMs: 8))
+    }
+
+    @Test func earlierTokensKeepTheirEnd() throws {
+        let first = try exchange(try code())
+        let old = try #require(first.refresh)
+        let second = try server.refresh(old, client: "app", key: nil, nowMs: 60_000)
+        #expect(isOpen(first.access, nowMs: first.grant.endsMs - 1))
+        #expect(!isOpen(first.access, nowMs: first.grant.endsMs))
+        #expect(throws: OAuthError.self) {
+            try server.refresh(old, client: "app", key: nil, nowMs: first.grant.endsMs)
+        }
+        #expect(!isOpen(second.access, nowMs: first.grant.endsMs))
     }
 
     @Test func tokensKeepTheirKeyAndTheirEnd() throws {

@@ -29,8 +29,11 @@ package struct ApplicationGrant: Hashable, Sendable {
         package let nonce: String?
         /// `Type/id` of the `fhirUser` resource.
         package let profile: String?
+        /// When the person logged in, in ms since 1970.
+        package let loggedInMs: UInt64?
 
-        package init(nonce: String?, profile: String?) {
+        package init(nonce: String?, profile: String?, loggedInMs: UInt64? = nil) {
+            self.loggedInMs = loggedInMs
             self.nonce = nonce
             self.profile = profile
         }
@@ -63,9 +66,9 @@ package struct IssuedTokens: Sendable {
 /// Authorization codes, access tokens and refresh tokens of applications (RFC 6749).
 ///
 /// They are kept in memory by digest, like ``Sessions``, so a restart ends them. Offline grants are
-/// also saved in a ``GrantStore`` before their tokens are issued. A grant has at most one code,
-/// access token and refresh token at a time. Presenting a stale code or refresh token ends the
-/// whole grant, because it was copied and the thief cannot be told from the client.
+/// also saved in a ``GrantStore`` before their tokens are issued. Presenting a stale code or
+/// refresh token ends the whole grant, because it was copied and the thief cannot be told from the
+/// client. Only a refresh may be repeated, briefly and while its answer is unused.
 package final class AuthorizationServer: Sendable {
     /// The lifetime of an authorization code.
     package static let codeLifetimeMs = Duration.minutes(1).ms
@@ -73,6 +76,10 @@ package final class AuthorizationServer: Sendable {
     package static let accessLifetimeMs: UInt64 = 900_000
     /// The lifetime of a backend service's token: the five minutes that SMART recommends.
     package static let serviceLifetimeMs: UInt64 = 300_000
+    /// How long a refresh can be repeated: longer than clients wait for an answer.
+    package static let retryMs = Duration.minutes(5).ms
+    /// The most tokens of each kind that stay valid after a refresh.
+    static let earlierTokensMax = 4
     /// The hard end of a grant, refreshed or not: a working day.
     package static let grantLifetimeMs: UInt64 = Sessions.sessionLifetimeMs
     /// An offline grant expires after 90 days without use.
@@ -145,7 +152,8 @@ package final class AuthorizationServer: Sendable {
         }
     }
 
-    /// Exchanges a single-use refresh token for new tokens.
+    /// Exchanges a refresh token for new tokens. Earlier access tokens stay valid until they
+    /// expire.
     ///
     /// - Parameters:
     ///   - key: the DPoP key that the tokens are bound to.
@@ -161,8 +169,10 @@ package final class AuthorizationServer: Sendable {
         _ token: String, client: String, key: Digest?, isProven: Bool = false, scope: String? = nil,
         isSearch: (_ type: String, _ query: String) -> Bool = { _, _ in false }, nowMs: UInt64
     ) throws(OAuthError) -> IssuedTokens {
-        func isValid(_ secret: GrantSecret, for entry: AuthorizationState.Entry) -> Bool {
-            entry.refresh == secret.digest && entry.grant.scope.client == client
+        func isValid(_ secret: GrantSecret, for entry: AuthorizationState.Entry, at now: UInt64)
+            -> Bool
+        {
+            entry.takes(refresh: secret.digest, now) && entry.grant.scope.client == client
                 && (entry.grant.key == key || isProven && key != nil)
         }
         var narrowed: NarrowedScope?
@@ -171,13 +181,16 @@ package final class AuthorizationServer: Sendable {
         {
             narrowed = NarrowedScope(scope, of: entry.grant, isSearch: isSearch)
             // A reused token goes on to `renew`, which revokes the grant.
-            if narrowed == nil, isValid(secret, for: entry) {
+            if narrowed == nil, isValid(secret, for: entry, at: nowMs) {
                 throw OAuthError(.invalidScope, "scope must be a subset of the granted scopes")
             }
         }
         return try renew(token, client, nowMs, or: AuthorizationServer.uselessRefresh) {
-            entry, secret, _ in
-            guard isValid(secret, for: entry), scope == nil || narrowed != nil else { return false }
+            entry, secret, now in
+            guard isValid(secret, for: entry, at: now), scope == nil || narrowed != nil else {
+                return false
+            }
+            entry.rotate(secret.digest, now)
             entry.narrowed = narrowed
             entry.grant.key = key
             return true

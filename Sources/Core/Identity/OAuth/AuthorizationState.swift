@@ -15,6 +15,31 @@ struct AuthorizationState {
         var refresh: Digest?
         /// Limits the current access token. Not stored: access tokens end with a restart.
         var narrowed: NarrowedScope?
+        /// Access tokens from before a refresh, with what they permit. Not stored either.
+        var earlier: [(digest: Digest, grant: ApplicationGrant)] = []
+        /// The last refresh token, until the client shows that it got the answer to it.
+        var retry: Retry?
+        /// The refresh tokens of earlier answers to the same request. The client may hold any.
+        var siblings: [Digest] = []
+
+        /// Whether a refresh token is current, or repeats a request whose answer may be lost.
+        func takes(refresh digest: Digest, _ nowMs: UInt64) -> Bool {
+            refresh == digest || siblings.contains(digest)
+                || retry.map { $0.digest == digest && nowMs < $0.endsMs } == true
+        }
+
+        /// Prepares for the new tokens that a refresh token is exchanged for.
+        mutating func rotate(_ digest: Digest, _ nowMs: UInt64) {
+            let kept = AuthorizationServer.earlierTokensMax
+            if let access { earlier.append((access, accessGrant)) }
+            earlier = earlier.filter { $0.grant.endsMs > nowMs }.suffix(kept)
+            if retry?.digest == digest {
+                siblings = (siblings + [refresh].compactMap(\.self)).suffix(kept)
+            } else {
+                siblings = []
+                retry = Retry(digest: digest, endsMs: nowMs + AuthorizationServer.retryMs)
+            }
+        }
 
         /// What the current access token permits.
         var accessGrant: ApplicationGrant {
@@ -36,8 +61,16 @@ struct AuthorizationState {
 
         /// Whether a token is of this grant, and its client's.
         func has(_ secret: GrantSecret, of client: String) -> Bool {
-            grant.scope.client == client && [access, refresh].contains(secret.digest)
+            let all: [Digest?] = [access, refresh, retry?.digest]
+            return grant.scope.client == client
+                && (all.compactMap(\.self) + siblings + earlier.map(\.digest)).contains(
+                    secret.digest)
         }
+    }
+
+    struct Retry {
+        let digest: Digest
+        let endsMs: UInt64
     }
 
     struct Code {
@@ -56,7 +89,11 @@ struct AuthorizationState {
     private mutating func pass(_ nowMs: UInt64) {
         if latestMs > nowMs + AuthorizationServer.accessLifetimeMs {
             entries = entries.filter { $0.value.isKept }
-            for name in Array(entries.keys) { entries[name]?.grant.endsMs = 0 }
+            for name in Array(entries.keys) {
+                entries[name]?.grant.endsMs = 0
+                entries[name]?.earlier = []
+                entries[name]?.retry = nil
+            }
             latestMs = 0
         }
         latestMs = max(latestMs, nowMs)
@@ -114,9 +151,13 @@ struct AuthorizationState {
 
     mutating func grant(_ secret: GrantSecret, _ nowMs: UInt64) -> ApplicationGrant? {
         pass(nowMs)
-        guard let entry = entries[secret.name], entry.access == secret.digest,
-            entry.grant.endsMs > latestMs
-        else { return nil }
+        guard let entry = entries[secret.name] else { return nil }
+        let digest = secret.digest
+        guard entry.access == digest else {
+            return entry.earlier.first { $0.digest == digest && $0.grant.endsMs > latestMs }?.grant
+        }
+        guard entry.grant.endsMs > latestMs else { return nil }
+        if entry.retry != nil { entries[secret.name]?.retry = nil }
         return entry.accessGrant
     }
 

@@ -20,6 +20,8 @@ package struct OAuthClient: Codable, Hashable, Sendable {
     package let registration: String?
     /// The SHA-256 of its secret, which is random and so needs no slow hash.
     package var secretDigest: String?
+    /// Whether a backend service may send its secret over a network without TLS.
+    package var allowsPlainHTTP: Bool?
 
     package init(
         id: String, name: String, redirects: [String], launch: String?, person: String?,
@@ -60,7 +62,7 @@ package struct OAuthClient: Codable, Hashable, Sendable {
     }
 
     /// A loopback URI without its port; `nil` for any other URI.
-    private static func placeOnThisMachine(_ text: String) -> String? {
+    fileprivate static func placeOnThisMachine(_ text: String) -> String? {
         guard let start = near.first(where: { text.hasPrefix($0) }) else { return nil }
         var rest = text.dropFirst(start.count)
         if rest.first == ":" {
@@ -115,10 +117,12 @@ package struct ClientRegistry: Codable, Hashable, Sendable {
     /// The application of this id.
     package func client(_ id: String) -> OAuthClient? { clients.first { $0.id == id } }
 
-    /// Whether any client has a redirect URI at this `Origin`.
+    /// Whether any client has a redirect URI at this `Origin`. Loopback matches with any port.
     package func hasSite(_ origin: String) -> Bool {
-        clients.contains { client in
-            client.redirects.contains { HTTPURL($0)?.origin == origin }
+        let place = OAuthClient.placeOnThisMachine(origin)
+        return clients.lazy.flatMap(\.redirects).contains { redirect in
+            guard let site = HTTPURL(redirect)?.origin else { return false }
+            return site == origin || place != nil && OAuthClient.placeOnThisMachine(site) == place
         }
     }
 }

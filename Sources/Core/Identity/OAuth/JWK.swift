@@ -35,6 +35,15 @@ package struct JWK: Codable, Hashable, Sendable {
             for: SHA384.hash(data: message), padding: .insecurePKCS1v1_5) ?? false
     }
 
+    /// Whether a signature is this key's, by its own algorithm or by RS256, which identity
+    /// providers use.
+    func isValid(_ signature: [UInt8], for message: [UInt8], algorithm name: String) -> Bool {
+        guard name == "RS256" else { return name == algorithm && isValid(signature, for: message) }
+        return rsa?.isValidSignature(
+            _RSA.Signing.RSASignature(rawRepresentation: signature),
+            for: SHA256.hash(data: message), padding: .insecurePKCS1v1_5) ?? false
+    }
+
     /// The key of a DPoP proof, and its thumbprint (RFC 7638).
     var p256: (key: WalletPublicKey, thumbprint: Digest)? {
         guard let point = point("P-256", size: 32),

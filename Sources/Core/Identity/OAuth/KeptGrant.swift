@@ -41,6 +41,9 @@ struct KeptGrant: Codable {
     private let endsMs: UInt64
     private let access: String?
     private let refresh: String?
+    private let retry: String?
+    private let retryEndsMs: UInt64?
+    private let siblings: [String]?
 
     init(_ entry: AuthorizationState.Entry) {
         let grant = entry.grant
@@ -59,6 +62,9 @@ struct KeptGrant: Codable {
         endsMs = entry.hardEndMs
         access = entry.access.map { "\($0)" }
         refresh = entry.refresh.map { "\($0)" }
+        retry = entry.retry.map { "\($0.digest)" }
+        retryEndsMs = entry.retry?.endsMs
+        siblings = entry.siblings.map { "\($0)" }
     }
 
     /// Decodes a grant; `nil` if it is malformed.
@@ -86,6 +92,9 @@ struct KeptGrant: Codable {
                 encounter: encounter),
             code: nil, isRefreshable: true, accessMs: AuthorizationServer.accessLifetimeMs,
             sinceMs: sinceMs, hardEndMs: endsMs, access: access.flatMap { Digest(hex: $0) },
-            refresh: refresh.flatMap { Digest(hex: $0) })
+            refresh: refresh.flatMap { Digest(hex: $0) },
+            retry: retry.flatMap { Digest(hex: $0) }.map {
+                AuthorizationState.Retry(digest: $0, endsMs: retryEndsMs ?? 0)
+            }, siblings: (siblings ?? []).compactMap { Digest(hex: $0) })
     }
 }

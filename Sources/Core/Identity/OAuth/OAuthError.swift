@@ -11,6 +11,8 @@ package struct OAuthError: Error, Hashable, Sendable {
         case unauthorizedClient = "unauthorized_client"
         case unsupportedGrantType = "unsupported_grant_type"
         case unsupportedResponseType = "unsupported_response_type"
+        /// For `prompt=none` (OpenID Connect Core section 3.1.2.6).
+        case interactionRequired = "interaction_required"
         /// At capacity; nothing is evicted to make room.
         case busy = "temporarily_unavailable"
     }

@@ -21,6 +21,26 @@ package struct OpenIDProvider: Decodable, Sendable {
     private let claim: String?
     private let scopes: [String]?
     private let prompt: String?
+    /// Set if its access tokens work on the FHIR API.
+    package let api: API?
+
+    /// Which of its access tokens count, and for what.
+    package struct API: Decodable, Sendable {
+        /// What their `aud` must include.
+        let audience: String
+        /// The URL of its JWK Set.
+        package let keys: String
+        /// SMART scopes, by the provider's scope or role that grants them.
+        let scopes: [String: String]
+
+        /// An ID token's `aud` is the client, and it must not pass for an access token.
+        fileprivate func isValid(client: String) -> Bool {
+            audience != client && HTTPURL(keys) != nil && OAuthClient.isAddress(keys)
+                && scopes.values.flatMap { $0.split(separator: " ") }.allSatisfy {
+                    ["user", "system"].contains(TokenScope.Grant($0)?.context ?? "")
+                }
+        }
+    }
 
     /// The ID token claim that identifies an account. Entra ID's `sub` differs for each client, so
     /// operators name `oid` there.
@@ -37,13 +57,13 @@ package struct OpenIDProvider: Decodable, Sendable {
         (prompt == "" ? [] : [("prompt", prompt ?? "login")]) + [("max_age", "0")]
     }
 
-    /// Why an ID token was rejected, for the operator's log.
+    /// Why a token was rejected, for the operator's log.
     package struct Rejection: Error {
         package let reason: String
     }
 
     /// A claim of any JSON type; only strings and booleans have a text.
-    private struct ClaimValue: Decodable {
+    struct ClaimValue: Decodable {
         let text: String?
 
         init(from decoder: any Decoder) throws {
@@ -76,7 +96,7 @@ package struct OpenIDProvider: Decodable, Sendable {
         guard let read = try? JSONDecoder().decode(OpenIDProvider.self, from: Data(json)),
             [read.authorize, read.token].allSatisfy({
                 $0.hasPrefix("http") && OAuthClient.isAddress($0)
-            })
+            }), read.api?.isValid(client: read.client) != false
         else { return nil }
         self = read
     }
@@ -116,11 +136,16 @@ package struct OpenIDProvider: Decodable, Sendable {
             try require(
                 madeAt - signedInAt <= secondsMax, "auth_time shows no fresh authentication")
         }
-        try require(
-            accountClaim != "email" || all["email_verified"]?.text == "true",
-            "email_verified is not true")
-        guard let account = all[accountClaim]?.text else {
-            throw Rejection(reason: "the ID token has no string claim \(accountClaim)")
+        return try account(in: all)
+    }
+
+    /// The value of ``accountClaim`` among a token's claims.
+    func account(in claims: [String: ClaimValue]) throws(Rejection) -> String {
+        guard accountClaim != "email" || claims["email_verified"]?.text == "true" else {
+            throw Rejection(reason: "email_verified is not true")
+        }
+        guard let account = claims[accountClaim]?.text else {
+            throw Rejection(reason: "the token has no string claim \(accountClaim)")
         }
         return account
     }
