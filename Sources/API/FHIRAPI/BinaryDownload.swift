@@ -33,13 +33,14 @@ extension Handlers {
                 let stored = try await reader.opened(file.row)
                 return try ResourceResponse.version(stored, call, subset: subset)
             }
-            return ResourceResponse.answer(file.row, call) {
+            return try ResourceResponse.answer(file.row, call) {
                 BinaryResource.summary(file.row, file.sidecar)
             }
         }
         guard file.sidecar.form.isFile else {
             return try json(try await reader.opened(file.row), call)
         }
+        try Conditions.requireUnmodified(file.row, call)
         let headers = ResourceResponse.headers(file.row)
         if Conditions.isUnchanged(file.row, call) {
             return Response.empty(.notModified, headers: headers)
@@ -108,6 +109,7 @@ extension Handlers {
         if ContentNegotiation.namesFHIRJSON(call, format: format) {
             return try ResourceResponse.version(stored, call)
         }
+        try Conditions.requireUnmodified(stored.row, call)
         let headers = ResourceResponse.headers(stored.row)
         if Conditions.isUnchanged(stored.row, call) {
             return Response.empty(.notModified, headers: headers)

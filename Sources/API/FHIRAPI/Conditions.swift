@@ -1,9 +1,10 @@
 import FHIR
 import HTTPKit
 import HTTPTypes
+import NodeSupport
 import RecordStore
 
-/// Conditional reads (RFC 9110 section 13).
+/// Conditional requests (RFC 9110 section 13).
 enum Conditions {
     /// Whether the client's copy is current, by `If-None-Match` or else `If-Modified-Since`.
     static func isUnchanged(_ row: VersionRow, _ call: Call) -> Bool {
@@ -12,6 +13,24 @@ enum Conditions {
             return false
         }
         return row.lastUpdatedMs / 1_000 * 1_000 <= sinceMs
+    }
+
+    /// The date of `If-Unmodified-Since`, in ms since 1970. `If-Match` takes its place.
+    static func unmodifiedSinceMs(_ call: Call) throws -> Int64? {
+        guard let field = call.header(.ifUnmodifiedSince), call.header(.ifMatch) == nil else {
+            return nil
+        }
+        guard let sinceMs = dateMs(field) else {
+            throw NodeError(
+                .badRequest, "If-Unmodified-Since is not an HTTP date",
+                hint: "send the Last-Modified that you got, such as Sun, 06 Nov 1994 08:49:37 GMT")
+        }
+        return sinceMs
+    }
+
+    /// Refuses a read whose `If-Unmodified-Since` is not met.
+    static func requireUnmodified(_ row: VersionRow, _ call: Call) throws {
+        try unmodifiedSinceMs(call).map { try row.requireUnmodified(sinceMs: $0) }
     }
 
     /// Whether a range may be served from this version (`If-Range`): by tag or by date.

@@ -40,7 +40,7 @@ package enum FHIREndpoints: EndpointProvider {
             documentation: .read("The CapabilityStatement.", problems: [406])
         ) { try await FHIRHandler($0).capabilities() },
         Endpoint(
-            .post, "/fhir", name: "bundle", permission: authors, traits: writingOne,
+            .post, "/fhir", name: "bundle", permission: authors, traits: changingOne,
             documentation: .write("A transaction or batch.", statuses: [200])
         ) { try await FHIRHandler($0).bundle() },
         Endpoint(
@@ -64,7 +64,7 @@ package enum FHIREndpoints: EndpointProvider {
             traits: readingOne, documentation: .download("One version of a file.")
         ) { try await FHIRHandler($0).vreadBinary() },
         Endpoint(
-            .post, "/fhir/{type}", name: "create", permission: authors, traits: writingOne,
+            .post, "/fhir/{type}", name: "create", permission: authors, traits: changingOne,
             documentation: .write("Creates a resource.", statuses: [200, 201, 204])
         ) { try await FHIRHandler($0).checked { try await $0.create() } },
         Endpoint(
@@ -80,11 +80,11 @@ package enum FHIREndpoints: EndpointProvider {
             documentation: .read("One resource.")
         ) { try await FHIRHandler($0).read() },
         Endpoint(
-            .put, "/fhir/{type}/{id}", name: "update", permission: authors, traits: writingOne,
+            .put, "/fhir/{type}/{id}", name: "update", permission: authors, traits: changingOne,
             documentation: .write("Creates or updates a resource.", statuses: [200, 201, 204])
         ) { try await FHIRHandler($0).checked { try await $0.update() } },
         Endpoint(
-            .delete, "/fhir/{type}/{id}", name: "delete", permission: authors, traits: writing,
+            .delete, "/fhir/{type}/{id}", name: "delete", permission: authors, traits: changing,
             documentation: .write("Deletes a resource.", body: [], statuses: [200, 204])
         ) { try await FHIRHandler($0).delete() },
         Endpoint(
@@ -96,22 +96,22 @@ package enum FHIREndpoints: EndpointProvider {
             traits: readingOne, documentation: .read("One version of a resource.")
         ) { try await FHIRHandler($0).vread() },
         Endpoint(
-            .patch, "/fhir/{type}/{id}", name: "patch", permission: authors, traits: writingOne,
+            .patch, "/fhir/{type}/{id}", name: "patch", permission: authors, traits: changingOne,
             documentation: .patching("Patches a resource.")
         ) { try await FHIRHandler($0).checked { try await $0.patch() } },
         Endpoint(
-            .put, "/fhir/{type}", name: "conditionalUpdate", permission: authors, traits: writing,
+            .put, "/fhir/{type}", name: "conditionalUpdate", permission: authors, traits: changing,
             documentation: .write(
                 "Updates the resource that the query matches, or creates one.",
                 statuses: [200, 201])
         ) { try await FHIRHandler($0).checked { try await $0.update() } },
         Endpoint(
-            .patch, "/fhir/{type}", name: "conditionalPatch", permission: authors, traits: writing,
+            .patch, "/fhir/{type}", name: "conditionalPatch", permission: authors, traits: changing,
             documentation: .patching("Patches the resource that the query matches.")
         ) { try await FHIRHandler($0).checked { try await $0.patch() } },
         Endpoint(
             .delete, "/fhir/{type}", name: "conditionalDelete", permission: authors,
-            traits: writing,
+            traits: changing,
             documentation: .write(
                 "Deletes the resource that the query matches.", body: [], statuses: [200, 204])
         ) { try await FHIRHandler($0).delete() },
@@ -156,6 +156,9 @@ package enum FHIREndpoints: EndpointProvider {
     private static let writing = reading.union(.waitsForFinal)
     private static let readingOne = reading.union(.onOneRecord)
     private static let writingOne = writing.union(.onOneRecord)
+    /// For resources, unlike files.
+    private static let changing = writing.union(.takesWriteHeaders)
+    private static let changingOne = changing.union(.onOneRecord)
     private static let authors = Permissions.Rule.roles(Permissions.authors)
     private static let readers = Permissions.Rule.roles(Permissions.readers)
 }

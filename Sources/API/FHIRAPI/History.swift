@@ -17,7 +17,8 @@ extension FHIRHandler {
         let id = try call.resourceID()
         let page = try await reader.history(type: type, id: id, query)
         let links = SearchLinks(
-            base: "\(call.fhirBase)/\(type)/\(id)/_history", query: call.query ?? "")
+            base: "\(call.fhirBase)/\(type)/\(id)/_history", query: call.query ?? ""
+        ).paged(next: page.nextCursor, for: context)
         return Response.json(
             try HistoryBundle.json(page, base: call.fhirBase, links: links), isFHIR: true)
     }
@@ -28,7 +29,8 @@ extension FHIRHandler {
         let query = try HistoryQuery(try call.fhirParameters().rest)
         let page = try await reader.history(type: type, query)
         let path = [call.fhirBase, type, "_history"].compactMap { $0 }.joined(separator: "/")
-        let links = SearchLinks(base: path, query: call.query ?? "")
+        let links = SearchLinks(base: path, query: call.query ?? "").paged(
+            next: page.nextCursor, for: context)
         var response = Response.json(
             try HistoryBundle.json(page, base: call.fhirBase, links: links), isFHIR: true)
         // A history Bundle has no place for an outcome.
@@ -44,7 +46,7 @@ extension FHIRHandler {
 enum HistoryBundle {
     static func json(_ page: HistoryPage, base: String, links: SearchLinks?) throws -> [UInt8] {
         var writer = BundleWriter(
-            .history, total: page.total, selfLink: links?.own,
+            .history, total: page.total, selfLink: links?.own, previousLink: links?.previous,
             nextLink: page.nextCursor.flatMap { links?.next($0) }, capacityBytes: 64 << 10)
         for version in page.versions { writer.append(try entry(version, base: base)) }
         if let erasure = page.erasure { writer.append(entry(erasure, base: base)) }

@@ -38,7 +38,8 @@ package enum ResourceResponse {
     /// The JSON of a version, or 304 where the client has that version.
     static func answer(
         _ row: VersionRow, _ call: Call, json: () throws -> [UInt8]
-    ) rethrows -> Response {
+    ) throws -> Response {
+        try Conditions.requireUnmodified(row, call)
         let headers = headers(row)
         if Conditions.isUnchanged(row, call) {
             return Response.empty(.notModified, headers: headers)

@@ -30,7 +30,7 @@ extension FHIRHandler {
         if call.body.isAnnounced {
             var known = HTTPResponse(
                 status: .init(code: 104, reasonPhrase: "Upload Resumption Supported"))
-            known.headerFields[.location] = Self.path(begun.id)
+            known.headerFields[.location] = call.origin + Self.path(begun.id)
             known.headerFields[.uploadLimit] = UploadFields.limit(
                 records.files, age: begun.secondsLeft)
             try await call.body.inform(known)
@@ -105,7 +105,7 @@ extension FHIRHandler {
                 guard call.operation != "appendToUpload" else {
                     return Response.empty(.noContent, headers: headers)
                 }
-                headers[.location] = Self.path(id)
+                headers[.location] = call.origin + Self.path(id)
                 return Response.empty(.created, headers: headers)
             case .finished(let outcome):
                 var response = try await self.answer(outcome, isFile: true)

@@ -52,7 +52,7 @@ extension FHIRHandler {
             isAll || FHIRDefinitions.shared.isResourceType(member)
         else {
             throw NodeError(
-                .notFound, "there is no such operation or compartment",
+                .notFound, "there is no such compartment",
                 hint: "a compartment search looks like Patient/ID/Observation or Patient/ID/*")
         }
         let path = "/\(type)/\(id)/\(member)"
@@ -111,53 +111,10 @@ extension Handlers {
         }
         let page = try await reader.search(queries)
         let links = SearchLinks(
-            base: call.fhirBase + path, query: query, without: queries.first?.ignored ?? [])
+            base: call.fhirBase + path, query: query, without: queries.first?.ignored ?? []
+        ).paged(next: page.nextCursor, for: RouteContext(self, call))
         return Response.json(
             try SearchBundle.json(page, base: call.fhirBase, links: links), isFHIR: true)
-    }
-}
-
-/// The links of a page. They repeat the query, so they must go only to the client.
-package struct SearchLinks {
-    package let base: String
-    /// As sent.
-    package let query: String
-
-    /// - Parameter ignored: parameters that had no effect, and so are left out of the links.
-    package init(base: String, query: String, without ignored: Set<String> = []) {
-        self.base = base
-        guard !ignored.isEmpty else {
-            self.query = query
-            return
-        }
-        let kept = query.split(separator: "&", omittingEmptySubsequences: false).filter { pair in
-            !ignored.contains(
-                (try? QueryString.decode(pair.prefix { $0 != "=" }.utf8)) ?? "")
-        }
-        self.query = kept.joined(separator: "&")
-    }
-
-    package var own: String { query.isEmpty ? base : "\(base)?\(query)" }
-
-    package func next(_ cursor: String) -> String {
-        let kept = query.utf8.split(separator: UInt8(ascii: "&")).filter {
-            !$0.starts(with: "_cursor=".utf8)
-        }.map { String(Substring($0)) }
-        return "\(base)?"
-            + (kept + ["_cursor=\(SearchLinks.encoded(cursor))"]).joined(separator: "&")
-    }
-
-    /// Percent-encodes all but unreserved characters (RFC 3986 section 2.3).
-    package static func encoded(_ text: String) -> String {
-        let hex = Array("0123456789ABCDEF".utf8)
-        var result = [UInt8]()
-        for byte in text.utf8 {
-            switch byte {
-            case 0x30...0x39, 0x41...0x5a, 0x61...0x7a, 0x2d, 0x2e, 0x5f, 0x7e: result.append(byte)
-            default: result += [UInt8(ascii: "%"), hex[Int(byte >> 4)], hex[Int(byte & 15)]]
-            }
-        }
-        return String(decoding: result, as: UTF8.self)
     }
 }
 
@@ -165,7 +122,7 @@ package struct SearchLinks {
 enum SearchBundle {
     static func json(_ page: SearchPage, base: String, links: SearchLinks?) throws -> [UInt8] {
         var writer = BundleWriter(
-            .searchset, total: page.total, selfLink: links?.own,
+            .searchset, total: page.total, selfLink: links?.own, previousLink: links?.previous,
             nextLink: page.nextCursor.flatMap { links?.next($0) }, capacityBytes: 64 << 10)
         let parts: [([StoredVersion], BundleWriter.SearchMode)] = [
             (page.versions, .match), (page.included, .include),

@@ -31,9 +31,25 @@ extension FHIRHandler {
             }
             stamp = read
         }
-        return WriteRequest(
+        var request = WriteRequest(
             caller: caller, stamp: stamp, idempotencyKey: call.header(.idempotencyKey),
             base: call.serverBase, reader: try reader)
+        guard call.endpoint.traits.contains(.takesWriteHeaders) else { return request }
+        request.provenance = try call.header(.provenance).map(Self.provenance)
+        request.unmodifiedSinceMs = try Conditions.unmodifiedSinceMs(call)
+        request.skipsUnchanged = call.preferences.contains(Preference.skipping)
+        return request
+    }
+
+    private static func provenance(_ field: String) throws -> JSONView {
+        guard let resource = try? JSONDocument(parsing: Array(field.utf8)).root,
+            resource.resourceType == "Provenance"
+        else {
+            throw NodeError(
+                .badRequest, "X-Provenance is not a Provenance resource in JSON",
+                hint: "send one on a single line, without a target")
+        }
+        return resource
     }
 
     /// The answer to a single write.
@@ -42,7 +58,7 @@ extension FHIRHandler {
     ) async throws -> Response {
         var headers = outcome.row.map(ResourceResponse.headers) ?? HTTPFields()
         if let row = outcome.row, !row.deleted {
-            headers[.location] = "/fhir/\(ResourceResponse.location(row))"
+            headers[.location] = "\(call.fhirBase)/\(ResourceResponse.location(row))"
         }
         if let receipt = outcome.receipt {
             headers[.cairnTransaction] = receipt.transaction.description
@@ -58,8 +74,11 @@ extension FHIRHandler {
         }
         let status: HTTPResponse.Status = outcome.effect == .created ? .created : .ok
         let preference = Preference(call)
+        if outcome.effect == .unchanged, [.put, .patch].contains(call.head.method) {
+            headers[values: .preferenceApplied].append(Preference.skipping)
+        }
         if preference == .outcome {
-            headers[.preferenceApplied] = "return=OperationOutcome"
+            headers[values: .preferenceApplied].append("return=OperationOutcome")
             return Response.json(
                 OperationOutcome.json(warnings.map(\.issue)), status: status, isFHIR: true,
                 headers: headers)
@@ -85,6 +104,9 @@ extension FHIRHandler {
 /// and a bundle does not.
 enum Preference {
     case unsaid, minimal, representation, outcome
+
+    /// Asks that an update which changes nothing make no new version.
+    static let skipping = "no-op=skip"
 
     init(_ call: Call) {
         self = .unsaid

@@ -15,8 +15,7 @@ extension RecordReader {
             !scope.allows(type, interactions, matches: { _ in true })
         else { return }
         let act = interactions == .search ? "searching" : "reading"
-        throw NodeError(
-            .forbidden,
+        throw NodeError.insufficientScope(
             "the token's scopes do not allow \(act) \(type)",
             hint: "request a scope such as \(scope.grants.first?.context ?? "patient")/\(type).rs")
     }

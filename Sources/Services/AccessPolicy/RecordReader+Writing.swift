@@ -69,16 +69,16 @@ extension RecordReader: WriteAuthorizer {
                 type, interaction,
                 isPatients: request.isOfLaunch(type, about: patient, for: interaction))
         else { return }
-        throw NodeError(
-            .forbidden, "the application may not write this \(type)",
+        throw NodeError.insufficientScope(
+            "the application may not write this \(type)",
             hint: "ask the user to authorise the application again, with a scope that covers it")
     }
 
     package func requireSearchScope(_ type: String) throws {
         guard let scope = request.caller.scope, !scope.allows(type, .search, matches: { _ in true })
         else { return }
-        throw NodeError(
-            .forbidden, "a conditional write needs a scope that allows searching for \(type)",
+        throw NodeError.insufficientScope(
+            "a conditional write needs a scope that allows searching for \(type)",
             hint: "ask the user to authorise the application again, with a scope that covers it")
     }
 

@@ -11,6 +11,8 @@ package struct NodeError: Error, Sendable {
     package let issues: [Issue]
     /// The existing record and version that a signed write conflicted with.
     package var existing: (record: String, version: UInt32)?
+    /// Whether a token with other scopes would be allowed (RFC 6750 section 3.1).
+    package private(set) var isInsufficientScope = false
 
     /// What kind of failure it is; each has one HTTP status.
     package enum Code: String, Sendable, CaseIterable {
@@ -44,6 +46,13 @@ package struct NodeError: Error, Sendable {
         self.message = message
         self.hint = hint
         self.issues = issues
+    }
+
+    /// The refusal of a request that the token's scopes do not cover.
+    package static func insufficientScope(_ message: String, hint: String? = nil) -> NodeError {
+        var error = NodeError(.forbidden, message, hint: hint)
+        error.isInsufficientScope = true
+        return error
     }
 
     /// How long a read of several records skips unreadable ones: each may take 30 seconds.

@@ -83,10 +83,11 @@ extension FHIRHandler {
             throw NodeError(.badRequest, "the entry's url is too long")
         }
         let match = handlers.routes.match(head.method, path: RequestTarget(target).path)
+        if case .otherMethod = match {
+            throw NodeError(.methodNotAllowed, "this method is not allowed for this path")
+        }
         guard case .found(let route, let arguments) = match, !route.pattern.hasSuffix("}") else {
-            throw NodeError(
-                .notFound, "this operation is not supported at this path, or not with this method",
-                hint: "/fhir/metadata lists the operations")
+            throw RequestTarget(target).notFound
         }
         // Exports and Subscriptions belong to the node that received the request, whereas a replica
         // passes a batch to its primary.

@@ -84,7 +84,8 @@ package struct BundleWriter {
     /// Begin a bundle. `total` and the links belong to searchset and history.
     package init(
         _ kind: Kind, id: String? = nil, lastUpdatedMs: Int64? = nil, total: Int? = nil,
-        selfLink: String? = nil, nextLink: String? = nil, capacityBytes: Int = 4096
+        selfLink: String? = nil, previousLink: String? = nil, nextLink: String? = nil,
+        capacityBytes: Int = 4096
     ) {
         writer = JSONWriter(capacityBytes: capacityBytes)
         writer.beginObject()
@@ -101,7 +102,7 @@ package struct BundleWriter {
             writer.key("total")
             writer.integer(total)
         }
-        writeLinks([("self", selfLink), ("next", nextLink)])
+        writeLinks([("self", selfLink), ("previous", previousLink), ("next", nextLink)])
     }
 
     /// Add an entry; entries keep their order.

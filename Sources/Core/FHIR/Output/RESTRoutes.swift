@@ -68,7 +68,7 @@ package struct RESTRoutes: Sendable {
         let guides = "http://hl7.org/fhir/uv/"
         switch (owner, name) {
         case ("", "export"): return guides + "bulkdata/OperationDefinition/export"
-        case ("", "reindex"): return "urn:cairn:operation:reindex"
+        case ("", "reindex"), ("", "import"): return "urn:cairn:operation:" + name
         case ("", "run"), ("", "viewdefinition-run"):
             return "http://sql-on-fhir.org/OperationDefinition/$" + name
         case (_, "extract"): return guides + "sdc/OperationDefinition/QuestionnaireResponse-extract"

@@ -91,6 +91,9 @@ struct BundlePlan {
             }
             omitted.insert(place)
         }
+        if let provenance = try await records.provenance(of: writes, planner) {
+            writes.append(provenance)
+        }
         writes.inherit()
     }
 

@@ -49,6 +49,10 @@ package struct BundleProcessor: Sendable {
         let bundle = try read(bundle: body)
         switch bundle.kind {
         case .transaction: return try await transaction(bundle)
+        case .batch where request.provenance != nil:
+            throw NodeError(
+                .badRequest, "X-Provenance is not supported for a batch",
+                hint: "send a transaction, or each resource with a request of its own")
         case .batch: return try await batch(bundle)
         default:
             throw NodeError(

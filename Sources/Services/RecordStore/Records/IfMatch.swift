@@ -48,12 +48,16 @@ struct IfMatch {
 }
 
 extension Planner {
-    /// Refuses a write whose `If-Match` is not met. The refusal reveals that the record exists, so
-    /// it is audited.
+    /// Refuses a write whose `If-Match` or `If-Unmodified-Since` is not met. The refusal reveals
+    /// that the record exists, so it is audited.
     func check(_ ifMatch: String?, against current: VersionRow?, type: String) throws {
-        guard let ifMatch else { return }
-        let condition = try IfMatch(ifMatch)
-        do { try condition.check(current, type: type) } catch {
+        let condition = try ifMatch.map(IfMatch.init)
+        do {
+            try condition?.check(current, type: type)
+            if let sinceMs = request.unmodifiedSinceMs {
+                try current?.requireUnmodified(sinceMs: sinceMs)
+            }
+        } catch {
             if let current { try request.reader?.noteNamed([current]) }
             throw error
         }
@@ -64,5 +68,15 @@ extension Records {
     /// Refuses a change that its `If-Match` does not mean for this version.
     package func check(ifMatch: String?, _ row: VersionRow) throws {
         try ifMatch.map(IfMatch.init)?.check(row, type: row.type)
+    }
+}
+
+extension VersionRow {
+    /// Refuses a version that is later than an HTTP date, which has whole seconds.
+    package func requireUnmodified(sinceMs: Int64) throws {
+        guard lastUpdatedMs / 1_000 * 1_000 > sinceMs else { return }
+        throw NodeError(
+            .preconditionFailed, "this \(type) was changed after If-Unmodified-Since",
+            hint: "read it again, and repeat the request for the newest version")
     }
 }

@@ -158,17 +158,27 @@ extension Records {
                 return earlier
             }
             let planner = try self.planner(request)
-            guard let write = try await plan(planner) else {
+            guard var write = try await plan(planner) else {
                 return WriteOutcome(effect: .unchanged, row: nil, receipt: nil)
+            }
+            if request.skipsUnchanged, write.satisfiedBy == nil {
+                write.satisfiedBy = try await version(repeatedBy: write, request)
             }
             if write.satisfiedBy != nil {
                 try await committer.engine.guards.barrier?.flush()
                 return self.outcome(write, nil)
             }
-            let intent = committer.intentBytes([write], request)
+            var writes = [write]
+            if request.provenance != nil, let provenance = try await provenance(of: writes, planner)
+            {
+                writes.append(provenance)
+                writes.inherit()
+                write = writes[0]
+            }
+            let intent = committer.intentBytes(writes, request)
             do {
                 let committed = try await committer.commit(
-                    [write], intentBytes: intent,
+                    writes, intentBytes: intent,
                     stamps: request.stamp?.stamps(intents: [Intent.id(of: intent)]) ?? [],
                     caller: request.caller, idempotency: idempotency)
                 var outcome = outcome(write, committed)

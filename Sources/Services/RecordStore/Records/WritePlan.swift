@@ -52,6 +52,12 @@ package struct WriteRequest: Sendable {
     package let base: ServerBase?
     /// The caller's access to existing records; `nil` hides nothing.
     package private(set) var reader: (any WriteAuthorizer)?
+    /// `X-Provenance`: stored together with the writes, which become its targets.
+    package var provenance: JSONView?
+    /// `If-Unmodified-Since`, in ms since 1970. It applies to every record that is changed.
+    package var unmodifiedSinceMs: Int64?
+    /// Whether a single update that changes nothing is left unwritten.
+    package var skipsUnchanged = false
 
     package init(
         caller: Caller, stamp: StampedRequest? = nil, idempotencyKey: String? = nil,
