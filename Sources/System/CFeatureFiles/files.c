@@ -68,6 +68,10 @@ const unsigned char *const cairn_workbook_reader = (const unsigned char[]){
 #embed "../../Features/Connectors/Spreadsheets/Embedded/workbook.py" suffix(,)
     0};
 
+const unsigned char *const cairn_core_terminology = (const unsigned char[]){
+#embed "../../Features/FHIR/Terminology/Embedded/Generated/core-terminology.txt" suffix(,)
+    0};
+
 static const unsigned char rebate[] = {
 #embed "../../App/Demo/Embedded/Generated/rebate.wasm"
 };

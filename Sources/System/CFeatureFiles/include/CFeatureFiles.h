@@ -28,6 +28,9 @@ extern const unsigned char *const _Nonnull cairn_anchor_runtime;
 extern const unsigned char *const _Nonnull cairn_rebate;
 extern const long cairn_rebate_count;
 
+// R4's required value sets and their code systems, from HL7's definitions (CC0-1.0).
+extern const unsigned char *const _Nonnull cairn_core_terminology;
+
 // The Python script that reads Excel workbooks.
 extern const unsigned char *const _Nonnull cairn_workbook_reader;
 

@@ -27,6 +27,7 @@ final class TerminologyLibrary {
         for source in reader.access.services.all((any CanonicalSource).self) {
             if let found = try await source.resource(type, wanted) { return found }
         }
+        if let core = try CoreTerminology.resource(type, wanted) { return core }
         guard type == "ValueSet" else { return nil }
         return try wanted.implicitValueSet(reader.access.services[TermStore.self])
     }
