@@ -140,7 +140,9 @@ package struct ConsolePage {
         html.element("header", [("class", "bar")]) { html in
             html.element("a", [("class", "brand"), ("href", "/"), ("aria-label", "Cairn")]) {
                 html in
-                html.raw("<img src=\"/assets/cairn.svg\" alt=\"\" width=\"22\" height=\"22\">")
+                html.void(
+                    "img",
+                    [("src", "/assets/cairn.svg"), ("alt", ""), ("width", "22"), ("height", "22")])
                 html.element("span", "Cairn")
             }
             guard let caller else { return }

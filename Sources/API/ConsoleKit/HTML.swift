@@ -1,3 +1,5 @@
+import HTTPKit
+
 /// Builds HTML. Names are literals of this source and everything else is escaped, so that no text
 /// of a record can become markup.
 package struct HTML {
@@ -57,10 +59,17 @@ package struct HTML {
             raw(" ")
             raw(attribute.name)
             raw("=\"")
+            if PublicPath.isRootRelative(attribute.value), Self.isLink(attribute.name) {
+                text(PublicPath.current)
+            }
             text(attribute.value)
             raw("\"")
         }
         raw(">")
+    }
+
+    private static func isLink(_ attribute: StaticString) -> Bool {
+        ["href", "src", "action", "formaction"].contains(attribute.description)
     }
 
     /// The five characters that could end a text or an attribute.

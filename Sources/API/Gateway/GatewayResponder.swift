@@ -45,9 +45,26 @@ package final class GatewayResponder: Sendable {
 
     /// Answers a request; every failure becomes an answer.
     ///
-    /// - Parameter origin: of a request that another node of the member forwarded.
+    /// - Parameters:
+    ///   - channel: `nil` for an internal request.
+    ///   - origin: of an internal request, or one that another node of the member forwarded.
     func respond(
-        to request: Request, on channel: any Channel, from origin: ForwardedOrigin?
+        to request: Request, on channel: (any Channel)?, from origin: ForwardedOrigin?
+    ) async throws -> Response {
+        let path = authenticator.address.path
+        guard !path.prefix.isEmpty else {
+            return try await respondAtRoot(to: request, on: channel, from: origin)
+        }
+        var response = try await PublicPath.$current.withValue(path.prefix) {
+            try await respondAtRoot(to: path.removed(from: request), on: channel, from: origin)
+        }
+        // The node that forwarded the request does this itself.
+        if origin == nil { path.add(to: &response.headers) }
+        return response
+    }
+
+    private func respondAtRoot(
+        to request: Request, on channel: (any Channel)?, from origin: ForwardedOrigin?
     ) async throws -> Response {
         let started = ContinuousClock.now
         let target = RequestTarget(request.head.path ?? "/")
@@ -98,9 +115,7 @@ package final class GatewayResponder: Sendable {
         }
         response.headers.set(HTTPField(name: .requestID, value: requestID))
         sites.mark(&response)
-        if let body, !body.isDrained {
-            response = response.closing(channel)
-        } else if body == nil, GatewayResponder.announcesBody(request.head) {
+        if let channel, body.map({ !$0.isDrained }) ?? Self.announcesBody(request.head) {
             response = response.closing(channel)
         }
         record.bytesIn = body?.bytesRead ?? 0
@@ -113,10 +128,10 @@ package final class GatewayResponder: Sendable {
     private func answer(
         _ request: Request, _ target: RequestTarget, _ record: inout RequestRecord,
         _ body: inout IncomingBody?, _ outcome: inout Authenticator.Outcome?,
-        _ channel: any Channel, _ origin: ForwardedOrigin?
+        _ channel: (any Channel)?, _ origin: ForwardedOrigin?
     ) async throws -> Response {
         let match = handlers.routes.match(request.method, path: target.path)
-        let address = origin?.address ?? proxies.client(request.head, at: channel.remoteAddress)
+        let address = origin?.address ?? proxies.client(request.head, at: channel?.remoteAddress)
         try GatewayResponder.requireHost(request.head, match)
         if !GatewayResponder.isOpen(match) {
             do {
@@ -125,7 +140,12 @@ package final class GatewayResponder: Sendable {
                 {
                     outcome = try await handlers.cdsClient(request.head, path: target.path)
                 }
-                outcome = try outcome ?? authenticate(request.head, channel, origin)
+                do {
+                    outcome = try outcome ?? authenticate(request.head, channel, origin)
+                } catch let error as NodeError where error.code == .unauthorized && origin == nil {
+                    outcome = try await handlers.providerAccount(request.head)
+                    if outcome == nil { throw error }
+                }
             } catch {
                 guard ConsoleProblem.isStartPage(request, target, handlers.routes) else {
                     throw error
@@ -137,13 +157,13 @@ package final class GatewayResponder: Sendable {
         }
         record.person = outcome?.caller.person
         let tenant = outcome?.caller.tenant(at: authenticator.home)
-        if let tenant, origin == nil { try connections.keep(channel, for: tenant) }
+        if let tenant, let channel, origin == nil { try connections.keep(channel, for: tenant) }
         guard (request.head.path ?? "").utf8.count <= GatewayLimits.targetBytesMax else {
             throw NodeError(
                 .badRequest, "the URL is too long", hint: "send long searches by POST to _search")
         }
         switch match {
-        case .unknown: throw NodeError(.notFound, "nothing exists at this path")
+        case .unknown: throw target.notFound
         case .otherMethod(let allowed): throw MethodNotAllowed(allowed: allowed)
         case .found(let route, let arguments):
             record.pattern = route.pattern
@@ -169,15 +189,16 @@ package final class GatewayResponder: Sendable {
             if origin == nil, let answer = try await forwarder?.forward(call, from: address) {
                 return answer
             }
-            return handlers.held(try await encoded(call, target), call, on: channel)
+            let response = try await encoded(call, target)
+            return channel.map { handlers.held(response, call, on: $0) } ?? response
         }
     }
 
     private func authenticate(
-        _ head: HTTPRequest, _ channel: any Channel, _ origin: ForwardedOrigin?
+        _ head: HTTPRequest, _ channel: (any Channel)?, _ origin: ForwardedOrigin?
     ) throws -> Authenticator.Outcome {
         guard let origin else {
-            return try authenticator.authenticate(head, at: channel.localAddress, nowMs: clock())
+            return try authenticator.authenticate(head, at: channel?.localAddress, nowMs: clock())
         }
         return try authenticator.authenticate(head, forwardedFor: origin.caller, nowMs: clock())
     }

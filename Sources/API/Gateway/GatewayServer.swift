@@ -65,6 +65,7 @@ package struct GatewayServer: Service {
             tokens: node.secrets.verifier,
             replays: node.replays, sessions: sessions, cookie: cookie, audience: audience,
             address: PublicURL(said: configuration.publicURL, host: configuration.host),
+            directory: node.configuration.directory,
             applications: AuthorizationServer(store: GrantFiles(node)), passkeys: node.passkeys,
             idTokens: IDTokenSigner(store: GrantFiles(keyOf: node)))
         NodeGauges.install(
@@ -80,6 +81,9 @@ package struct GatewayServer: Service {
             budget: budget, connections: connections, trail: trail ?? { node.access.trail() })
         responder.forwarder?.attach { [responder] in
             try await responder.respond(to: $0, on: $1, from: $2)
+        }
+        responder.handlers.internalRequests.attach { [weak responder] in
+            try await responder?.respond(to: $0, on: nil, from: $1)
         }
         for provider in providers { provider.prepare(responder.handlers) }
     }
@@ -97,6 +101,7 @@ package struct GatewayServer: Service {
     ///
     /// - Throws: `ListenFailure` where the address cannot be taken.
     package func run() async throws {
+        try handlers.authenticator.address.path.requireFree(in: handlers.routes)
         try responder.authenticator.applications.open()
         try await Task.sleep(for: .milliseconds(untilStartMs))
         let certificate = responder.handlers.node.services.all(ServerCertificate.self).first

@@ -50,7 +50,7 @@ extension Authenticator {
         }
         guard let person = try holder(of: grant, nowMs: nowMs) else {
             throw Authenticator.refusal(
-                "the token's user, or the key that authorised the application, is no longer "
+                "the token's application, its user or the key that authorised it is no longer "
                     + "registered here",
                 hint: "have the user authorise it again, or ask an administrator of this member")
         }
@@ -62,15 +62,25 @@ extension Authenticator {
         return Outcome(caller: caller, signature: nil, session: nil)
     }
 
-    /// The person on whose behalf an application acts; `nil` if they can no longer act, or removed
-    /// the key that authorised it.
+    /// The person on whose behalf an application acts; `nil` if they can no longer act, removed
+    /// the key that authorised it, or the application was removed.
     package func holder(
         of grant: ApplicationGrant, nowMs: UInt64
     ) throws -> PeopleDirectory.Person? {
-        guard let person = try people.person(grant.person),
+        guard let client = try clients().client(grant.scope.client),
+            client.registration == grant.registration, let person = try people.person(grant.person),
             person.canAct(atMs: nowMs, by: grant.admittedBy), try !isOver(grant)
         else { return nil }
         return person
+    }
+
+    /// The applications that an operator has registered, as the file says at this moment.
+    package func clients() throws -> ClientRegistry {
+        do { return try clientsFile.read() ?? ClientRegistry() } catch {
+            throw NodeError(
+                .unavailable, "the client registry cannot be read",
+                hint: "ask the operator to run `cairn client list`")
+        }
     }
 
     /// Whether an offline grant has ended for good, because its person lost their last role or the

@@ -20,7 +20,7 @@ package enum ContentNegotiation {
     package static func requireJSON(_ call: Call, format: String?) throws {
         guard Self.format(format, accept: call.header(.accept)) != nil else {
             throw NodeError(
-                .notAcceptable, "only JSON and XML are supported",
+                .notAcceptable, "only FHIR R4 in JSON or XML is supported",
                 hint: "send Accept: application/fhir+json or application/fhir+xml, "
                     + "or _format=json or xml")
         }
@@ -87,6 +87,7 @@ package enum ContentNegotiation {
     }
 
     private static func format(named parameter: String) -> Format? {
+        guard !MediaRange.areOfOtherVersion(parameter) else { return nil }
         // Form decoding turns the plus of `application/fhir+json` into a space.
         let type = String(parameter.prefix { $0 != ";" }).lowercased()
             .replacing("fhir ", with: "fhir+")
@@ -102,6 +103,18 @@ package struct MediaRange {
     let weight: Double
     /// In lower case.
     let charset: String?
+    /// Its `fhirVersion`, such as `4.0`.
+    var fhirVersion: String?
+
+    /// Whether all entries of a field name a release of FHIR other than R4.
+    static func areOfOtherVersion(_ field: String) -> Bool {
+        guard field.utf8.contains(UInt8(ascii: ";")) else { return false }
+        let ranges = list(field)
+        return !ranges.isEmpty
+            && ranges.allSatisfy { range in
+                range.fhirVersion.map { $0 != "4.0" && !$0.hasPrefix("4.0.") } ?? false
+            }
+    }
 
     /// Its charset is UTF-8, or not said.
     var isUTF8: Bool { charset == nil || charset == "utf-8" || charset == "utf8" }
@@ -145,7 +158,7 @@ package struct MediaRange {
             let weight = value("q=").flatMap { Double($0) } ?? 1
             return MediaRange(
                 type: formerNames[type] ?? type, weight: (0...1).contains(weight) ? weight : 1,
-                charset: value("charset="))
+                charset: value("charset="), fhirVersion: value("fhirversion="))
         }
     }
 }

@@ -42,6 +42,8 @@ package final class Endpoint: Sendable {
         package static let translated = Traits(rawValue: 1 << 11)
         /// The same, but only for patients and guardians: staff see other things there.
         package static let translatedForPatients = Traits(rawValue: 1 << 12)
+        /// A FHIR write that honours `X-Provenance` and `If-Unmodified-Since`.
+        package static let takesWriteHeaders = Traits(rawValue: 1 << 13)
     }
 
     package let method: HTTPRequest.Method

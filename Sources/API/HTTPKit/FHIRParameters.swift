@@ -43,7 +43,6 @@ extension Call {
     package func resourceType() throws -> String {
         let type = argument(0)
         guard FHIRDefinitions.shared.isResourceType(type) else {
-            try refuseOperation(type)
             throw NodeError(.notFound, FHIRDefinitions.shared.unknownTypeMessage(type))
         }
         return type
@@ -53,19 +52,10 @@ extension Call {
     package func resourceID(_ index: Int = 1) throws -> String {
         let id = argument(index)
         guard ReferenceTarget.isID(id) else {
-            try refuseOperation(id)
             throw NodeError(
                 .badRequest, "invalid FHIR id",
                 hint: "ids have 1 to 64 letters, digits, hyphens and dots")
         }
         return id
-    }
-
-    /// An operation without a route of its own arrives in the place of a type or an id.
-    private func refuseOperation(_ segment: String) throws {
-        guard segment.hasPrefix("$") else { return }
-        throw NodeError(
-            .notFound, "this operation is not supported at this path, or not with this method",
-            hint: "/fhir/metadata lists the operations; most take a type and an id before them")
     }
 }

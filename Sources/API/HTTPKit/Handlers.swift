@@ -24,6 +24,10 @@ package final class Handlers: Sendable {
     package let authenticator: Authenticator
     package let live: LiveStreams
     package let answers: ResponseMemoryPool
+    /// For the `previous` links of searches and histories.
+    package let pages = PageTrail()
+    /// For jobs that act as a caller after the request has ended.
+    package let internalRequests = InternalRequests()
     /// Limits concurrent uploads, since a slow one holds its vault slot for hours.
     let fileRoom = ByteBudget(
         capacity: GatewayLimits.fileBudgetBytes, waitSeconds: GatewayLimits.fileWaitSeconds)
@@ -79,6 +83,7 @@ package final class Handlers: Sendable {
     }
 
     private func handle(_ call: Call) async throws -> Response {
+        try call.requireKnownInstructions()
         let handler = call.endpoint.handler
         guard let decoding = try RequestDecoding(call) else {
             return try await handler(RouteContext(self, call))

@@ -1,4 +1,5 @@
 package import HTTPTypes
+import LedgerCore
 import NIOCore
 
 /// The address under which people and applications know this node.
@@ -6,13 +7,20 @@ import NIOCore
 /// Their signatures, assertions and proofs name it. The request's `Host` cannot be trusted for
 /// this: another server could replay here what was signed for it.
 package struct PublicURL: Sendable {
-    /// The configured scheme, host and port, without a trailing slash; `nil` if there is none.
+    /// The configured URL, without a trailing slash; `nil` if there is none.
     package let said: String?
+    /// Its scheme, host and port, as a browser sends them in `Origin`.
+    package let webOrigin: String?
+    /// Its path.
+    package let path: PublicPath
     /// The host on which the operator lets the node listen.
     package let host: String
 
     package init(said: String?, host: String) {
+        let url = said.flatMap(HTTPURL.init(base:))
         self.said = said
+        webOrigin = url?.origin
+        path = PublicPath(prefix: url?.path ?? "")
         self.host = host
     }
 
@@ -31,9 +39,23 @@ package struct PublicURL: Sendable {
     /// would make applications and browsers send tokens and cookies in the clear.
     func seen(_ head: HTTPRequest) -> String {
         let url = Origin.url(head)
-        guard let said else { return url }
+        guard let webOrigin else { return url }
         let secure = "https\(url.dropFirst("http".count))".lowercased()
-        return secure == said ? secure : url
+        return secure == webOrigin ? secure : url
+    }
+
+    /// The base of the links in a response: the configured one, whatever `Host` a
+    /// proxy sends. But a container's published loopback port is of no use to other containers.
+    func origin(_ head: HTTPRequest) -> String {
+        guard let said, !said.hasPrefix("http://") || Self.isLoopback(head) else {
+            return Origin.url(head)
+        }
+        return said
+    }
+
+    /// Whether a request names a loopback host.
+    static func isLoopback(_ head: HTTPRequest) -> Bool {
+        head.authority.flatMap { loopbackPort($0[...]) } != nil
     }
 
     /// Whether a request that was signed for a host and port was signed for this node.

@@ -55,7 +55,12 @@ package final class RouteTable: Sendable {
         guard let segments = RouteTable.segments(path) else { return .unknown }
         let sought = method == .head ? HTTPRequest.Method.get : method
         var allowed = [HTTPRequest.Method]()
+        // A FHIR operation's name is no type or id.
+        let isOperation =
+            segments.first == "fhir"
+            && segments.last.map { $0.hasPrefix("$") || $0.hasPrefix("%24") } == true
         let found = tree.first(at: segments[...]) { route in
+            if isOperation, route.pattern.hasSuffix("}") { return false }
             if route.method == sought { return true }
             if !allowed.contains(route.method) { allowed.append(route.method) }
             return false

@@ -61,17 +61,19 @@ package enum SessionGuard {
     }
 
     /// Whether a change is same-origin and carries the session's guard token.
-    static func allowsChange(_ head: HTTPRequest, _ session: Session) -> Bool {
-        isSameOrigin(head) && head.headerFields[field] == session.guardToken
+    static func allowsChange(_ head: HTTPRequest, _ session: Session, at address: PublicURL) -> Bool
+    {
+        isSameOrigin(head, at: address) && head.headerFields[field] == session.guardToken
     }
 
     /// Whether `Sec-Fetch-Site` and `Origin` are absent or name this origin. Clients other than
     /// browsers send neither, and are not subject to CSRF.
-    package static func isSameOrigin(_ head: HTTPRequest) -> Bool {
+    static func isSameOrigin(_ head: HTTPRequest, at address: PublicURL) -> Bool {
         if let site = head.headerFields[site], site != "same-origin" { return false }
         guard let origin = head.headerFields[.origin] else { return true }
         let authority = head.authority ?? ""
         return origin == "http://\(authority)" || origin == "https://\(authority)"
+            || origin == address.webOrigin
     }
 
     static func isChange(_ method: HTTPRequest.Method) -> Bool {

@@ -13,8 +13,8 @@ extension LedgerHandler {
         let address = handlers.authenticator.address
         guard let did = address.did, let base = address.said else {
             throw NodeError(
-                .notFound, "the member has no did:web because the node has no public host name",
-                hint: "start the node with --public-url https://HOST")
+                .notFound, "the member has no did:web because the node has no host name of its own",
+                hint: "start the node with --public-url https://HOST, without a path")
         }
         let keys = try memberKeys()
         let services = [("fhir", "FHIR", "/fhir"), ("cairn", "Cairn", "/.well-known/cairn")]
@@ -52,7 +52,8 @@ extension PublicURL {
     /// The member's `did:web`: the host and port of its address. `nil` for an IP address, which
     /// that DID method does not allow.
     package var did: String? {
-        guard let url = said.flatMap(HTTPURL.init(base:)), url.isSecure, !url.host.contains(":"),
+        guard let url = said.flatMap(HTTPURL.init(base:)), url.isSecure, url.path.isEmpty,
+            !url.host.contains(":"),
             !url.host.allSatisfy({ $0.isNumber || $0 == "." })
         else { return nil }
         return "did:web:" + url.authority.replacing(":", with: "%3A")

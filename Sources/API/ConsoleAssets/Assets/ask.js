@@ -3,6 +3,11 @@
 import { localized } from "./localized.js";
 
 const patienceMs = 30_000;
+/** The path of the node's public URL, which is usually empty. */
+const base = new URL("..", import.meta.url).pathname.slice(0, -1);
+
+/** A path of the node as this browser reaches it. Any other link is unchanged. */
+export const nodePath = (link) => (/^\/(?!\/)/.test(link) && !`${link}/`.startsWith(`${base}/`) ? base + link : link);
 
 /** The node could not be asked: that says nothing about what it keeps. */
 export class Unanswered extends Error {}
@@ -22,7 +27,7 @@ export async function ask(place, options = {}) {
   wait();
   let answer;
   try {
-    answer = await fetch(place, { ...options, signal: patience.signal });
+    answer = await fetch(nodePath(place), { ...options, signal: patience.signal });
   } catch {
     throw new Unanswered(localized("The node is not responding. Check the connection, then try again."));
   }
@@ -78,7 +83,7 @@ export async function logIn(token, next = "/") {
       body: JSON.stringify({ token }),
     });
     new BroadcastChannel("log-in").postMessage(null);
-    location.replace(location.origin + next);
+    location.replace(location.origin + nodePath(next));
     return null;
   } catch (error) {
     return error.status === 401

@@ -1,6 +1,6 @@
 // Submits forms with the session's CSRF token. What was typed stays on the page until it is saved.
 
-import { failure } from "./ask.js";
+import { nodePath, failure } from "./ask.js";
 import { forget, restore } from "./drafts.js";
 import { localized } from "./localized.js";
 
@@ -69,7 +69,7 @@ function replacePage(text, form) {
 }
 
 function go(place) {
-  const next = new URL(place, location.href);
+  const next = new URL(nodePath(place), location.href);
   const isSamePage = next.pathname + next.search === location.pathname + location.search;
   location.assign(next);
   if (isSamePage && next.hash) location.reload();

@@ -1,6 +1,6 @@
 // Makes keys, which an administrator then registers, and takes them back.
 
-import { ask } from "./ask.js";
+import { ask, nodePath } from "./ask.js";
 import { draw, forget, kept } from "./browserkey.js";
 import { localized } from "./localized.js";
 import { base64url, createPasskey } from "./passkey.js";
@@ -18,7 +18,7 @@ async function request({ key, ...party }) {
   if (isRegistered) {
     document.getElementById("state").dataset.registered = "";
     words.append(localized("Your passkey is ready. You can log in and sign with it."), " ",
-      element("a", { href: "/", textContent: localized("Continue") }));
+      element("a", { href: nodePath("/"), textContent: localized("Continue") }));
     return words;
   }
   const command = `cairn person add-key ${own.person} ${key}`

@@ -1,7 +1,7 @@
 // Logs in with a passkey or a wallet file, or uses a log-in link up: its secret stands behind the #,
 // where no server and no proxy sees it.
 
-import { ask, linkSecret, logIn } from "./ask.js";
+import { ask, nodePath, linkSecret, logIn } from "./ask.js";
 import { forgetWallet, keepWallet, readWallet, sign } from "./browserkey.js";
 import { localized } from "./localized.js";
 import { logInByPasskey, meanings } from "./passkey.js";
@@ -13,7 +13,7 @@ const button = document.getElementById("passkey");
 const others = new BroadcastChannel("log-in");
 
 /** Shows what this page stands in place of, an application's question for example. */
-const goOn = () => location.replace(location.pathname + location.search);
+const goOn = () => location.replace(nodePath(location.pathname) + location.search);
 
 async function look() {
   const token = linkSecret();
@@ -38,7 +38,7 @@ async function byWallet(file) {
   const parameters = `("@method" "@authority" "@path" "@query");created=${Math.floor(Date.now() / 1_000)}`
     + `;nonce="${nonce}";keyid="${wallet.id}";alg="${algorithm}";tag="cairn"`;
   const { signature } = await sign(wallet.key, utf8(
-    `"@method": POST\n"@authority": ${location.host}\n"@path": /console/links\n"@query": ?\n`
+    `"@method": POST\n"@authority": ${location.host}\n"@path": ${nodePath("/console/links")}\n"@query": ?\n`
     + `"@signature-params": ${parameters}`));
   const headers = { "signature-input": `cairn=${parameters}`, signature: `cairn=:${base64(signature)}:` };
   const answer = await ask("/console/links", { method: "POST", headers }).catch((error) => {

@@ -1,6 +1,6 @@
 // One record: what it says, its files, its stamps, its block, its receipt, and the check.
 
-import { Unanswered, ask, bytes as bytesOf, sentence } from "./ask.js";
+import { Unanswered, ask, nodePath, bytes as bytesOf, sentence } from "./ask.js";
 import { isolated, locale, localized, localizedIn, localizedPlural, translatedTerm } from "./localized.js";
 
 // The verifier loads with the first record that is opened.
@@ -30,7 +30,7 @@ export class Panel {
     Object.assign(this, { root, patient, marked });
   }
 
-  get base() { return `/patients/${this.patient}/records/${this.reference}`; }
+  get base() { return nodePath(`/patients/${this.patient}/records/${this.reference}`); }
 
   async open(reference, from) {
     this.reference = reference;

@@ -1,6 +1,6 @@
 // What every page has: the live head, keys, help, log-out, and links that log somebody else in.
 
-import { ask, linkSecret, logIn, sentence } from "./ask.js";
+import { ask, nodePath, linkSecret, logIn, sentence } from "./ask.js";
 import { locale, localized, localizedIn } from "./localized.js";
 
 const all = (name) => document.querySelectorAll(`[data-live=${name}]`);
@@ -61,7 +61,7 @@ function follow() {
   stream?.close();
   if (document.hidden) return;
   // After a while away the last rows will do.
-  const place = `/api/v1/ledger/main/events?missed=${document.getElementById("blocks") ? 12 : 1}`;
+  const place = nodePath(`/api/v1/ledger/main/events?missed=${document.getElementById("blocks") ? 12 : 1}`);
   const own = new EventSource(place);
   stream = own;
   stream.addEventListener("block", (event) => block(JSON.parse(event.data)));
@@ -82,7 +82,7 @@ function follow() {
     // Nor does a screen that somebody left go on showing a record.
     if (/inactive/.test(await answer.text())) return location.reload();
     set(all("signers"), `· ${localized("log in again")}`);
-    document.querySelector(".head")?.setAttribute("href", "/");
+    document.querySelector(".head")?.setAttribute("href", nodePath("/"));
   });
 }
 
@@ -94,13 +94,13 @@ const anew = () => location.reload();
 others.onmessage = anew;
 
 async function leave() {
-  const answer = await fetch("/console/session", { method: "DELETE", headers: { "x-cairn-guard": guard } })
+  const answer = await fetch(nodePath("/console/session"), { method: "DELETE", headers: { "x-cairn-guard": guard } })
     .catch(() => null);
   // With 401 it had ended before.
   if (answer?.ok || answer?.status === 401) {
     sessionStorage.clear();
     others.postMessage(null);
-    location.replace("/");
+    location.replace(nodePath("/"));
     return;
   }
   document.getElementById("main").replaceChildren(notice(answer

@@ -1,5 +1,6 @@
 // Signs and submits the commands of a page that shows a SignatureRequest.
 
+import { nodePath } from "./ask.js";
 import { kept } from "./browserkey.js";
 import { localized } from "./localized.js";
 import { attempt, own, post, stamp } from "./stamp.js";
@@ -19,7 +20,7 @@ async function sign() {
   }
   const { followUp, next } = form.dataset;
   if (followUp) await post(followUp, "application/x-www-form-urlencoded", fields.toString());
-  location.replace(next);
+  location.replace(nodePath(next));
   return localized("Saved.");
 }
 

@@ -1,6 +1,6 @@
 // Stamps a command with a passkey, or a key of this browser, and hands it in.
 
-import { ask, bytes, sentence } from "./ask.js";
+import { ask, nodePath, bytes, sentence } from "./ask.js";
 import { derivedKey, kept, privateKey, sign } from "./browserkey.js";
 import { localized } from "./localized.js";
 import { answered, meanings } from "./passkey.js";
@@ -147,7 +147,7 @@ export function fail(state, error) {
   state.className = "bad";
   state.replaceChildren(before);
   if (after === undefined) return;
-  const link = Object.assign(document.createElement("a"), { href: "/keys", textContent: keys });
+  const link = Object.assign(document.createElement("a"), { href: nodePath("/keys"), textContent: keys });
   state.append(link, after);
 }
 

@@ -28,6 +28,10 @@ package final class Authenticator: Sendable {
     package let address: PublicURL
     /// The OAuth grants and tokens of applications.
     package let applications: AuthorizationServer
+    /// The registered applications.
+    let clientsFile: ParsedFile<ClientRegistry>
+    /// The member's OpenID provider.
+    package let accountsFile: ParsedFile<OpenIDProvider>
     /// Records the use of passkeys; `nil` records nothing.
     let passkeys: PasskeyTable?
     /// The published keys by which applications authenticate.
@@ -41,6 +45,7 @@ package final class Authenticator: Sendable {
         routes: RouteTable, people: PeopleDirectory, home: Identifier, tokens: TokenVerifier,
         replays: ReplayGuard,
         sessions: Sessions, cookie: SessionCookie, audience: String, address: PublicURL,
+        directory: DataDirectory,
         applications: AuthorizationServer = AuthorizationServer(), passkeys: PasskeyTable? = nil,
         idTokens: IDTokenSigner = IDTokenSigner()
     ) {
@@ -53,6 +58,12 @@ package final class Authenticator: Sendable {
         self.cookie = cookie
         self.audience = audience
         self.address = address
+        clientsFile = ParsedFile(directory.clientsFile, limitBytes: ClientRegistry.bytesMax) {
+            try? ClientRegistry(json: $0)
+        }
+        accountsFile = ParsedFile(directory.accountsFile, limitBytes: OpenIDProvider.bytesMax) {
+            OpenIDProvider(json: $0)
+        }
         self.applications = applications
         self.passkeys = passkeys
         self.idTokens = idTokens
@@ -76,13 +87,15 @@ package final class Authenticator: Sendable {
             throw Authenticator.refusal("the request has no host", hint: "send a Host header")
         }
         if let parts = SignedRequestParts(ifSigned: head) {
-            guard address.isOwn(parts.authority, at: local) else {
-                throw Authenticator.refusal(
-                    "the request was signed for an address other than this node's",
-                    hint: "use the node's listening address, or have its operator configure "
-                        + "the other one: cairn serve --public-url URL")
-            }
-            return try signed(parts, nowMs: nowMs)
+            do {
+                guard address.isOwn(parts.authority, at: local) else {
+                    throw Authenticator.refusal(
+                        "the request was signed for an address other than this node's",
+                        hint: "use the node's listening address, or have its operator configure "
+                            + "the other one: cairn serve --public-url URL")
+                }
+                return try signed(parts, nowMs: nowMs)
+            } catch { return try signedForPublicURL(parts, at: local, nowMs: nowMs, or: error) }
         }
         let fields = head.headerFields[values: .authorization]
         if fields.isEmpty, let secret = cookie.secret(head.headerFields) {
@@ -110,7 +123,9 @@ package final class Authenticator: Sendable {
         _ head: HTTPRequest, forwardedFor caller: Caller, nowMs: UInt64
     ) throws -> Outcome {
         if let parts = SignedRequestParts(head), RequestVerifier.isSigned(parts) {
-            return try signed(parts, nowMs: nowMs)
+            do { return try signed(parts, nowMs: nowMs) } catch {
+                return try signedForPublicURL(parts, at: nil, nowMs: nowMs, or: error)
+            }
         }
         // The other node's ledger may be older.
         guard let person = try people.person(caller.person),
@@ -126,6 +141,25 @@ package final class Authenticator: Sendable {
             key: caller.key, evidence: caller.evidence)
         current.scope = caller.scope
         return Outcome(caller: current, signature: nil, session: nil)
+    }
+
+    /// Checks a signature again for the public URL, since a proxy may have replaced `Host`, and the
+    /// request has lost that URL's path.
+    private func signedForPublicURL(
+        _ parts: SignedRequestParts, at local: SocketAddress?, nowMs: UInt64, or error: any Error
+    ) throws -> Outcome {
+        guard (error as? NodeError)?.code == .unauthorized,
+            let url = address.said.flatMap(HTTPURL.init(base:))
+        else { throw error }
+        let own = address.isOwn(parts.authority, at: local) ? [parts.authority] : []
+        for authority in [url.authority] + own
+        where !url.path.isEmpty || authority != parts.authority {
+            let original = SignedRequestParts(
+                method: parts.method, authority: authority, path: url.path + parts.path,
+                query: parts.query, headers: parts.headers)
+            if let outcome = try? signed(original, nowMs: nowMs) { return outcome }
+        }
+        throw error
     }
 
     private func signed(_ parts: SignedRequestParts, nowMs: UInt64) throws -> Outcome {
@@ -186,7 +220,8 @@ package final class Authenticator: Sendable {
         }
         let isAllowed =
             SessionGuard.isChange(head.method)
-            ? SessionGuard.allowsChange(head, session) : SessionGuard.allowsReading(head)
+            ? SessionGuard.allowsChange(head, session, at: address)
+            : SessionGuard.allowsReading(head)
         guard isAllowed else {
             throw NodeError(
                 .forbidden, "a session cookie alone is not sufficient for this request",
@@ -221,7 +256,7 @@ package final class Authenticator: Sendable {
     }
 
     /// The credentials of `Bearer …` (RFC 6750 section 2.1) or `DPoP …`; the scheme in any case.
-    private static func credentials(_ value: String, _ scheme: String) -> String? {
+    package static func credentials(_ value: String, _ scheme: String) -> String? {
         var value = value
         return value.withUTF8 { bytes in
             let blank = UInt8(ascii: " ")

@@ -14,6 +14,8 @@ package struct CORSPolicy {
     /// Whether the response varies by `Origin`.
     private let varies: Bool
     private let isPreflight: Bool
+    /// The headers that a preflight asks for. All are allowed, since none carries the cookie.
+    private let askedHeaders: String?
 
     /// - Parameter clients: reads the registered applications.
     package init(
@@ -24,6 +26,7 @@ package struct CORSPolicy {
         isPreflight =
             head.method == .options && origin != nil
             && head.headerFields.value(.accessControlRequestMethod) != nil
+        askedHeaders = isPreflight ? head.headerFields.value(.accessControlRequestHeaders) : nil
         let isForAll = routes.openPaths.contains(target.path)
         let isAPI =
             target.isFHIR || routes.standardAPI(at: target.path)?.allowsApplicationOrigins == true
@@ -43,13 +46,14 @@ package struct CORSPolicy {
     /// preflight or its origin is not allowed.
     package var permission: Response? {
         guard isPreflight, reader != nil else { return nil }
-        return Response.empty(
+        var response = Response.empty(
             .noContent,
             headers: [
                 .accessControlAllowMethods: "GET, HEAD, POST, PUT, PATCH, DELETE",
-                .accessControlAllowHeaders: Self.fields.map(\.rawName).joined(separator: ", "),
                 .accessControlMaxAge: "600",
             ])
+        response.headers[.accessControlAllowHeaders] = askedHeaders
+        return response
     }
 
     /// Adds the CORS headers to a response, including an error.
@@ -59,11 +63,4 @@ package struct CORSPolicy {
         response.headers[.accessControlAllowOrigin] = reader
         response.headers[.accessControlExposeHeaders] = "*"
     }
-
-    /// The request headers that a preflight allows.
-    private static let fields: [HTTPField.Name] = [
-        .accept, .authorization, .contentType, .dpop, .idempotencyKey, .ifMatch, .ifModifiedSince,
-        .ifNoneExist, .ifNoneMatch, .ifRange, .prefer, .range, .cairnPurpose, .cairnWorkstation,
-        .contentEncoding,
-    ]
 }

@@ -88,20 +88,31 @@ package struct Call: Sendable {
         }
     }
 
-    /// The server's address as the caller wrote it, with the scheme that the operator configured or
-    /// that a proxy reports.
+    /// The public URL or, without one, the server's address as the caller wrote it.
     ///
-    /// It is untrusted. Use it only for links in the response to this client, and to recognise
+    /// It may be untrusted. Use it only for links in the response to this client, and to recognise
     /// references to this server in its request.
-    package var origin: String { address.seen(head) }
+    package var origin: String { address.origin(head) }
+
+    /// Whether the client uses HTTPS, also where a proxy has replaced `Host` and does not say so.
+    package var isSecure: Bool {
+        address.seen(head).hasPrefix("https:")
+            || origin.hasPrefix("https:") && header(.origin) == address.webOrigin
+    }
+
+    /// Whether the request names a loopback host.
+    package var isLocal: Bool { PublicURL.isLoopback(head) }
+
+    /// Whether the request passes the CSRF check of its origin.
+    package var isSameOrigin: Bool { SessionGuard.isSameOrigin(head, at: address) }
 
     /// The FHIR base, without a slash at the end.
     package var fhirBase: String { origin + "/fhir" }
 
     /// The bases that identify this server's own resources: the request's, and the configured
-    /// public URL, under which the client may have received references earlier.
+    /// public URL, under which the client may have received references.
     package var serverBase: ServerBase? {
-        ServerBase(fhirBase, or: address.said.map { $0 + "/fhir" })
+        ServerBase(address.seen(head) + "/fhir", or: address.said.map { $0 + "/fhir" })
     }
 }
 

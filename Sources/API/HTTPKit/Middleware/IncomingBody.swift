@@ -18,7 +18,8 @@ package final class IncomingBody: Sendable {
     /// Whose share of the budget the body is charged to.
     private let owner: String
     private let clock: @Sendable () -> UInt64
-    private let channel: any Channel
+    /// `nil` for an internal request.
+    private let channel: (any Channel)?
     /// Whether the client sent `Expect: 100-continue` (RFC 9110 section 10.1.1).
     private let isAwaitingContinue: Bool
     /// What `Content-Length` announces.
@@ -39,7 +40,7 @@ package final class IncomingBody: Sendable {
     package init(
         _ stream: RequestBody, head: HTTPRequest, of tenant: Identifier?,
         signature: ParsedRequestSignature?, budget: ByteBudget, transfers: Transfers,
-        channel: any Channel, clock: @escaping @Sendable () -> UInt64
+        channel: (any Channel)?, clock: @escaping @Sendable () -> UInt64
     ) {
         self.stream = stream
         self.signature = signature
@@ -69,12 +70,12 @@ package final class IncomingBody: Sendable {
     /// Ends the connection. Whoever reads the body finds that it broke off.
     package func interrupt() {
         progress.withLock { $0.isInterrupted = true }
-        channel.close(promise: nil)
+        channel?.close(promise: nil)
     }
 
     /// Sends an interim response (RFC 9110 section 15.2).
     package func inform(_ response: HTTPResponse) async throws {
-        try await channel.writeAndFlush(HTTPResponsePart.head(response)).get()
+        try await channel?.writeAndFlush(HTTPResponsePart.head(response)).get()
     }
 
     /// Refuses a body where the operation takes none.

@@ -35,6 +35,8 @@ package enum ProblemResponse {
         var headers = HTTPFields()
         if error.code == .unauthorized {
             headers[.wwwAuthenticate] = "Bearer realm=\"cairn\""
+        } else if error.isInsufficientScope {
+            headers[.wwwAuthenticate] = #"Bearer realm="cairn", error="insufficient_scope""#
         }
         if let seconds = ProblemTable.retryAfterSeconds(error.code) {
             headers[.retryAfter] = String(seconds)

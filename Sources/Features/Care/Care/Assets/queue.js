@@ -1,5 +1,6 @@
 // Keeps the queue current while somebody is at the screen. Asking keeps a session alive, so it stops when they leave.
 
+import { nodePath } from "./ask.js";
 import "./forms.js";
 
 const [pauseMs, idleMs] = [5_000, 600_000];
@@ -15,7 +16,7 @@ async function refresh() {
     cell.textContent = `${Math.max(0, Math.floor((Date.now() + skewMs - cell.dataset.since) / 60_000))} min`;
   }
   if (document.hidden || Date.now() - activeMs > idleMs) return stale("Not up to date: move the mouse to refresh.");
-  const answer = await fetch(`/care/queue?known=${status.dataset.state}`).catch(() => null);
+  const answer = await fetch(nodePath(`/care/queue?known=${status.dataset.state}`)).catch(() => null);
   if (!answer?.ok) return stale("Not up to date: reload the page.");
   const next = new DOMParser().parseFromString(await answer.text(), "text/html").getElementById("queue");
   if (!next) return;

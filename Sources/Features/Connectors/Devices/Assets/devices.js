@@ -1,5 +1,6 @@
 // The live chart of a device: one small chart a series, which asks every second for what is new.
 
+import { nodePath } from "./ask.js";
 import { locale, localized, translatedTerm } from "./localized.js";
 
 const chart = document.getElementById("device-chart");
@@ -76,7 +77,7 @@ function draw() {
 }
 
 async function follow() {
-  const answer = await fetch(`/api/v1/devices/${chart.dataset.device}/chart?after=${cursor}`).catch(() => null);
+  const answer = await fetch(nodePath(`/api/v1/devices/${chart.dataset.device}/chart?after=${cursor}`)).catch(() => null);
   if (answer?.status === 401) return location.reload();
   const words = answer?.ok ? "" : localized("The chart is not up to date. Trying again.");
   if (status.textContent !== words) status.textContent = words;

@@ -1,12 +1,14 @@
 // Reads frames over DICOMweb, and turns stored pixel values into grey levels.
 
+import { nodePath } from "./ask.js";
+
 /** All values of an attribute in DICOM JSON. */
 export const values = (set, tag) => set?.[tag]?.Value ?? [];
 /** The first one. */
 export const value = (set, tag) => values(set, tag)[0];
 
 export async function get(path, accept) {
-  const response = await fetch(path, { headers: { accept } });
+  const response = await fetch(nodePath(path), { headers: { accept } });
   if (response.ok) return response;
   const problem = await response.json().catch(() => null);
   throw new Error(problem?.error?.message ?? `the server answered with status ${response.status}`);

@@ -1,6 +1,6 @@
 // An invited person creates a passkey, shows its code to staff, and logs in once they have signed.
 
-import { ask } from "./ask.js";
+import { ask, nodePath } from "./ask.js";
 import { localized } from "./localized.js";
 import { createPasskey, logInByPasskey, meanings } from "./passkey.js";
 
@@ -66,7 +66,7 @@ part("create").addEventListener("submit", async (event) => {
 });
 part("enter").addEventListener("click", () => attempt(async () => {
   await logInByPasskey();
-  location.replace("/");
+  location.replace(nodePath("/"));
 }));
 // A newer link for the same person differs only behind the #.
 addEventListener("hashchange", () => location.reload());

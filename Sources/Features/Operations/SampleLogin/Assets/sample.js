@@ -1,6 +1,6 @@
 // Logs in as the sample person named behind the #, and keeps their signing keys in this browser.
 
-import { ask } from "./ask.js";
+import { ask, nodePath } from "./ask.js";
 import { store } from "./browserkey.js";
 import { localized } from "./localized.js";
 
@@ -23,7 +23,7 @@ async function logIn() {
       await store(id, await crypto.subtle.importKey(
         "pkcs8", der, { name: "ECDSA", namedCurve: "P-256" }, false, ["sign"]));
     }
-    location.replace("/");
+    location.replace(nodePath("/"));
   } catch (error) {
     state.className = "bad";
     state.textContent = error.message;

@@ -1,6 +1,6 @@
 // Leads to the records that an emergency has opened, or says what is missing.
 
-import { ask, sentence } from "./ask.js";
+import { ask, nodePath, sentence } from "./ask.js";
 
 /** Whose a record is; two houses may give out the same number. */
 async function whose(reference) {
@@ -15,7 +15,7 @@ const told = document.querySelector("[data-opened]");
 
 /** Goes to the patient who was found, or has somebody choose in `status`; whether it goes. */
 export async function show(status, { patients, problem }) {
-  const page = (patient) => `/patients/${patient.split("/")[1]}`;
+  const page = (patient) => nodePath(`/patients/${patient.split("/")[1]}`);
   if (patients.length === 1 && !problem) {
     // Nobody comes back to a page that works once.
     if (told) location.replace(page(patients[0]));

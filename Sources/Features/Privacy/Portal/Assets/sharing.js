@@ -1,7 +1,7 @@
 // A patient's rules at all members, and answers to access requests. For another member the command
 // is signed with the patient's key for that member, and this node only relays it.
 
-import { ask } from "./ask.js";
+import { ask, nodePath } from "./ask.js";
 import { derivedKey, keepWallet, readWallet } from "./browserkey.js";
 import { localized } from "./localized.js";
 import { attempt, field, MissingKey, own, post, signedItem, stamp, stampedBy } from "./stamp.js";
@@ -98,7 +98,7 @@ function run(button, work, next) {
       picker.hidden = false;
       throw new Error(localized("This browser has no key for this signature. Choose your wallet file to continue."));
     }
-    if (next) location.assign(next);
+    if (next) location.assign(nodePath(next));
     else location.reload();
     return localized("Saved.");
   });

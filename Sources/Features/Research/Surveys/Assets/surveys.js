@@ -1,6 +1,6 @@
 // Gets a blindly signed token in a session, and spends it outside of one.
 
-import { ask } from "./ask.js";
+import { ask, nodePath } from "./ask.js";
 import { blind, finalize, random } from "./blindrsa.js";
 import { localized } from "./localized.js";
 import { verify } from "./verify.js";
@@ -64,7 +64,7 @@ async function showLink(form, survey) {
   const entry = `survey/${survey}/${form.dataset.person}`;
   const { nonce, signature } = await navigator.locks.request(entry, () => obtain(survey, entry));
   form.replaceChildren(
-    element("a", { href: `/surveys/public#${survey}.${nonce}.${signature}`, textContent: localized("Your private link") }),
+    element("a", { href: nodePath(`/surveys/public#${survey}.${nonce}.${signature}`), textContent: localized("Your private link") }),
     element("p", { role: "status", textContent: localized("Copy this link and keep it to yourself. To stay anonymous, open it on another day, in a private window, on another internet connection.") }));
 }
 
