@@ -13,9 +13,11 @@ struct ClientCommand: ParsableCommand {
             running node picks up changes immediately. See docs/guides/applications.md for how \
             applications sign in.
             """, examples: "add charts --redirect https://charts.example/back",
+        "service lab --role practitioner",
         "add export --person 5d0c… --keys-url https://e.example/jwks", "list", "remove charts",
         subcommands: [
-            ClientAddCommand.self, ClientListCommand.self, ClientRemoveCommand.self,
+            ClientAddCommand.self, ClientServiceCommand.self, ClientListCommand.self,
+            ClientRemoveCommand.self,
         ])
 }
 
@@ -38,7 +40,7 @@ struct ClientAddCommand: AsyncParsableCommand {
 
     @Option(help: "The URL that launches the application from a patient's page.")
     var launch: String?
-    @Option(help: "The person it acts as when running unattended; requires keys.")
+    @Option(help: "The person it acts as when running unattended; requires keys or a secret.")
     var person: String?
 
     @Option(
@@ -50,13 +52,15 @@ struct ClientAddCommand: AsyncParsableCommand {
     @Option(help: "The URL from which the node fetches the JWKS, instead of --keys.")
     var keysURL: String?
     @Flag(help: "Make a new client secret, for HTTP Basic, and print it once.") var secret = false
+    @Flag(help: "Let a backend service send its secret without TLS, on a private network.")
+    var plainHTTP = false
     @OptionGroup var file: ClientFileOptions
 
     func validate() throws {
         let isIssuer = id.hasPrefix("https://") && OAuthClient.isAddress(id) && redirect.isEmpty
-        guard isIssuer || (1...64).contains(id.utf8.count) && id.utf8.allSatisfy(Self.isPlain)
+        guard isIssuer || Self.isID(id)
         else {
-            throw ValidationError("a client_id must be 1 to 64 letters, digits, '-', '.' or '_'")
+            throw Self.invalidID
         }
         for address in redirect + (launch.map { [$0] } ?? [])
         where !OAuthClient.isAddress(address) {
@@ -77,11 +81,13 @@ struct ClientAddCommand: AsyncParsableCommand {
         guard !secret || !hasKeys else {
             throw ValidationError("--secret cannot be combined with --keys or --keys-url")
         }
-        guard person == nil || hasKeys else {
-            throw ValidationError(
-                "--person requires client keys: add --keys-url URL or --keys FILE")
+        guard person == nil || hasKeys || secret else {
+            throw ValidationError("--person requires --keys-url URL, --keys FILE or --secret")
         }
-        guard hasKeys || !redirect.isEmpty else {
+        guard !plainHTTP || person != nil && secret else {
+            throw ValidationError("--plain-http requires --person and --secret")
+        }
+        guard hasKeys || person != nil || !redirect.isEmpty else {
             throw ValidationError(
                 "specify --redirect URL, or --person ID and --keys-url URL for a backend service")
         }
@@ -100,6 +106,7 @@ struct ClientAddCommand: AsyncParsableCommand {
                 keys: keys, keysURL: keysURL, registration: registration)
             // A new name or address must not turn it into a public client.
             if !client.isConfidential { client.secretDigest = known?.secretDigest }
+            if plainHTTP { client.allowsPlainHTTP = true }
             if secret { made = client.makeSecret() }
             registry.clients.append(client)
         }
@@ -120,6 +127,13 @@ struct ClientAddCommand: AsyncParsableCommand {
                     + "and omit the private keys")
         }
         return keys
+    }
+
+    static let invalidID = ValidationError(
+        "a client_id must be 1 to 64 letters, digits, '-', '.' or '_'")
+
+    static func isID(_ id: String) -> Bool {
+        (1...64).contains(id.utf8.count) && id.utf8.allSatisfy(isPlain)
     }
 
     private static func isPlain(_ byte: UInt8) -> Bool {
@@ -150,8 +164,7 @@ struct ClientRemoveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "client remove", "Remove an application.",
         discussion: """
-            The application gets no new tokens. Existing tokens expire within 15 minutes, or when \
-            the node restarts. Its grants are revoked, even if it is added again.
+            Its tokens and grants end at once, and stay ended even if it is added again.
             """, examples: "charts")
 
     @Argument(help: "The application's client_id.") var id: String

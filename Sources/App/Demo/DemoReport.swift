@@ -48,14 +48,30 @@ struct DemoReport {
         if layout.usesEtcd { return lines + failures }
         lines.append(
             "Cut and restore the clinic's link at \(layout.url(.clinic))\(SampleLink.path)")
-        return lines + searches + dispensing + [
+        return lines + searches + connecting + dispensing + [
             "", "Ctrl-C stops \(layout.isBasic && abroad == nil ? "both" : "all").",
         ]
     }
 
     private func export(_ member: DemoMember, wallet: String? = nil) -> String {
-        let wallet = (wallet ?? layout.wallet(member)).replacing("'", with: #"'\''"#)
-        return "  export CAIRN_SERVER=\(layout.url(member)) CAIRN_WALLET='\(wallet)'"
+        let wallet = Self.quoted(wallet ?? layout.wallet(member))
+        return "  export CAIRN_SERVER=\(layout.url(member)) CAIRN_WALLET=\(wallet)"
+    }
+
+    private static func quoted(_ path: String) -> String {
+        "'" + path.replacing("'", with: #"'\''"#) + "'"
+    }
+
+    /// Commands to paste after the searches, which give another program a token.
+    private var connecting: [String] {
+        guard let member = members.first?.member else { return [] }
+        return [
+            "", "Then connect a program of your own, with the secret that the first line prints:",
+            "",
+            "  cairn client service lab --role nurse --data \(Self.quoted(layout.data(member)))",
+            #"  curl "$CAIRN_SERVER/oauth/token" -u lab:SECRET \"#,
+            "    -d grant_type=client_credentials -d 'scope=system/*.rs'",
+        ]
     }
 
     /// Commands to paste, which dispense the open prescription.

@@ -77,7 +77,7 @@ struct PersonEnrolCommand: AsyncParsableCommand {
     }
 
     /// The member at which the administrator acts.
-    private static func member(_ client: CairnHTTPClient, _ wallet: Wallet) async throws
+    static func member(_ client: CairnHTTPClient, _ wallet: Wallet) async throws
         -> Identifier
     {
         if let member = wallet.member { return member }

@@ -64,6 +64,9 @@ struct ApplicationRequest {
             throw OAuthError(.invalidRequest, "aud must be \(base)/fhir")
         }
         guard form["scope"] != nil else { throw OAuthError(.invalidScope, "scope is missing") }
+        guard form["prompt"]?.split(separator: " ").contains("none") != true else {
+            throw OAuthError(.interactionRequired, "the user must approve each request")
+        }
     }
 
     /// Whether it wants to be opened with one patient.

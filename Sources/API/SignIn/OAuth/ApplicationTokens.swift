@@ -75,8 +75,7 @@ extension SignInHandler {
         }
         let grant = issued.grant
         // Refuse instead of issuing useless tokens, which the client would refresh forever.
-        guard grant.registration == client.registration,
-            try handlers.authenticator.holder(of: grant, nowMs: nowMs) != nil
+        guard try handlers.authenticator.holder(of: grant, nowMs: nowMs) != nil
         else {
             try applications.end(issued.access, client: client.id)
             throw OAuthError(
@@ -105,6 +104,7 @@ extension SignInHandler {
         let claims = JSONObject([
             "iss": base, "sub": "\(grant.person)", "aud": grant.scope.client,
             "iat": clock() / 1_000, "exp": grant.endsMs / 1_000,
+            "auth_time": introduction.loggedInMs.map { $0 / 1_000 },
             "nonce": introduction.nonce.map { JSONValue.keeping($0) },
             "fhirUser": introduction.profile.map { "\(base)/fhir/\($0)" },
         ])
@@ -120,7 +120,16 @@ extension SignInHandler {
         else {
             throw OAuthError(
                 .unauthorizedClient,
-                "client_credentials requires a client with keys and a --person at this member")
+                "client_credentials requires keys or a secret, and a --person at this member")
+        }
+        guard
+            client.secretDigest == nil || client.allowsPlainHTTP == true || call.isSecure
+                || call.isLocal
+        else {
+            throw OAuthError(
+                .unauthorizedClient,
+                "the secret was sent without TLS; use https, or on a private network register the "
+                    + "service with --plain-http")
         }
         let asked = AskedScopes(scopes, for: .service, isSearch: records.index.limits)
         guard !asked.grants.isEmpty else {
@@ -271,18 +280,7 @@ extension Handlers {
     }
 
     /// The applications that an operator has registered, as the file says at this moment.
-    package func clients() throws -> ClientRegistry {
-        let path = node.configuration.directory.clientsFile
-        guard FileSystem.exists(path) else { return ClientRegistry() }
-        do {
-            return try ClientRegistry(
-                json: try FileSystem.read(path, limitBytes: ClientRegistry.bytesMax))
-        } catch {
-            throw NodeError(
-                .unavailable, "the client registry cannot be read",
-                hint: "ask the operator to run `cairn client list`")
-        }
-    }
+    package func clients() throws -> ClientRegistry { try authenticator.clients() }
 
     /// The address for which assertions and proofs are made.
     func publicBase(_ call: Call) throws -> String {

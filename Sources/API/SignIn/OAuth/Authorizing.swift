@@ -149,7 +149,8 @@ extension SignInHandler {
                 introduction: asked.scopes.isIdentified
                     ? ApplicationGrant.Introduction(
                         nonce: request.nonce,
-                        profile: asked.scopes.isProfiled ? asked.profile : nil) : nil,
+                        profile: asked.scopes.isProfiled ? asked.profile : nil,
+                        loggedInMs: call.session?.beganMs ?? clock()) : nil,
                 admittedBy: caller.key, registration: request.client.registration,
                 isOffline: asked.scopes.isOffline, encounter: try await encounter(for: asked))
             do throws(OAuthError) {

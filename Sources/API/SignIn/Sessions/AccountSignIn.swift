@@ -74,18 +74,13 @@ extension SignInHandler {
 extension Handlers {
     /// The identity provider; `nil` if none is configured.
     func accountProvider() throws -> OpenIDProvider? {
-        let path = node.configuration.directory.accountsFile
-        guard FileSystem.exists(path) else { return nil }
-        guard
-            let provider = OpenIDProvider(
-                json: try FileSystem.read(path, limitBytes: OpenIDProvider.bytesMax))
-        else {
-            logSignInFailure("accounts.json is invalid, or names an endpoint without TLS")
+        do { return try authenticator.accountsFile.read() } catch {
+            logSignInFailure(
+                "accounts.json is unreadable or invalid, or names an endpoint without TLS")
             throw NodeError(
                 .unavailable, "the single sign-on configuration is invalid",
                 hint: "ask the operator to check accounts.json; see docs/guides/applications.md")
         }
-        return provider
     }
 
     /// The login page's single sign-on link; `nil` if that is not configured. It carries any

@@ -64,7 +64,7 @@ extension SignInHandler {
     /// POST /console/session: uses a link up.
     func openSession() async throws -> Response {
         try requireNoQuery()
-        guard SessionGuard.isSameOrigin(call.head) else {
+        guard call.isSameOrigin else {
             throw NodeError(
                 .forbidden, "a session cannot be started from another site",
                 hint: "open the log-in link directly")
@@ -161,11 +161,6 @@ extension Handlers {
                 FindPage.list(&html, found, nowMs: clock())
             })
     }
-}
-
-extension Call {
-    /// Whether the browser came by https, as far as the proxy in between says.
-    package var isSecure: Bool { origin.hasPrefix("https:") }
 }
 
 /// The bodies of the log-in routes: JSON objects with one member, or none.

@@ -22,7 +22,7 @@ extension SignInHandler {
     /// challenge, so nobody can block another's login. Only a key's holder is told why.
     func logInByPasskey() async throws -> Response {
         try requireNoQuery()
-        guard SessionGuard.isSameOrigin(call.head) else {
+        guard call.isSameOrigin else {
             throw NodeError(
                 .forbidden, "a session cannot be started from another site",
                 hint: "open the console directly")

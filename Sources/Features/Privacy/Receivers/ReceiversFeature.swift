@@ -4,7 +4,8 @@ import Erasure
 /// The register of the systems outside the network that get records.
 package enum ReceiversFeature: NodeFeature, StoreOwner {
     package static let extensionPoints: [Any.Type] = [
-        (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
+        (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
+        (any NodeFeature.Type).self,
         (any PageContributor.Type).self, (any StoreOwner.Type).self,
     ]
 

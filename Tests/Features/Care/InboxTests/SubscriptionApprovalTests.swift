@@ -25,7 +25,13 @@ import Testing
             try await nurse.wait(try #require(made.location) + "/$events", for: "Condition/c")
             #expect(try await officer.get("/receivers").shows("Condition of any patient", "Awaits"))
             #expect(receiver.requests.isEmpty)
-            try await officer.set(receiver: "127.0.0.1", to: "active")
+            let listed = try JSONDocument(parsing: try await officer.get("/api/v1/receivers").bytes)
+            let waiting = listed.root.items("receivers").first { $0.at("status") == "waiting" }
+            let path = "/api/v1/receivers/\(try #require(waiting?.at("id")))"
+            #expect(try await nurse.send("POST", path + "/approve").status == 403)
+            #expect(try await officer.send("POST", path + "/stop").shows("stopped"))
+            #expect(receiver.requests.isEmpty)
+            #expect(try await officer.send("POST", path + "/approve").shows("active"))
             try await net.eventually("it is sent") { !receiver.requests.isEmpty }
             try await officer.set(receiver: "127.0.0.1", to: "stopped")
             #expect(

@@ -1,5 +1,19 @@
 import CairnKit
 
+/// What a receiver gets, as a privacy officer has decided.
+enum ReceiverStatus: String, Codable, CaseIterable, Sendable {
+    case waiting, active, treatment, stopped
+
+    var words: String {
+        switch self {
+        case .waiting: "Awaits approval"
+        case .active: "Active"
+        case .treatment: "Part of treatment"
+        case .stopped: "Stopped"
+        }
+    }
+}
+
 /// What the member's privacy officers have decided about receivers.
 final class ReceiverRegister: ReceiverPolicy {
     struct Decisions: Codable, Sendable {
@@ -55,9 +69,35 @@ final class ReceiverRegister: ReceiverPolicy {
         return all.sorted { ($0.title, $0.detail, $0.id) < ($1.title, $1.detail, $1.id) }
     }
 
+    func receiver(_ id: String) async throws -> Receiver {
+        guard let receiver = try await all().first(where: { "\($0.id)" == id }) else {
+            throw NodeError(
+                .notFound, "no receiver has this id; it may have ended or changed",
+                hint: "choose one under Receivers, or from `cairn receiver list`")
+        }
+        return receiver
+    }
+
+    func status(of receiver: Receiver) throws -> ReceiverStatus {
+        let decisions = try decisions
+        if decisions.stopped.contains(receiver.key) { return .stopped }
+        if decisions.isWaiting(receiver) { return .waiting }
+        return decisions.treatment.contains(receiver.key) ? .treatment : .active
+    }
+
+    func set(_ receiver: Receiver, to status: ReceiverStatus) throws {
+        try change { decisions in
+            decisions.stopped.remove(receiver.key)
+            decisions.treatment.remove(receiver.key)
+            if status == .stopped { decisions.stopped.insert(receiver.key) }
+            if status == .treatment { decisions.treatment.insert(receiver.key) }
+            if status == .active, let terms = receiver.terms { decisions.approved.insert(terms) }
+        }
+    }
+
     func refusal(of receiver: Receiver) throws -> NodeError? {
         let decisions = try decisions
-        let hint = "a privacy officer decides at /receivers"
+        let hint = "a privacy officer decides at /receivers, or with `cairn receiver`"
         if decisions.stopped.contains(receiver.key) {
             return NodeError(.forbidden, "a privacy officer has stopped this receiver", hint: hint)
         }

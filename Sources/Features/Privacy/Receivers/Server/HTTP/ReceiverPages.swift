@@ -2,35 +2,15 @@ package import CairnKit
 
 /// `/receivers`: every outside system, and a privacy officer's decision about each.
 struct ReceiverPages: RouteHandler {
-    private enum Standing: String {
-        case waiting, active, treatment, stopped
-
-        var words: String {
-            switch self {
-            case .waiting: "Awaits approval"
-            case .active: "Active"
-            case .treatment: "Part of treatment"
-            case .stopped: "Stopped"
-            }
-        }
-    }
-
     static let path = "/receivers"
 
     let context: RouteContext
 
     private var register: ReceiverRegister { services[ReceiverRegister.self] }
 
-    private func standing(of receiver: Receiver) throws -> Standing {
-        let decisions = try register.decisions
-        if decisions.stopped.contains(receiver.key) { return .stopped }
-        if decisions.isWaiting(receiver) { return .waiting }
-        return decisions.treatment.contains(receiver.key) ? .treatment : .active
-    }
-
     func list() async throws -> Response {
         try requireNoQuery()
-        let rows = try await register.all().map { ($0, try standing(of: $0)) }
+        let rows = try await register.all().map { ($0, try register.status(of: $0)) }
         var names: [Identifier: String] = [:]
         for person in Set(rows.compactMap(\.0.owner)) {
             names[person] = await handlers.name(of: person, isOwn: false)
@@ -60,13 +40,8 @@ struct ReceiverPages: RouteHandler {
 
     func decide() async throws -> Response {
         try requireNoQuery()
-        guard
-            let receiver = try await register.all().first(where: { "\($0.id)" == call.argument(0) })
-        else {
-            throw NodeError(
-                .notFound, "this receiver has ended or changed", hint: "choose one under Receivers")
-        }
-        var options: [(Standing, String)] = [
+        let receiver = try await register.receiver(call.argument(0))
+        var options: [(ReceiverStatus, String)] = [
             (.active, "it gets what may be exported"), (.stopped, "it gets nothing"),
         ]
         if [.hl7, .dicom].contains(receiver.kind) {
@@ -78,20 +53,13 @@ struct ReceiverPages: RouteHandler {
         }
         let field = Field(
             "status", "Status", .radio(options.map { ($0.rawValue, "\($0.words): \($1)") }),
-            isRequired: true, initial: try standing(of: receiver).rawValue)
+            isRequired: true, initial: try register.status(of: receiver).rawValue)
         let form = Form(
             receiver.title, action: call.path, fields: [field], button: "Save", cancel: Self.path
         ) { $0.paragraph(receiver.detail, style: "lead") }
         return try await answer(form: form) { values in
-            let chosen = values["status"].flatMap(Standing.init)
-            try register.change { decisions in
-                decisions.stopped.remove(receiver.key)
-                decisions.treatment.remove(receiver.key)
-                if chosen == .stopped { decisions.stopped.insert(receiver.key) }
-                if chosen == .treatment { decisions.treatment.insert(receiver.key) }
-                if chosen == .active, let terms = receiver.terms {
-                    decisions.approved.insert(terms)
-                }
+            if let chosen = values["status"].flatMap(ReceiverStatus.init) {
+                try register.set(receiver, to: chosen)
             }
             return .saved(next: Self.path)
         }
@@ -100,7 +68,7 @@ struct ReceiverPages: RouteHandler {
 
 extension ReceiversFeature: EndpointProvider, PageContributor {
     package static let endpoints: [Endpoint] =
-        [
+        ReceiverRoutes.endpoints + [
             .page(
                 ReceiverPages.path, name: "receivers",
                 permission: .roles([.administrator, .privacyOfficer]),
