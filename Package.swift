@@ -319,13 +319,16 @@ let features = [
         .connectors, "Spreadsheets", uses: ["CFeatureFiles", "ChildProcess", "IntakeQueue"],
         [.parser, .embedded, .tests], settings: unoptimised),
     Feature(.fhir, "BulkExport"),
+    Feature(.fhir, "BulkImport", settings: unoptimised),
     Feature(
         .fhir, "FHIROperations", [.tests], testsUse: ["BulkExport", "Care", "PatientHome", "Views"]),
     Feature(
         .fhir, "Profiles", uses: ["Terminology"], [.embedded, .tests],
         testsUse: ["AdminCLI", "FHIROperations", "LocalEtcd", "Replicas"], settings: strict),
     Feature(.fhir, "Reindexing", settings: unoptimised),
-    Feature(.fhir, "Terminology", [.assets, .tests], testsUse: ["Care", "Profiles"]),
+    Feature(
+        .fhir, "Terminology", uses: ["CFeatureFiles"], [.assets, .embedded, .tests],
+        testsUse: ["Care", "Profiles"]),
     Feature(.fhir, "Views", [.tests], testsUse: ["AuditReports"], settings: strict),
     Feature(.operations, "Accounts", uses: ["Governance"], [.assets], settings: unoptimised),
     Feature(

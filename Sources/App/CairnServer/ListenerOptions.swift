@@ -68,15 +68,19 @@ package struct ListenerOptions: ParsableArguments {
     }
 
     private func publicAddress(_ text: String) throws -> String {
-        guard let url = HTTPURL(base: text), url.path.isEmpty,
+        guard let url = HTTPURL(base: text), isPlain(url.path),
             url.isSecure
                 || tlsCertificate == nil && PublicURL.loopbackPort(url.authority[...]) != nil
         else {
             throw CommandFailure.usage(
-                "\(text) must be an https URL without a path",
+                "\(text) must be an https URL, with only letters, digits, - and _ in any path",
                 hint: "write --public-url https://records.example.org")
         }
         return url.description
+    }
+
+    private func isPlain(_ path: String) -> Bool {
+        path.wholeMatch(of: /(\/[A-Za-z0-9_-]+)*/) != nil
     }
 
     private func certificate() throws -> ServerCertificate? {

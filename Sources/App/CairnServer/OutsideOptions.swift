@@ -1,3 +1,4 @@
+import BulkImport
 import CairnKit
 
 /// Options of `cairn serve` that name services outside of the network.
@@ -35,8 +36,25 @@ package struct OutsideOptions: ParsableArguments, Sendable {
             """, valueName: "host:port"))
     var noticeHost: [String] = []
 
+    @Option(
+        help: ArgumentHelp(
+            "A URL below which $import may fetch files. Repeatable.", valueName: "url"))
+    var importFrom: [String] = []
+
     /// The most witnesses, and the most witnessed logs, that the options may list.
     private static let countMax = 64
+
+    func importSources() throws -> ImportSources {
+        ImportSources(
+            try importFrom.map { text in
+                guard let url = HTTPURL(base: text) else {
+                    throw CommandFailure.usage(
+                        "--import-from: \(text) is not an http or https URL without a query",
+                        hint: "write --import-from https://files.example.org/export")
+                }
+                return url
+            })
+    }
 
     /// Applies these options to the node's configuration.
     ///

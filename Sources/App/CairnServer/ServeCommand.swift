@@ -139,6 +139,7 @@ package struct ServeCommand: AsyncParsableCommand {
         let leader = try leaderAddress()
         let urls = try partners.urls()
         let notices = try self.outside.notices()
+        let importSources = try self.outside.importSources()
         let files = try ConnectorSettings(self, settings)
         let anchor = try anchor.plan()
         let base = try await nodeConfiguration(settings, directory)
@@ -174,6 +175,7 @@ package struct ServeCommand: AsyncParsableCommand {
         let outside = OutsideClient(notices: notices, mail: files.mail)
         if let anchor { PublicAnchorFeature.enable(at: node, anchor, through: outside) }
         plan.add(to: node.services)
+        node.services.add(importSources)
         var ready = ReadyLine(
             node: node, address: address, scheme: plan.scheme, publicURL: publicURL)
         let gateway = GatewayServer(

@@ -5,6 +5,7 @@ import Backup
 import BreakGlass
 import Bridges
 import BulkExport
+import BulkImport
 package import CairnKit
 import Care
 import Channels
@@ -122,6 +123,7 @@ package enum StandardFeatures {
         OfflineFeature.self,
         SampleLoginFeature.self,
         BulkExportFeature.self,
+        BulkImportFeature.self,
         ViewsFeature.self,
         GovernanceFeature.self,
         AccountsFeature.self,

@@ -5,6 +5,7 @@ import Backup
 import BreakGlass
 import Bridges
 import BulkExport
+import BulkImport
 import Care
 import Channels
 import ClinicalDocuments
@@ -244,6 +245,7 @@ struct Participant: Sendable {
             idleRoutes: ["/receivers/{id}"]
         ) { try await $0.connectReceiver() },
         .init(withoutPatientData: ReindexingFeature.self),
+        .init(withoutPatientData: BulkImportFeature.self),
         // It has no routes. DICOMNetworkTests hides and erases what it serves.
         .init(withoutPatientData: DICOMNetworkFeature.self, stores: ["dicom-cursors"]),
         // It shows only writes that were made offline. OfflineTests holds and erases some.

@@ -105,8 +105,8 @@ struct ExportRequest: Sendable, Codable {
         let allowed = types.filter { scope.allows($0, .search, matches: { _ in true }) }
         let refused = namesTypes ? types.first { !allowed.contains($0) } : nil
         guard refused == nil, !allowed.isEmpty else {
-            throw NodeError(
-                .forbidden, "the token's scopes do not allow exporting \(refused ?? "any type")",
+            throw NodeError.insufficientScope(
+                "the token's scopes do not allow exporting \(refused ?? "any type")",
                 hint: "request a scope such as system/\(refused ?? "*").rs")
         }
         types = allowed

@@ -65,7 +65,7 @@ struct Checklist: RouteHandler {
         guard let first = origins.first else {
             return Check(.failed, "You need one to log in and to sign changes in the browser.")
         }
-        guard origins.contains(handlers.configuration.publicURL ?? call.origin) else {
+        guard origins.contains(call.address.webOrigin ?? call.origin) else {
             return Check(
                 .failed, "Your passkey works at \(first), not at the node's present address.",
                 remedy:

@@ -71,8 +71,8 @@ struct DirectoryHandler: RouteHandler {
         let scope = try caller.scope
         let readable = try CareDirectory.types.filter { try scope?.allows($0, .reading) ?? true }
         guard readable.contains(type) else {
-            throw NodeError(
-                .forbidden, "the application may not read the directory's \(type)",
+            throw NodeError.insufficientScope(
+                "the application may not read the directory's \(type)",
                 hint: "request a scope that covers this type, such as system/\(type).read")
         }
         var query: SearchQuery

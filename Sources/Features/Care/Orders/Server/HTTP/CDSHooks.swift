@@ -50,8 +50,8 @@ extension OrderHandler {
         // With fewer scopes nothing would be found, which reads as "no repeat".
         for type in ResultPart.types + ["ServiceRequest"]
         where caller.scope?.allows(type, .search, matches: { _ in true }) == false {
-            throw NodeError(
-                .forbidden, "the application may not search for \(type)",
+            throw NodeError.insufficientScope(
+                "the application may not search for \(type)",
                 hint: "it needs read and search scopes for Patient, ServiceRequest, "
                     + "DiagnosticReport and Observation")
         }

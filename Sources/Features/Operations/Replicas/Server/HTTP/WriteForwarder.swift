@@ -25,7 +25,8 @@ final class WriteForwarder: RequestForwarder, ClosableService {
     ]
     /// Reads of what only the primary knows.
     private static let primaryPaths = [
-        "/api/v1/uploads", "/api/v1/erasures", "/api/v1/storage", subscriptionPath,
+        "/api/v1/uploads", "/api/v1/erasures", "/api/v1/storage", "/fhir/_import",
+        subscriptionPath,
     ]
     private static let subscriptionPath = "/fhir/Subscription"
     /// Break-glass access, which waits for no other node.

@@ -25,7 +25,7 @@ struct SampleLinkHandler: RouteHandler {
                 .notFound, "only the clinic of `cairn demo` has a link to cut, on its own machine")
         }
         guard call.head.method == .post else { return await show(isCut: link == .cut) }
-        guard SessionGuard.isSameOrigin(call.head) else {
+        guard call.isSameOrigin else {
             throw NodeError(.forbidden, "the link cannot be switched from another site")
         }
         let wanted = try await FormValues(call)["link"] ?? ""

@@ -98,7 +98,7 @@ private struct SampleLoginHandler: RouteHandler {
     /// POST /console/sample: sets the session cookie and returns the person's browser keys.
     func logInAsSamplePerson() async throws -> Response {
         let logins = try requireSampleLogins()
-        guard SessionGuard.isSameOrigin(call.head) else {
+        guard call.isSameOrigin else {
             throw NodeError(
                 .forbidden, "a session cannot be started from another site",
                 hint: "open the console directly")

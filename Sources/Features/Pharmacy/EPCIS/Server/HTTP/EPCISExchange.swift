@@ -49,7 +49,10 @@ struct EPCISExchange: RouteHandler {
         }
         return response(
             try Response.jsonBytes(job.document), status: .accepted,
-            [.location: "/epcis/capture/\(job.id)", Self.behaviourField: behaviour.rawValue])
+            [
+                .location: "\(call.origin)/epcis/capture/\(job.id)",
+                Self.behaviourField: behaviour.rawValue,
+            ])
     }
 
     /// POST /epcis/events
@@ -66,7 +69,8 @@ struct EPCISExchange: RouteHandler {
         try QueryDocument.write(match, withContext: true, to: &writer)
         let id = try JSONDocument(parsing: match.json).root["eventID"]?.string ?? ""
         return response(
-            writer.bytes, status: .created, [.location: "/epcis/events/\(URIText.escaped(id))"])
+            writer.bytes, status: .created,
+            [.location: "\(call.origin)/epcis/events/\(URIText.escaped(id))"])
     }
 
     /// A single event in its stored form. One without an ID gets a UUID (version 8) that follows
