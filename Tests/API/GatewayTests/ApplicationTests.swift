@@ -36,6 +36,7 @@ import Testing
         let listed = try await stage.server.send(
             "GET", "/fhir/Observation?_summary=count", as: .token(token))
         #expect(listed.status == 403)
+        #expect(listed.headers["www-authenticate"]?.contains("insufficient_scope") == true)
         for (method, path, rest) in [
             ("POST", "Patient", ""), ("POST", "Basic", #","code":{"text":"x"}"#),
             ("PUT", "Patient/\(stage.patient)", #","id":"\#(stage.patient)""#),
@@ -54,13 +55,13 @@ import Testing
         let again = ["grant_type": "refresh_token", "client_id": "app", "refresh_token": refresh]
         let second = try await stage.ask("/oauth/token", again)
         let newer = try #require(second.json["access_token"] as? String)
-        #expect(try await stage.get("/fhir/Patient", token) == 401)
+        #expect(try await stage.get("/fhir/Patient", token) == 200)
         #expect(try await stage.get("/fhir/Patient", newer) == 200)
         let own = ["client_id": "app", "token": newer]
         let shown = try await stage.ask("/oauth/introspect", own)
         #expect(shown.json["active"] as? Bool == true)
         #expect(try await stage.ask("/oauth/revoke", own).status == 200)
-        #expect(try await stage.get("/fhir/Patient", newer) == 401)
+        for ended in [token, newer] { #expect(try await stage.get("/fhir/Patient", ended) == 401) }
         let gone = try await stage.ask("/oauth/introspect", own)
         #expect(gone.json["active"] as? Bool == false)
     }

@@ -58,15 +58,15 @@ extension ApplicationTests {
                 "OPTIONS", path, as: TestServer.Credential.none,
                 headers: [
                     ("origin", site), ("access-control-request-method", "PUT"),
-                    ("access-control-request-headers", "authorization,dpop,if-match"),
+                    ("access-control-request-headers", "authorization,dpop,if-match,x-request-id"),
                 ])
         }
         for path in ["/fhir", "/fhir/Binary", "/fhir/Patient/none", "/oauth/token"] {
             let told = try await ask(path, Self.site)
             #expect(told.status == 204 && Self.readers(told) == Self.site, "\(path)")
             let fields = told.headers["access-control-allow-headers"]?.lowercased()
-                .components(separatedBy: ", ")
-            #expect(Set(fields ?? []).isSuperset(of: ["authorization", "dpop", "if-match"]))
+                .components(separatedBy: ",")
+            #expect(fields == ["authorization", "dpop", "if-match", "x-request-id"])
             let refused = try await ask(path, Self.stranger)
             #expect(refused.status == 401 && Self.readers(refused) == nil, "\(path)")
         }

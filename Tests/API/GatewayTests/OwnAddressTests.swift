@@ -85,6 +85,34 @@ extension AuthenticationTests {
         }
     }
 
+    /// nginx sends its upstream's address as `Host`, unless it is told otherwise.
+    @Test func thePublicURLDecidesLinksBehindAnyProxy() async throws {
+        let base = "https://records.example.org"
+        try await TestServer.withStop(publicURL: base) { server, _ in
+            let made = try await server.send(
+                "POST", "/fhir/Patient", json: #"{"resourceType":"Patient"}"#)
+            #expect(made.headers["location"]?.hasPrefix("\(base)/fhir/Patient/") == true)
+            for (authority, status) in [("records.example.org", 200), ("other.example", 401)] {
+                let signed = try server.head(
+                    "GET", "/fhir/Patient", server.own, authority: authority)
+                let forwarded = String(decoding: signed, as: UTF8.self)
+                    .replacing("host: \(authority)", with: "host: 127.0.0.1:\(server.port)")
+                let found = try await server.exchange(Array(forwarded.utf8))
+                #expect(
+                    found.status == status && !found.text.contains("127.0.0.1"), "\(found.text)")
+                #expect(found.text.contains("\"fullUrl\":\"\(base)/fhir/") == (status == 200))
+            }
+        }
+    }
+
+    @Test func otherContainersGetNoLinksToLoopback() {
+        let node = PublicURL(said: "http://localhost:8081", host: "clinic")
+        let origins = ["127.0.0.1:8080", "clinic:8080"].map {
+            node.origin(HTTPRequest(method: .get, scheme: "http", authority: $0, path: "/"))
+        }
+        #expect(origins == ["http://localhost:8081", "http://clinic:8080"])
+    }
+
     /// Applications generate their own keys. New keys gain no replay cache entries beyond the quota
     /// of the person who authorized the application.
     @Test func dpopKeysShareThePersonsReplayCacheQuota() throws {
@@ -94,7 +122,12 @@ extension AuthenticationTests {
             tokens: server.node.secrets.verifier,
             replays: ReplayGuard(startSeconds: 0, capacity: 4), sessions: Sessions(),
             cookie: SessionCookie(node: server.node.identity.node), audience: "",
-            address: PublicURL(said: nil, host: "localhost"))
+            address: PublicURL(said: nil, host: "localhost"),
+            directory: server.node.configuration.directory)
+        var registry = ClientRegistry()
+        registry.clients = [ApplicationTests.application]
+        try FileSystem.writePrivate(
+            try registry.json(), to: server.node.configuration.directory.clientsFile)
         let now = server.clock()
         func read() throws {
             let key = P256.Signing.PrivateKey()
@@ -136,7 +169,8 @@ extension AuthenticationTests {
                 tokens: server.node.secrets.verifier,
                 replays: ReplayGuard(startSeconds: 0, capacity: 4), sessions: Sessions(),
                 cookie: SessionCookie(node: identity.node), audience: "",
-                address: PublicURL(said: nil, host: "localhost"))
+                address: PublicURL(said: nil, host: "localhost"),
+                directory: server.node.configuration.directory)
             func ask(_ key: WalletKey) throws {
                 var random = SystemRandomNumberGenerator()
                 let signed = try RequestSigner.sign(

@@ -30,7 +30,9 @@ import Testing
         #expect(created.headers["cairn-transaction"]?.count == 64)
         #expect(created.headers["cairn-receipt"]?.isEmpty == false)
         let id = try #require(created.json["id"] as? String)
-        #expect(created.headers["location"] == "/fhir/Patient/\(id)/_history/1")
+        #expect(
+            created.headers["location"]
+                == "http://127.0.0.1:\(server.port)/fhir/Patient/\(id)/_history/1")
 
         let read = try await server.send("GET", "/fhir/Patient/\(id)")
         #expect(read.status == 200)

@@ -47,6 +47,7 @@ struct TestServer: Sendable {
     ///   - prepare: fills the node's folder before it is opened.
     static func withStop<Result>(
         in kept: URL? = nil, planning: IndexPlanning = IndexPlanning(), skipped: Ahead = Ahead(),
+        publicURL: String? = nil,
         prepare: (DataDirectory) async throws -> Void = { _ in },
         _ body: (TestServer, _ stop: @Sendable @escaping () -> Void) async throws -> Result
     ) async throws -> Result {
@@ -71,7 +72,7 @@ struct TestServer: Sendable {
         let server = GatewayServer(
             node: node,
             configuration: GatewayConfiguration(
-                port: 0, version: "0", outside: TestProvider.transport),
+                port: 0, version: "0", publicURL: publicURL, outside: TestProvider.transport),
             logger: logger,
             clock: { clock() + ahead.ms.load(ordering: .relaxed) },
             onReady: { found.yield($0) })
@@ -154,6 +155,7 @@ struct TestServer: Sendable {
         createdSeconds: Int64? = nil, authority: String? = nil
     ) throws -> [UInt8] {
         let authority = authority ?? "127.0.0.1:\(port)"
+        let target = String(target.trimmingPrefix("http://\(authority)"))
         var fields = [("host", authority)] + headers
         if let length { fields.append(("content-length", String(length))) }
         switch credential {

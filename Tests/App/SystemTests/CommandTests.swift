@@ -43,6 +43,8 @@ struct CommandTests {
         ["clock"], ["clock", "confirm"], ["backup", "verify"],
         ["hand-over", "accept"], ["access-log", "report"],
         ["client"], ["client", "add"], ["client", "list"], ["client", "remove"],
+        ["client", "service"],
+        ["receiver"], ["receiver", "list"], ["receiver", "approve"], ["receiver", "stop"],
         ["guest"], ["guest", "add"], ["guest", "list"], ["guest", "link"], ["guest", "stop"],
         ["guest", "start"], ["guest", "hand-over"], ["guest", "remove"],
         ["outbox"], ["outbox", "list"], ["outbox", "release"], ["outbox", "discard"],

@@ -23,14 +23,14 @@ struct HTTPClient: Sendable {
     /// Sends a request and waits for the whole answer.
     ///
     /// - Parameters:
-    ///   - path: with its query, percent-encoded.
+    ///   - path: with its query, percent-encoded; or a URL of this server.
     ///   - type: of the body.
     func send(
         _ method: String, _ path: String, _ body: Data? = nil,
         type: String = "application/fhir+json", headers: [String: String] = [:],
         timeoutSeconds: Double = 60
     ) async throws -> HTTPAnswer {
-        guard let place = URL(string: url + path) else {
+        guard let place = URL(string: url + path.trimmingPrefix(url)) else {
             throw Unanswered(description: "\(path) is no path")
         }
         var request = URLRequest(url: place, timeoutInterval: timeoutSeconds)

@@ -1,183 +1,156 @@
 import Foundation
-import LocalEtcd
 import Testing
 
-/// One story with real processes, beginning with the two members that release 0.4.0 stored.
-@Suite("A network moves to etcd", .enabled(if: EtcdNetwork.isPossible, "etcd is not installed"))
+@Suite("Another FHIR server's data moves in whole")
 struct MigrationTests {
-    private let release: ReleaseFixture
-    private let network: EtcdNetwork
-    private var hospital: MemberNode { network.members[0] }
-    private var clinic: MemberNode { network.members[1] }
-    private var laboratory: MemberNode { network.members[2] }
-    private var pharmacy: MemberNode { network.members[3] }
-    private var genesis: String { release.path("hospital/genesis.cairn") }
+    private static let old = "https://old.example/fhir"
 
-    init() async throws {
-        release = try await ReleaseFixture("v0.4.0")
-        let folder = try TempFolder("migration")
-        let etcd = try LocalEtcd(folder: folder.path + "/etcd", count: 1)
-        try await etcd.start()
-        let members = try EtcdNetwork.names.prefix(4).map { [release] name in
-            MemberNode(
-                name: name,
-                MemberNode.Settings(
-                    data: release.path(name.lowercased()), port: try Network.freePort(),
-                    peerPort: try Network.freePort(), arguments: etcd.certificateArguments))
-        }
-        network = EtcdNetwork(folder: folder, etcd: etcd, members: members)
+    private static func meta(_ version: Int, _ more: String = "") -> String {
+        #""meta":{"versionId":"\#(version)","#
+            + #""lastUpdated":"2019-03-0\#(version)T10:00:00Z"\#(more)}"#
     }
 
-    @Test(.soak) func networkSurvivesTheRemovalOfItsFounder() async throws {
-        try await hospital.start()
-        try await clinic.start(["--leader", hospital.peerURL])
-        try await network.agree()
-        try await activate()
-        try await admitThroughAFollower()
-        let oldProof = try await proveAWrite(at: clinic, "local")
-        try await moveUnderLoad()
-
-        try await network.admit(pharmacy, by: [laboratory, clinic])
-        try await network.agree()
-        try await network.decide(
-            ["network", "quorum", "two-thirds"], by: [pharmacy, clinic, laboratory])
-        try await network.decide(
-            ["network", "strike", "Hospital", "--yes"], by: [clinic, laboratory, pharmacy])
-        try await hospital.stop()
-        try await network.agree()
-        let shown = try await pharmacy.output(["network", "ordering"])
-        #expect(shown.contains("two-thirds, 3 of 3 members"), "\(shown)")
-
-        let keys = release.path("new.keys")
-        let listed = try await clinic.output(["network", "keys"])
-        #expect(listed.split(separator: "\n").dropFirst(3) == ["quorum two-thirds"])
-        try Data(listed.utf8).write(to: URL(filePath: keys))
-        for member in [clinic, laboratory, pharmacy] {
-            let proof = try await proveAWrite(at: member, member.name)
-            try await expect(["verify", "--proof", proof, "--trust", keys], "two-thirds quorum")
-        }
-        for proof in [release.path("record.proof"), oldProof] {
-            try await expect(["verify", "--proof", proof, "--trust", genesis], " is valid")
-        }
-        try await checkHistory(trust: keys)
-        try await network.stopAndVerify()
-        try await checkKeptCheckpoint(of: pharmacy)
+    private static func patient(_ id: String, _ version: Int, meta more: String = "") -> String {
+        #"{"resourceType":"Patient","id":"\#(id)",\#(meta(version, more)),"#
+            + #""name":[{"family":"V\#(version)"}]}"#
     }
 
-    /// Nobody writes meanwhile, and the activation still comes.
-    private func activate() async throws {
-        let early = try await clinic.run(["network", "quorum", "two-thirds"])
-        #expect(early.exit == 3 && early.stderr.contains("`cairn network activate`"), "\(early)")
-        try await network.decide(["network", "activate"], by: [hospital, clinic])
-        try await Network.eventually("version 6 is active") {
-            let rows = try await clinic.output(["network", "contracts"])
-            return (rows.contains("members 1 to 6"), rows)
-        }
+    private static func note(_ id: String, about subject: String) -> String {
+        #"{"resourceType":"Observation","id":"\#(id)",\#(meta(1)),"status":"final","#
+            + #""code":{"text":"x"},"subject":{"reference":"\#(subject)"}}"#
     }
 
-    /// The newcomer follows the founder, also when it starts with the same link again.
-    private func admitThroughAFollower() async throws {
-        let link = try await network.admit(laboratory, by: [clinic, hospital])
-        try await laboratory.stop()
-        try await laboratory.start(["--join", link])
-        try await network.agree()
-        try await write(at: laboratory)
+    private func load(_ bench: Bench, _ lines: [String], _ options: String...) async throws
+        -> CommandResult
+    {
+        let file = try bench.file("export.ndjson", lines.joined(separator: "\n"))
+        return try await bench.server.run(["load", file] + options)
     }
 
-    private func moveUnderLoad() async throws {
-        let move = ["network", "ordering", "etcd", "--endpoints"]
-        let nowhere = "https://127.0.0.1:\(try Network.freePort())"
-        let refused = try await clinic.run(move + [nowhere])
-        #expect(refused.exit == 3 && refused.stderr.contains("cannot connect"), "\(refused)")
-        let unchecked = try Network.proposal(
-            try await hospital.run(move + [nowhere, "--skip-check"]))
-        try await network.agree()
-        let approval = try await clinic.run(["network", "approve", unchecked])
-        #expect(approval.exit == 3 && approval.stderr.contains("cannot connect"), "\(approval)")
-
-        let members = [clinic, laboratory, hospital]
-        let before = try await counts(at: members)
-        let written = try await withThrowingTaskGroup(of: Int.self) { group in
-            for member in members { group.addTask { try await writeAcrossTheMove(at: member) } }
-            try await network.decide(move + [network.etcd.endpoints[0]], by: members)
-            return try await group.reduce(0, +)
-        }
-        try await network.agree()
-        #expect(try await counts(at: members) == before + written)
-        let shown = try await hospital.output(["network", "ordering"])
-        #expect(shown.contains("etcd, since block") && shown.contains(network.etcd.endpoints[0]))
+    private func read(_ bench: Bench, _ path: String) async throws -> JSONText {
+        try JSONText(try await bench.client.get("/fhir/\(path)").body)
     }
 
-    /// Writes until ten writes were ordered by etcd, and returns how many there were in all.
-    private func writeAcrossTheMove(at member: MemberNode) async throws -> Int {
-        var written = 0
-        var onEtcd = 0
-        while onEtcd < 10 {
-            let rules = try await member.client().get("/api/v1/ledger/main/ordering").object
-            if rules["ordering"] as? String == "etcd" { onEtcd += 1 }
-            try await write(at: member)
-            written += 1
-        }
-        return written
+    /// The family names in a Patient's history, newest first.
+    private func history(_ bench: Bench, _ id: String) async throws -> [String] {
+        try await read(bench, "Patient/\(id)/_history")["entry"]?.items.map {
+            $0["resource"]?["name"]?.items.first?["family"]?.text ?? "deleted"
+        } ?? []
     }
 
-    private func counts(at members: [MemberNode]) async throws -> Int {
-        var count = 0
-        for member in members { count += try await member.client().count("Patient?family=Moved") }
-        return count
+    @Test func versionsAreStoredInOrderAndNeverOverALaterChange() async throws {
+        let bench = try await Bench.start("migration")
+        let export =
+            [3, 2, 1].map { Self.patient("a", $0) } + (1...5).map { Self.patient("b", $0) }
+            + [Self.patient("c", 1, meta: #","project":"x""#)]
+        let first = try await load(bench, export)
+        #expect(first.exit == 0 && first.stderr.contains("meta.project"), "\(first)")
+        #expect(first.stdout.contains(/Patient +9 +9 +0 +0\n/), "\(first)")
+        #expect(try await history(bench, "a") == ["V3", "V2", "V1"])
+        #expect(try await history(bench, "b") == ["V5", "V4", "V3", "V2", "V1"])
+        let tags = try await read(bench, "Patient/a")["meta"]?["tag"]?.items
+        #expect(tags?.contains { $0["code"]?.text == "2019-03-03T10:00:00Z" } == true)
+        let again = try await load(bench, export)
+        #expect(again.exit == 0 && again.stdout.contains(/Patient +9 +0 +9 +0\n/), "\(again)")
+
+        // A correction as clients make it, which keeps the tags; and a deletion.
+        let served = String(
+            decoding: try await bench.client.get("/fhir/Patient/a").body, as: UTF8.self)
+        let corrected = try await load(bench, [served.replacing("V3", with: "Corrected")])
+        #expect(corrected.exit == 0, "\(corrected)")
+        #expect(try await bench.client.send("DELETE", "/fhir/Patient/c").status == 204)
+        let stale = try await load(bench, export)
+        #expect(stale.exit == 3 && stale.stdout.contains(/Patient +9 +0 +7 +2\n/), "\(stale)")
+        #expect(stale.stderr.contains("was changed on") && stale.stderr.contains("was deleted on"))
+        #expect(try await load(bench, [Self.patient("b", 4)]).stderr.contains("a newer version"))
+        let later = try await load(bench, [Self.patient("a", 4), Self.patient("b", 6)])
+        #expect(later.stdout.contains(/Patient +2 +1 +0 +1\n/), "\(later)")
+        #expect(try await history(bench, "a").first == "Corrected")
+        #expect(try await history(bench, "b").first == "V6")
+        #expect(try await history(bench, "c").first == "deleted")
+        #expect(try await load(bench, [Self.patient("a", 4)], "--overwrite").exit == 0)
+        #expect(try await history(bench, "a").first == "V4")
     }
 
-    /// Repeats a write under one key until it is acknowledged, and returns the patient's id.
-    @discardableResult
-    private func write(at member: MemberNode) async throws -> String {
-        let body = Data(#"{"resourceType":"Patient","name":[{"family":"Moved"}]}"#.utf8)
-        let headers = ["Idempotency-Key": UUID().uuidString]
-        var id: String?
-        try await Network.eventually("\(member.name) writes") {
-            let answer = try await member.client().send(
-                "POST", "/fhir/Patient", body, headers: headers)
-            id = answer.status < 300 ? answer.object["id"] as? String : nil
-            return (id != nil, id == nil ? "\(answer)\n\(network.logs)" : "")
-        }
-        return try #require(id)
+    @Test func referencesKeepTheirMeaning() async throws {
+        let bench = try await Bench.start("migration")
+        let provenance =
+            #"{"resourceType":"Provenance","id":"early",\#(Self.meta(1)),"#
+            + #""recorded":"2019-03-01T10:00:00Z","agent":[{"who":{"display":"x"}}],"#
+            + #""target":[{"reference":"Observation/kept/_history/1"}]}"#
+        let export = [
+            provenance, Self.patient("p", 7), Self.patient("p", 4),
+            Self.note("url", about: "\(Self.old)/Patient/p"),
+            Self.note("kept", about: "Patient/p/_history/7"),
+            Self.note("lost", about: "Patient/p/_history/1"),
+        ]
+        let asked = try await load(bench, export, "--concurrency", "1")
+        #expect(asked.exit == 3 && asked.stderr.contains("--source-base \(Self.old)"), "\(asked)")
+        #expect(asked.stderr.contains("a version that was not loaded"), "\(asked)")
+        #expect(asked.stdout.contains(/Provenance +1 +1 +0 +0\n/), "\(asked)")
+        let told = try await load(bench, export, "--source-base", Self.old + "/")
+        #expect(told.exit == 0 && told.stdout.contains(/Observation +3 +1 +2 +0\n/), "\(told)")
+        #expect(try await bench.client.count("Observation?patient=p") == 3)
+        let kept = try await read(bench, "Observation/kept")["subject"]
+        #expect(kept?["reference"]?.text == "Patient/p/_history/2")
+        let lost = try await read(bench, "Observation/lost")["subject"]
+        #expect(lost?["reference"]?.text == "Patient/p")
+        let original = lost?["_reference"]?["extension"]?.items.first?["valueString"]
+        #expect(original?.text == "Patient/p/_history/1")
+        let target = try await read(bench, "Provenance/early")["target"]?.items.first
+        #expect(target?["reference"]?.text == "Observation/kept/_history/1")
     }
 
-    /// Returns the proof's file. A node makes a proof only once the write is final.
-    private func proveAWrite(at member: MemberNode, _ name: String) async throws -> String {
-        let id = try await write(at: member)
-        let file = release.path("\(name).proof")
-        try await network.agree()
-        _ = try await member.output(["proof", "Patient/\(id)", "--with-state", "--out", file])
-        return file
-    }
+    @Test func aManifestLoadsItsFilesAndAHistoryItsDeletions() async throws {
+        let bench = try await Bench.start("migration")
+        let manifest = try bench.file(
+            "manifest.json",
+            """
+            {"transactionTime":"2019-04-01T00:00:00Z",
+            "request":"\(Self.old)/Group/1/$export?_type=x",
+            "output":[{"type":"Patient","url":"https://files.example/1/Patient.ndjson?t=1",
+            "count":1},
+            {"type":"Observation","url":"https://files.example/1/Observation.ndjson"}],"error":[]}
+            """)
+        let patients = try bench.file("Patient.ndjson", Self.patient("p", 1))
+        let gzip = try Process.run(URL(filePath: "/bin/gzip"), arguments: [patients])
+        gzip.waitUntilExit()
+        let whole = try Data(contentsOf: URL(filePath: patients + ".gz"))
+        try whole.dropLast(4).write(to: URL(filePath: patients + ".gz"))
+        let broken = try await bench.server.run(["load", manifest])
+        #expect(broken.exit == 3 && broken.stderr.contains("truncated gzip"), "\(broken)")
+        #expect(broken.stderr.contains("of the type Observation, but the files have 0"))
+        #expect(try await bench.client.count("Patient") == 0)
+        try whole.write(to: URL(filePath: patients + ".gz"))
+        _ = try bench.file("Observation.ndjson", Self.note("o", about: "\(Self.old)/Patient/p"))
+        let loaded = try await bench.server.run(["load", manifest])
+        #expect(loaded.exit == 0 && loaded.stdout.hasPrefix("2 created"), "\(loaded)")
+        #expect(try await bench.client.count("Observation?patient=p") == 1)
 
-    /// The newest member's copy of the whole history holds for an auditor.
-    private func checkHistory(trust keys: String) async throws {
-        let snapshot = release.path("main.snapshot")
-        _ = try await pharmacy.output(["snapshot", "export", "--out", snapshot])
-        for trust in [keys, genesis] {
-            try await expect(["snapshot", "verify", snapshot, "--trust", trust], "two-thirds")
-            let diff = try await pharmacy.output(["audit", "diff", "0", "head", "--trust", trust])
-            for words in ["quorum-changed", "member-struck", "3 of 3"] {
-                #expect(diff.contains(words), "\(diff)")
-            }
+        let deletion =
+            #""request":{"method":"DELETE","url":"Patient/h/_history/3"},"#
+            + #""response":{"status":"200 OK","etag":"W/\"3\""}"#
+        let entries = [deletion] + [2, 1].map { #""resource":\#(Self.patient("h", $0))"# }
+        let bundle = try bench.file("history.json", Sample.bundle("history", entries))
+        for _ in 0..<2 {
+            let result = try await bench.server.run(["load", bundle])
+            #expect(result.exit == 0, "\(result)")
+            #expect(try await history(bench, "h") == ["deleted", "V2", "V1"])
         }
     }
 
-    /// Two of three cosignatures were final before the vote, and are not now.
-    private func checkKeptCheckpoint(of member: MemberNode) async throws {
-        let verify = ["verify", "--data", member.settings.data]
-        #expect(try await !CairnBinary.run(verify).stdout.contains("checkpoint"))
-        let file = URL(filePath: member.settings.data + "/peer/checkpoint")
-        var lines = try String(contentsOf: file, encoding: .utf8).components(separatedBy: "\n")
-        let cosignature = try #require(lines.lastIndex { $0.contains("/main/") })
-        lines.remove(at: cosignature)
-        try Data(lines.joined(separator: "\n").utf8).write(to: file)
-        try await expect(verify, "2 of 3 members cosigned the checkpoint")
-    }
-
-    private func expect(_ command: [String], _ words: String) async throws {
-        let result = try await CairnBinary.run(command)
-        #expect(result.exit == 0 && result.stdout.contains(words), "\(result)")
+    @Test func oneCommandMakesAServiceAccount() async throws {
+        let bench = try await Bench.start("migration")
+        let command = ["client", "service", "lab", "--role", "nurse", "--data", bench.server.data]
+        let made = try await bench.server.run(command + ["--json"])
+        let secret = try #require(try JSONText(Data(made.stdout.utf8))["secret"]?.text, "\(made)")
+        #expect(try await bench.server.run(command).exit == 2)
+        var client = HTTPClient(url: bench.client.url)
+        let form = "grant_type=client_credentials&scope=system/*.rs&client_id=lab&client_secret="
+        let answer = try await client.send(
+            "POST", "/oauth/token", Data((form + secret).utf8),
+            type: "application/x-www-form-urlencoded")
+        client.token = answer.object["access_token"] as? String
+        #expect(try await client.get("/fhir/Patient").status == 200, "\(answer)")
     }
 }

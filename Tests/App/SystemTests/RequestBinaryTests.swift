@@ -77,7 +77,7 @@ struct RequestBinaryTests {
             guard socket.write(piece) else { throw Socket.Failed(description: "broke off") }
         }
         guard let answer = socket.readMessage(), answer.start.hasPrefix("HTTP/1.1 201"),
-            let place = answer["location"]
+            let place = answer["location"].flatMap({ URL(string: $0)?.path })
         else { throw Socket.Failed(description: "not stored") }
         return place.replacing("/_history/1", with: "")
     }
