@@ -1,6 +1,5 @@
 import CairnKit
 import Foundation
-import LedgerCore
 
 /// A large file over HTTP, to a server process and back, as `cairn put` and `cairn get` do it.
 enum FileBench {
@@ -21,7 +20,7 @@ enum FileBench {
                 let start = ContinuousClock.now
                 let answer = try await sender.send(file) { _ in }
                 let sent = ContinuousClock.now
-                try await get(answer.header("location").flatMap { HTTPURL($0) }?.path ?? "", client)
+                try await get(answer.header("location") ?? "", client)
                 up.add(sent - start)
                 down.add(ContinuousClock.now - sent)
                 kilobytes = max(kilobytes, server.residentKilobytes())

@@ -139,12 +139,44 @@ struct MigrationTests {
         }
     }
 
+    @Test func aLaterLoadRepairsReferencesAndNothingIsDroppedInSilence() async throws {
+        let bench = try await Bench.start("migration")
+        let note = Self.note("o", about: "\(Self.old)/Patient/p")
+        #expect(try await load(bench, [note]).stderr.contains("--source-base"))
+        #expect(try await load(bench, [Self.patient("p", 1)]).exit == 0)
+        #expect(try await load(bench, [note]).exit == 3)
+        #expect(try await load(bench, [note], "--source-base", Self.old).exit == 0)
+        #expect(try await bench.client.count("Observation?patient=p") == 1)
+
+        let deletion = Sample.bundle("transaction", [Sample.entry("DELETE", "Observation/o")])
+        #expect(try await load(bench, [deletion]).exit == 0)
+        #expect(try await bench.client.get("/fhir/Observation/o").status == 410)
+
+        let twins = [Self.patient("t", 1).replacing("V1", with: "Other"), Self.patient("t", 1)]
+        #expect(try await load(bench, twins).stderr.contains("other content for the same version"))
+        let versions = [1, 2].map { Self.patient("v", $0) }
+        let invalid = versions[0].replacing(#""name""#, with: #""nome""#)
+        #expect(try await load(bench, [invalid, versions[1]]).stderr.contains("waits for"))
+        #expect(try await load(bench, versions).exit == 0)
+        #expect(try await history(bench, "v") == ["V2", "V1"])
+
+        let page = Sample.bundle("searchset", [#""resource":\#(Self.patient("p", 1))"#])
+            .replacing(#""entry""#, with: #""link":[{"relation":"next","url":"x"}],"entry""#)
+        let files = try [bench.file("page.json", page), bench.file("none.ndjson", "\n")]
+        let partial = try await bench.server.run(["load"] + files).stderr
+        #expect(partial.contains("`next` link") && partial.contains("is empty"), "\(partial)")
+    }
+
     @Test func oneCommandMakesAServiceAccount() async throws {
         let bench = try await Bench.start("migration")
         let command = ["client", "service", "lab", "--role", "nurse", "--data", bench.server.data]
         let made = try await bench.server.run(command + ["--json"])
         let secret = try #require(try JSONText(Data(made.stdout.utf8))["secret"]?.text, "\(made)")
         #expect(try await bench.server.run(command).exit == 2)
+        let elsewhere = ["client", "service", "ward", "--role", "nurse", "--data"]
+        #expect(try await bench.server.run(elsewhere + [bench.folder.path]).exit == 2)
+        let plain = try await bench.server.run(elsewhere + [bench.server.data])
+        #expect(plain.stdout.contains("\nclient secret"), "\(plain)")
         var client = HTTPClient(url: bench.client.url)
         let form = "grant_type=client_credentials&scope=system/*.rs&client_id=lab&client_secret="
         let answer = try await client.send(

@@ -97,6 +97,8 @@ struct RealDataLoadTests {
             "must be an array",
             // `##PatientID##` and its like, to be filled in before use.
             "invalid FHIR id", "##", "Not a valid uri",
+            // Several Patients share such an id, and so pass for versions of one.
+            "Import-Patient.ndjson:4 has other content", "Import-Patient.ndjson:1; correct",
             "AuditEvent.recorded: Not a valid instant",
             // "Practioner", a slip of the pen.
             "SmartCommon.json: Bundle.entry[5].resource/Account.subject",

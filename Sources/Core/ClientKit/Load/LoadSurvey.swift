@@ -14,38 +14,61 @@ struct LoadSurvey: Sendable {
     private var last: [String: LoadPlace] = [:]
 
     /// Whether any resource has a version id or date from another server.
-    var hasVersions: Bool { versionCounts.values.contains { $0 > 0 } }
+    private(set) var hasVersions = false
+    /// Signs that a download failed or is incomplete.
+    private(set) var warnings: Set<String> = []
 
     /// The survey of no files.
     init() {}
 
     init(_ plan: LoadPlan) {
-        var reader = LoadWorkReader(LoadPlan.Phase.allCases.flatMap { plan.phases[$0] ?? [] })
+        let files = LoadPlan.Phase.allCases.flatMap { plan.phases[$0] ?? [] }
+        var empty = Set(files.filter { $0.kind == .lines }.map(\.path))
+        var reader = LoadWorkReader(files)
         while let work = reader.next() {
+            empty.remove(work.place.path)
             switch work {
             case .entry(let place, _, let content, _):
                 add(try? JSONDocument(parsing: content).root, at: place)
             case .file(let file):
-                let bundle = try? BundleReader(JSONDocument(input: file.json()).root)
-                for entry in bundle?.entries ?? [] where BundleWrites.writes(entry) {
-                    count(entry.request?.interaction.type)
-                }
+                countWrites(try? JSONDocument(input: file.json()).root)
             case .document:
                 count("Binary")
                 count("DocumentReference")
             case .unreadable: break
             }
         }
+        warnings.formUnion(empty.map { "\($0) is empty" })
+        if reader.pages.areIncomplete {
+            warnings.insert("the files are pages of a longer result; download every `next` link")
+        }
+    }
+
+    private mutating func countWrites(_ bundle: JSONView?) {
+        let entries = try? bundle.map { try BundleReader($0) }?.entries
+        for entry in entries ?? [] where BundleWrites.writes(entry) {
+            count(entry.request?.interaction.type)
+        }
     }
 
     private mutating func count(_ type: String?) { read[LoadTally.name(type), default: 0] += 1 }
 
     private mutating func add(_ resource: JSONView?, at place: LoadPlace) {
+        if let resource, Loader.isRequest(resource, at: place) { return countWrites(resource) }
         count(resource?.resourceType)
+        if resource?.resourceType == "OperationOutcome" {
+            warnings.insert("\(place.path) has an OperationOutcome, as a failed download would")
+        }
+        if resource?["contentType"]?.isString("application/fhir+ndjson") == true {
+            warnings.insert(
+                "\(place.path) has NDJSON inside a Binary, whose resources were not loaded; "
+                    + "download it with Accept: application/fhir+ndjson")
+        }
         guard let resource, let target = Loader.target(of: resource) else { return }
         if contains(target) { last[target] = place }
         let source = SourceVersion(statedBy: resource)
         versionCounts[target.hashValue, default: 0] += source == nil ? 0 : 1
+        hasVersions = hasVersions || source != nil
         if let id = source?.id { versions.insert([target, id].hashValue) }
     }
 

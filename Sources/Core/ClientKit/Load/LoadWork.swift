@@ -24,6 +24,7 @@ struct LoadWorkReader {
     private var files: ArraySlice<LoadPlan.File>
     private var lines: NDJSONReader?
     private var entries: ArraySlice<LoadWork> = []
+    private(set) var pages = ResultPages()
 
     init(_ files: [LoadPlan.File]) { self.files = files[...] }
 
@@ -44,7 +45,7 @@ struct LoadWorkReader {
                         LoadPlace(file.path), file: Digest.sha256(bytes),
                         content: ByteOrderMark.dropped(bytes), source: nil)
                 case .document: return .document(file)
-                case .bundle: entries = try LoadWorkReader.split(file)[...]
+                case .bundle: entries = try split(file)[...]
                 case .lines: lines = try NDJSONReader(file)
                 }
             } catch {
@@ -55,7 +56,7 @@ struct LoadWorkReader {
     }
 
     /// The resources of an array, or of a bundle that is not a request.
-    private static func split(_ file: LoadPlan.File) throws(ClientError) -> [LoadWork] {
+    private mutating func split(_ file: LoadPlan.File) throws(ClientError) -> [LoadWork] {
         let bytes = try file.json(max: JSONLimits.sizeBytesMax)
         let digest = Digest.sha256(bytes)
         let root: JSONView
@@ -75,18 +76,20 @@ struct LoadWorkReader {
                     place, file: digest, content: Array(resource.rawBytes), source: resource)
             }
         }
+        pages.add(root)
         let isHistory = root["type"]?.isString("history") == true
         var work = [LoadWork]()
         let entries = root["entry"].map { Array($0.elements) } ?? []
         let parts = BundleParts(entries)
         for (index, entry) in entries.enumerated() {
-            guard let resource = entry["resource"] ?? (isHistory ? deletion(entry) : nil) else {
-                if isHistory { throw unversioned(file, entry: index) }
+            guard let resource = entry["resource"] ?? (isHistory ? Self.deletion(entry) : nil)
+            else {
+                if isHistory { throw Self.unversioned(file, entry: index) }
                 continue
             }
             // A history lists the newest version first, which the oldest would overwrite.
             guard !isHistory || SourceVersion(statedBy: resource) != nil else {
-                throw unversioned(file, entry: index)
+                throw Self.unversioned(file, entry: index)
             }
             let place = LoadPlace(file.path, .entry(index))
             let content: [UInt8]

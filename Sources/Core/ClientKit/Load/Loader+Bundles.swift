@@ -9,9 +9,26 @@ extension Loader {
         var result = LoadResult()
         result.sizeBytes = file.sizeBytes
         let place = LoadPlace(file.path)
+        let bytes: [UInt8]
+        do throws(ClientError) { bytes = try file.json() } catch {
+            result.fail(place, error)
+            return result
+        }
+        try await send(bundle: bytes, place: place, into: &result)
+        return result
+    }
+
+    /// Whether a line of NDJSON is a batch or transaction to be run. One that a server had stored
+    /// as a resource has a version.
+    static func isRequest(_ resource: JSONView, at place: LoadPlace) -> Bool {
+        guard case .line = place.part, resource.resourceType == "Bundle" else { return false }
+        return ["batch", "transaction"].contains(resource["type"]?.string)
+            && resource["meta"]?["versionId"] == nil
+    }
+
+    func send(bundle bytes: [UInt8], place: LoadPlace, into result: inout LoadResult) async throws {
         var root: JSONView?
         do {
-            let bytes = try file.json()
             let digest = Digest.sha256(bytes)
             let text = ByteOrderMark.dropped(bytes)
             let parsed = try JSONDocument(parsing: text).root
@@ -24,7 +41,6 @@ extension Loader {
         } catch let error as Issue {
             result.fail(place, code: error.code.rawValue, error.diagnostics)
         }
-        return result
     }
 
     private func send(
@@ -63,7 +79,8 @@ extension Loader {
             throw ClientError.unexpected(what: "the response has \(answers.count) entries")
         }
         for (entry, answer) in zip(bundle.entries, answers) {
-            let here = LoadPlace(place.path, .entry(entry.index))
+            // A bundle on one line of a file is reported as that line.
+            let here = place.part == .whole ? LoadPlace(place.path, .entry(entry.index)) : place
             guard isDue(here) else { continue }
             let status = Loader.status(answer["response"]?["status"]?.string)
             switch status {
@@ -87,8 +104,10 @@ extension Loader {
                 if status >= 500 { result.hasServerFailure = true }
             }
         }
-        // Sent again, a deletion could remove what the load has stored since.
-        if bundle.entries.contains(where: { $0.request?.method == .delete }) {
+        // Sent again, a deletion could remove what the load has stored since, and a line's other
+        // entries would be counted twice.
+        if place.part != .whole || bundle.entries.contains(where: { $0.request?.method == .delete })
+        {
             result.failures += result.deferred
             result.deferred = []
         }

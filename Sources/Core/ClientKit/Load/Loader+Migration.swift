@@ -88,7 +88,7 @@ extension Loader {
         guard
             case .relative(let type, let id, let version) = ReferenceTarget(relative ?? found.text)
         else {
-            if found.kind == .reference { try check(external: found, &warnings) }
+            if found.kind == .reference { try await check(external: found, &warnings) }
             return nil
         }
         let target = Loader.target(type: type, id: id)
@@ -123,12 +123,18 @@ extension Loader {
 
     /// Asks about a URL that may be the old server's. Guessing could pick another patient, and a
     /// record that keeps the URL belongs to no patient.
-    private func check(external found: ReferenceOccurrence, _ warnings: inout Set<String>) throws {
+    private func check(external found: ReferenceOccurrence, _ warnings: inout Set<String>)
+        async throws
+    {
         guard case .absolute(let url, let type?, let id?) = found.target,
             let base = RESTfulURL(url)?.root,
             !options.externalBases.contains(where: { $0.relative(url) != nil })
         else { return }
-        let isLoaded = survey.contains(Loader.target(type: type, id: id))
+        let target = Loader.target(type: type, id: id)
+        var isLoaded = survey.contains(target)
+        if !isLoaded, type == "Patient", survey.hasVersions {
+            isLoaded = try await StoredHistory(of: target, client).current != nil
+        }
         let choice =
             "pass --source-base \(base) if the data comes from there, or else --external-base"
         if isLoaded, type == "Patient" {
@@ -139,8 +145,7 @@ extension Loader {
         }
     }
 
-    private static func refusal(_ code: String, _ message: String, status: Int = 422) -> ClientError
-    {
+    static func refusal(_ code: String, _ message: String, status: Int = 422) -> ClientError {
         .refused(status: status, .init(code: code, message: message, hint: ""))
     }
 }

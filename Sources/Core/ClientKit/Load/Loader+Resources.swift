@@ -33,6 +33,9 @@ extension Loader {
             return result.fail(
                 place, code: "structure", "not a FHIR resource: resourceType is missing\(hint)")
         }
+        guard !Loader.isRequest(root, at: place) else {
+            return try await send(bundle: content, place: place, into: &result)
+        }
         do {
             let migrated = migrates ? try await migrated(root) : nil
             let effect: LoadEffect
@@ -46,7 +49,7 @@ extension Loader {
                 effect = LoadEffect(creation: response)
             }
             result.count(effect, type)
-            if effect != .existing { result.warnings += migrated?.warnings ?? [] }
+            result.warnings += migrated?.warnings ?? []
         } catch let error as ClientError {
             result.fail(place, error, source: source ?? root)
         } catch let error as JSONError {

@@ -23,11 +23,23 @@ extension Loader {
         result.sizeBytes = all.reduce(0) { $0 + $1.resource.rawBytes.count }
         let type = all.first?.resource.resourceType
         // Of several occurrences of one version, the last counts.
-        var seen = Set<SourceVersion>()
-        let versions = all.reversed().filter { seen.insert($0.source).inserted }.reversed()
-            .sorted { $0.source.precedes($1.source) }
-        for _ in versions.count..<all.count { result.count(.existing, type) }
+        var versions = [ExportedVersion]()
+        for version in all.reversed() {
+            guard let kept = versions.first(where: { $0.source == version.source }) else {
+                versions.append(version)
+                continue
+            }
+            if JSONValue(copying: kept.resource) == JSONValue(copying: version.resource) {
+                result.count(.existing, type)
+            } else {
+                result.fail(
+                    version.place, code: "conflict",
+                    "conflict: \(kept.place) has other content for the same version, and counts")
+            }
+        }
+        versions = versions.reversed().sorted { $0.source.precedes($1.source) }
         var known = Known()
+        var invalid: LoadPlace?
         for (index, version) in versions.enumerated() where result.stops == nil {
             // A version must not overtake one that is deferred.
             if let first = result.deferred.first {
@@ -36,8 +48,17 @@ extension Loader {
             }
             let isNewest = index == versions.count - 1
             do {
+                // Otherwise the corrected version could not be added.
+                if let invalid {
+                    throw Self.refusal(
+                        "invalid",
+                        "waits for the earlier version at \(invalid); correct or remove it")
+                }
                 result.count(try await store(version, isNewest, &known, &result), type)
             } catch let error as ClientError {
+                if case .refused(let status, _) = error, [400, 422].contains(status) {
+                    invalid = invalid ?? version.place
+                }
                 let note = isNewest && known.newest != nil && known.history == nil
                 result.fail(
                     version.place, error, source: version.original,
@@ -53,6 +74,7 @@ extension Loader {
     ) async throws -> LoadEffect {
         if version.isDeletion { return try await delete(version, isNewest, &known) }
         let migrated = try await migrated(version.resource)
+        result.warnings += migrated.warnings
         for _ in 0..<Loader.attemptsMax {
             let decision = try await decide(version, migrated.resource, isNewest, known.history)
             guard decision != .unchanged else { return .existing }
@@ -63,7 +85,6 @@ extension Loader {
             do {
                 let response = try await write(.put, version.target, body, follows: known.newest)
                 known = Known(newest: Self.written(response))
-                if decision == .write { result.warnings += migrated.warnings }
                 return response.status == 201 ? .created : .updated
             } catch ClientError.follows(let record, let number, _) {
                 known = Known(
@@ -117,7 +138,11 @@ extension Loader {
         if !isNewest, version.isDeletion || history.contains(source) { return .unchanged }
         guard let current = history.current else { return try conflict("was deleted on this node") }
         if !version.isDeletion {
-            for sent in [migrated, version.resource] where try await isEqual(sent, held: current) {
+            if try await isEqual(migrated, held: current) { return .unchanged }
+            // An earlier load may have kept references that this one rewrites.
+            if source != untouched, !options.overwrites,
+                try await isEqual(version.resource, held: current)
+            {
                 return .unchanged
             }
         }

@@ -79,7 +79,10 @@ package struct Loader: Sendable {
         }
         run.summary.types = loader.survey.read.mapValues { LoadTally(read: $0) }
         run.summary.isMigration = loader.survey.hasVersions || !plan.manifests.isEmpty
-        for manifest in plan.manifests { report(run.add(loader.check(manifest))) }
+        report(run.add(LoadResult(warnings: loader.survey.warnings.sorted())))
+        for manifest in plan.manifests {
+            report(run.add(loader.check(manifest, files: plan.fileCount)))
+        }
         for phase in LoadPlan.Phase.allCases {
             let stages: [LoadStage?] = phase == .resources ? LoadStage.allCases : [nil]
             for stage in stages {
@@ -99,7 +102,7 @@ package struct Loader: Sendable {
     }
 
     /// Reports what a manifest lists and the load does not have or apply.
-    private func check(_ manifest: ExportManifest) -> LoadResult {
+    private func check(_ manifest: ExportManifest, files: Int) -> LoadResult {
         var result = LoadResult()
         let place = LoadPlace(manifest.path)
         for text in manifest.shortfalls(read: survey.read) {
@@ -108,11 +111,16 @@ package struct Loader: Sendable {
         if !manifest.deleted.isEmpty {
             result.fail(
                 place, code: "not-supported",
-                "lists deletions, which were not applied; load each line of those files as a "
-                    + "Bundle in a file of its own")
+                "lists deletions, which were not applied; check those files, and load them "
+                    + "by themselves")
+        }
+        if manifest.output.count > files, manifest.output.contains(where: { $0.count == nil }) {
+            result.warnings.append(
+                "\(manifest.path) lists \(manifest.output.count) files, but the load has \(files)")
         }
         if !manifest.errors.isEmpty {
-            result.warnings = ["the exporting server reported problems; read the manifest's errors"]
+            result.warnings.append(
+                "the exporting server reported problems; read the manifest's errors")
         }
         return result
     }

@@ -94,6 +94,7 @@ struct ExportedVersion: Sendable {
     init?(_ work: LoadWork) {
         guard case .entry(let place, _, let content, let original) = work,
             let resource = try? JSONDocument(parsing: content).root,
+            !Loader.isRequest(resource, at: place),
             let target = Loader.target(of: resource), let source = SourceVersion(statedBy: resource)
         else { return nil }
         self.place = place
