@@ -58,7 +58,10 @@ extension FHIRHandler {
     ) async throws -> Response {
         var headers = outcome.row.map(ResourceResponse.headers) ?? HTTPFields()
         if let row = outcome.row, !row.deleted {
-            headers[.location] = "\(call.fhirBase)/\(ResourceResponse.location(row))"
+            // `cairn put` before 0.8.0, which signs and names no agent, reads only a path.
+            let needsPath = isFile && call.body.isSigned && call.header(.userAgent) == nil
+            headers[.location] =
+                "\(needsPath ? "/fhir" : call.fhirBase)/\(ResourceResponse.location(row))"
         }
         if let receipt = outcome.receipt {
             headers[.cairnTransaction] = receipt.transaction.description

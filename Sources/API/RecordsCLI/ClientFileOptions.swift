@@ -5,7 +5,7 @@ import NodeSupport
 
 /// The file that `cairn client` keeps.
 package struct ClientFileOptions: ParsableArguments {
-    @Option(help: "The node's data directory.") var data = "./data"
+    @Option(help: "The node's data directory.") package var data = "./data"
     @OptionGroup package var output: OutputOptions
 
     package init() {}

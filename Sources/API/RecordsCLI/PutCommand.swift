@@ -54,7 +54,7 @@ struct PutCommand: AsyncParsableCommand {
             defer { display.clear() }
             return try await sender.send(sent, resuming: resume) { display.show($0) }
         }
-        let parts = (answer.header("location") ?? "").split(separator: "/").map(String.init)
+        let parts = Array((answer.header("location") ?? "").split(separator: "/").suffix(5))
         guard parts.count == 5 else {
             throw ClientError.unexpected(what: "the Location header of the stored file is missing")
         }
@@ -62,7 +62,7 @@ struct PutCommand: AsyncParsableCommand {
             return Output.line("\(parts[1])/\(parts[2]), version \(parts[4])")
         }
         Output.report([
-            "resource": "\(parts[1])/\(parts[2])", "version": parts[4],
+            "resource": "\(parts[1])/\(parts[2])", "version": String(parts[4]),
             "transaction": answer.header("cairn-transaction") ?? "",
         ])
     }
