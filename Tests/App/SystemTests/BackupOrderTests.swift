@@ -90,7 +90,7 @@ struct BackupOrderTests {
         }
         let node = try await RunningServer.start(data)
         #expect(try await before.acknowledged.problems(try await node.client()) == [])
-        #expect(try await node.stop().exit == 0)
+        #expect(try await node.stopAfterReview().exit == 0)
         let verified = try await CairnBinary.run(["verify", "--data", data])
         #expect(verified.exit == 0, "\(verified)")
     }

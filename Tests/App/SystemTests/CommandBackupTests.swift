@@ -85,6 +85,10 @@ struct CommandBackupTests {
         let after = Writer("after", seed: 64)
         try await after.write(try await restored.client(), limit: 10)
         #expect(try await restored.stop().exit == 0)
+        // The writes after the backup are lost, and nothing else knows of them.
+        let unreviewed = try await CairnBinary.run(["verify", "--data", data])
+        #expect(unreviewed.exit == 1 && "\(unreviewed)".contains("review"), "\(unreviewed)")
+        #expect(try await RunningServer.start(data).stopAfterReview().exit == 0)
         let verified = try await CairnBinary.run(["verify", "--data", data])
         #expect(verified.exit == 0, "\(verified)")
     }
@@ -138,7 +142,7 @@ struct CommandBackupTests {
                 let server = try await RunningServer.start(data)
                 #expect(
                     try await node.acknowledged.problems(try await server.client()) == [], place)
-                #expect(try await server.stop().exit == 0, place)
+                #expect(try await server.stopAfterReview().exit == 0, place)
                 let verified = try await CairnBinary.run(["verify", "--data", data])
                 #expect(verified.exit == 0, "\(place) \(verified)")
             } else {

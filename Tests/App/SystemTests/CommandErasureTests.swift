@@ -132,7 +132,7 @@ struct CommandErasureTests {
         // The same look at what was not erased finds it.
         #expect(try await client.get("/fhir/Patient/\(ids[1])").status == 200)
         #expect(try await client.count("Patient?name=lindqvist") == 1)
-        #expect(try await server.stop().exit == 0)
+        #expect(try await server.stopAfterReview().exit == 0)
         let verified = try await CairnBinary.run(["verify", "--data", data])
         #expect(verified.exit == 0, "\(verified)")
     }

@@ -91,7 +91,7 @@ import Testing
         try await expect(.failed, "same disk")
         try await follow("backup", server, ["FOLDER": away.path, "KEYFILE": keys])
         try await expect(.passed, "has every write")
-        #expect(try await server.client().put(resource: "Patient/later").status == 201)
+        #expect(try await server.client().put(resource: "Location/later").status == 201)
         try await expect(.failed, "lacks the writes since then")
 
         let backends = (1...9).map {

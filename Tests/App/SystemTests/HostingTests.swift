@@ -135,6 +135,7 @@ import Testing
             return (answer.status == 200, "\(answer)")
         }
         _ = try await register("Soto", by: client)
+        #expect(try await client.submitEmptyForm("/lost-records/end").status < 400)
         for result in try await network.stopAndVerify() { #expect(result.exit == 0, "\(result)") }
     }
 

@@ -94,3 +94,11 @@ extension HTTPClient {
             type: "application/x-www-form-urlencoded")
     }
 }
+
+extension RunningServer {
+    /// Ends the review that follows a restore, and stops.
+    func stopAfterReview() async throws -> CommandResult {
+        #expect(try await client().submitEmptyForm("/lost-records/end").status < 400)
+        return try await stop()
+    }
+}
