@@ -112,7 +112,7 @@ struct ClientAddCommand: AsyncParsableCommand {
         }
         guard let made else { return file.tell(id, "registered") }
         file.output.tell(
-            "\(id): registered\nclient secret, shown only now: \(made)",
+            lines: ["\(id): registered", "client secret, shown only now: \(made)"],
             [("client", id), ("done", "registered"), ("secret", made)])
     }
 

@@ -3,6 +3,7 @@ import CLIKit
 import ClientKit
 import Identity
 import LedgerCore
+import NodeSupport
 import RecordsCLI
 
 struct ClientServiceCommand: AsyncParsableCommand {
@@ -40,15 +41,36 @@ struct ClientServiceCommand: AsyncParsableCommand {
         if plainHTTP { client.allowsPlainHTTP = true }
         try file.change { $0.clients.append(client) }
         file.output.tell(
-            "\(id): registered as person \(person)\nclient secret, shown only now: \(secret)",
+            lines: [
+                "\(id): registered as person \(person)", "client secret, shown only now: \(secret)",
+            ],
             [("client", id), ("done", "registered"), ("person", "\(person)"), ("secret", secret)])
+    }
+
+    /// Whether the data directory may be that member's. Its keys may be locked, so they cannot
+    /// tell.
+    private func isData(of member: Identifier, in network: Digest) throws -> Bool {
+        let directory = DataDirectory(file.data)
+        guard FileSystem.exists(directory.genesis) else { return false }
+        let genesis = try Genesis(
+            bytes: FileSystem.read(directory.genesis, limitBytes: WireLimit.genesisBytes))
+        guard genesis.digest == network else { return false }
+        guard FileSystem.exists(directory.membership) else {
+            return FileSystem.exists(directory.replicaMarker)
+                || genesis.body.members.contains { Identifier($0.id) == member }
+        }
+        return Identifier(try Membership.read(directory).admit.member.id) == member
     }
 
     private func enrol(_ person: Identifier) async throws {
         try await server.withClient { [role] client, wallet in
-            let command = PeopleCommand.enrol(
-                person: person, member: try await PersonEnrolCommand.member(client, wallet),
-                keys: [], roles: role)
+            let member = try await PersonEnrolCommand.member(client, wallet)
+            guard try CommandFailure.telling({ try isData(of: member, in: wallet.network) }) else {
+                throw CommandFailure.usage(
+                    "the data directory belongs to another member than the wallet",
+                    hint: "pass --data, --server and --wallet of the same node")
+            }
+            let command = PeopleCommand.enrol(person: person, member: member, keys: [], roles: role)
             let channel = try await client.discover().channel
             let intent = try StampedIntent(
                 contract: "people", command: command.bytes, channel: channel, wallet: wallet,

@@ -1,5 +1,5 @@
 import FHIR
-import HTTPKit
+package import HTTPKit
 import Identity
 import LedgerCore
 
@@ -9,7 +9,7 @@ package struct SearchLinks {
     /// As sent.
     package let query: String
     /// Set by ``paged(next:for:)``.
-    private(set) var previous: String?
+    package private(set) var previous: String?
 
     /// - Parameter ignored: parameters that had no effect, and so are left out of the links.
     package init(base: String, query: String, without ignored: Set<String> = []) {
@@ -41,7 +41,7 @@ package struct SearchLinks {
     /// The links with `previous`, if the node remembers how this caller came to the page.
     ///
     /// - Parameter next: the cursor of the next page.
-    func paged(next: String?, for context: RouteContext) -> SearchLinks {
+    package func paged(next: String?, for context: RouteContext) -> SearchLinks {
         func value(_ prefix: String) -> String {
             let pair = query.utf8.split(separator: UInt8(ascii: "&")).first {
                 $0.starts(with: prefix.utf8)

@@ -38,7 +38,7 @@ struct OptionSetting: Sendable {
         OptionSetting("timestampCertificates", \.outside.timestampCertificates),
         OptionSetting("timestampRequired", \.outside.timestampRequired),
         OptionSetting("noticeHosts", \.outside.noticeHost),
-        OptionSetting("importFrom", \.outside.importFrom),
+        OptionSetting("importSources", \.outside.importSource),
         OptionSetting("hostFragments", \.hosting.hostFragments),
         OptionSetting("jurisdiction", \.hosting.jurisdiction),
         OptionSetting("profile", \.machine.profile),

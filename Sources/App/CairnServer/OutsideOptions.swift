@@ -39,18 +39,18 @@ package struct OutsideOptions: ParsableArguments, Sendable {
     @Option(
         help: ArgumentHelp(
             "A URL below which $import may fetch files. Repeatable.", valueName: "url"))
-    var importFrom: [String] = []
+    var importSource: [String] = []
 
     /// The most witnesses, and the most witnessed logs, that the options may list.
     private static let countMax = 64
 
     func importSources() throws -> ImportSources {
         ImportSources(
-            try importFrom.map { text in
+            try importSource.map { text in
                 guard let url = HTTPURL(base: text) else {
                     throw CommandFailure.usage(
-                        "--import-from: \(text) is not an http or https URL without a query",
-                        hint: "write --import-from https://files.example.org/export")
+                        "--import-source: \(text) is not an http or https URL without a query",
+                        hint: "write --import-source https://files.example.org/export")
                 }
                 return url
             })

@@ -41,6 +41,9 @@ extension RecordReader: WriteAuthorizer {
             try !doing(interaction).judge(found, .write).decision.isPermitted
         else { return false }
         guard try note(.listing, found) else { return true }
+        if try request.caller.scope?.allows(row.type, interaction, isPatients: true) == false {
+            try requireScope(to: interaction, row.type, about: nil)
+        }
         throw NodeError(
             .forbidden, "you may read this \(row.type), but not change it",
             hint: "write a record of your own that refers to it")

@@ -55,7 +55,7 @@ struct InstructionTests {
         #expect(try await targets("p2") == [["Patient/p1/_history/2", "Patient/p2/_history/1"]])
         let upload = try await server.send(
             "POST", "/fhir/Binary", headers: [header, ("content-type", "text/plain")], body: [1])
-        #expect(upload.status == 400 && upload.text.contains("X-Provenance"), "\(upload.text)")
+        #expect(upload.status == 400 && upload.text.contains("not supported"), "\(upload.text)")
         #expect(try await server.send("GET", "/fhir/Patient/p1", headers: [header]).status == 200)
     }
 
@@ -130,6 +130,8 @@ struct InstructionTests {
         let set = try await get("/fhir/ValueSet/$expand?url=\(url)%7C4.0.1")
         let displays = set["expansion"]?.items("contains").map { $0["display"]?.string }
         #expect(displays == ["Male", "Female", "Other", "Unknown"])
+        let byID = try await get("/fhir/ValueSet/administrative-gender/$expand")
+        #expect(byID["expansion"]?.items("contains").count == 4)
         #expect(ResourceValidator().validate(set).filter { $0.isError }.isEmpty)
         #expect(try await get("/fhir/ValueSet/$expand?url=\(url)%7C5.0.0")["expansion"] == nil)
     }

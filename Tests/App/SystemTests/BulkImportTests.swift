@@ -21,7 +21,7 @@ struct BulkImportTests {
         }
         let port = try #require(fileServer.stdout.firstMatch(of: /port (\d+)/)).1
         source = "http://127.0.0.1:\(port)/export"
-        bench = try await Bench.start("import", arguments: ["--import-from", source])
+        bench = try await Bench.start("import", arguments: ["--import-source", source])
     }
 
     private func patient(_ version: Int) -> String {
@@ -86,7 +86,7 @@ struct BulkImportTests {
             Bench.expectRefusal(missing, 422, saying: "/absent was not fetched")
             for outside in ["-other/p", "/../p", "/%2e%2e/p"] {
                 try await bench.refused(
-                    403, "POST", "/fhir/$import", parameters([outside]), saying: "--import-from")
+                    403, "POST", "/fhir/$import", parameters([outside]), saying: "--import-source")
             }
             try await bench.refused(
                 400, "POST", "/fhir/$import",

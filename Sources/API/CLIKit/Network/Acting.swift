@@ -159,7 +159,12 @@ package enum PolicyOption {
 extension OutputOptions {
     /// A line for a person, or an object for a program.
     package func tell(_ line: String, _ members: [(String, String)] = []) {
-        guard json else { return Output.line(line) }
+        tell(lines: [line], members)
+    }
+
+    /// The same with several lines, since a line break within one is printed as an escape.
+    package func tell(lines: [String], _ members: [(String, String)]) {
+        guard json else { return lines.forEach { Output.line($0) } }
         Output.json(JSONObject.report(pairs: members).bytes)
     }
 

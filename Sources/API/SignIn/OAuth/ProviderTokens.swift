@@ -19,8 +19,15 @@ extension Handlers {
         let fields = head.headerFields[values: .authorization]
         guard fields.count == 1, let text = Authenticator.credentials(fields[0], "bearer"),
             let token = ProviderToken(text), let provider = try? accountProvider(),
-            let api = provider.api, token.issuer == provider.issuer
+            let api = provider.api
         else { return nil }
+        guard token.issuer == provider.issuer else {
+            // The node's own tokens have no URL there.
+            guard token.issuer.hasPrefix("http") else { return nil }
+            throw NodeError(
+                .unauthorized, "the token's iss is not \(provider.issuer)",
+                hint: "ask the operator to compare it with issuer in accounts.json")
+        }
         let keys = await authenticator.publishedKeys.keys(
             at: api.keys, for: token.keyID, over: configuration.outside, nowMs: clock())
         guard !keys.isEmpty else {

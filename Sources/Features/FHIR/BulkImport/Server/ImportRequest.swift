@@ -27,7 +27,7 @@ struct ImportRequest: Sendable {
         if let index = urls.firstIndex(where: { !sources.allows($0) }) {
             throw NodeError(
                 .forbidden, "the node may not fetch the URL of input \(index + 1)",
-                hint: "its operator can allow that: cairn serve --import-from URL")
+                hint: "its operator can allow that: cairn serve --import-source URL")
         }
     }
 

@@ -37,6 +37,7 @@ struct Everything {
     private let patientID, fhirBase: String
     private let serverBase: ServerBase?
     private let reader: RecordReader
+    private let context: RouteContext
     private let links: SearchLinks
     private let types: Set<String>
     private let sinceMs: Int64
@@ -45,6 +46,7 @@ struct Everything {
     private let cursor: String
 
     init(_ input: OperationInput, _ context: RouteContext) throws {
+        self.context = context
         reader = try context.reader
         try input.allow(["start", "end", "_since", "_count", "_cursor"], repeated: ["_type"])
         let call = context.call
@@ -96,6 +98,7 @@ struct Everything {
         return try await page.set.searchset(
             base: fhirBase,
             total: cursor.isEmpty && !page.hasMore ? page.set.records.count : nil, own: links.own,
+            previous: links.paged(next: page.hasMore ? page.last : nil, for: context).previous,
             next: page.hasMore ? links.next(page.last) : nil,
             missing: try await reader.missing.members(asking: patient.row.record),
             warnings: reader.scopeWarnings(types),

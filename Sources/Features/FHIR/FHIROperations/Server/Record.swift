@@ -96,12 +96,14 @@ struct RecordSet {
 
     /// The records as a searchset Bundle.
     func searchset(
-        base: String, total: Int?, own: String, next: String? = nil, missing: [MissingMember],
+        base: String, total: Int?, own: String, previous: String? = nil, next: String? = nil,
+        missing: [MissingMember],
         warnings: [Issue], _ reader: RecordReader
     ) async throws -> [UInt8] {
         try await reserve(reader)
         var writer = BundleWriter(
-            .searchset, total: total, selfLink: own, nextLink: next, capacityBytes: sizeBytes)
+            .searchset, total: total, selfLink: own, previousLink: previous, nextLink: next,
+            capacityBytes: sizeBytes)
         for record in records {
             writer.append(
                 BundleWriter.Entry(

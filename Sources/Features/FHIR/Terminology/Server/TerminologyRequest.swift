@@ -22,6 +22,17 @@ final class TerminologyRequest {
         try input.allow(single, repeated: repeated + ["tx-resource"])
     }
 
+    /// A stored resource, or else R4's own value set with this id.
+    private func read(_ type: String, _ id: String) async throws -> JSONView {
+        do {
+            return try await reader.read(type: type, id: id).parsed()
+        } catch let error as NodeError where error.code == .notFound && type == "ValueSet" {
+            let own = Canonical("http://hl7.org/fhir/ValueSet/\(id)")
+            guard let core = try await library.find(type, own) else { throw error }
+            return core
+        }
+    }
+
     /// The resource that the operation is about: that of the path, the one in the parameter
     /// `inline`, or the one with a canonical; `nil` where none is named.
     func target(_ type: String, inline: String?, _ wanted: Canonical?) async throws -> JSONView? {
@@ -32,12 +43,14 @@ final class TerminologyRequest {
                     inline ?? "", expected: "a \(type), and absent where the URL has an id")
             }
         } else if let id {
-            resource = try await reader.read(type: type, id: id).parsed()
+            resource = try await read(type, id)
         } else if let wanted {
             guard let stored = try await library.find(type, wanted) else {
                 throw NodeError(
                     .notFound, "there is no \(type) \(wanted)",
-                    hint: "store it on this server first")
+                    hint: wanted.url.contains("hl7.org/")
+                        ? "install the package that has it, such as hl7.fhir.r4.core"
+                        : "store it on this server first")
             }
             return stored
         }

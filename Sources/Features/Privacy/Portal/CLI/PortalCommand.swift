@@ -50,7 +50,7 @@ struct PortalKeyCommand: AsyncParsableCommand {
         }
         let key = "ed25519:" + Base64.encodeURL(derived.defaultKey.publicKey.bytes)
         signing.output.tell(
-            "person \(derived.person)\nkey    \(key)",
+            lines: ["person \(derived.person)", "key    \(key)"],
             [("person", "\(derived.person)"), ("key", key)])
     }
 }

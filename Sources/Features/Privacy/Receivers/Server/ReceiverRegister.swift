@@ -73,7 +73,7 @@ final class ReceiverRegister: ReceiverPolicy {
         guard let receiver = try await all().first(where: { "\($0.id)" == id }) else {
             throw NodeError(
                 .notFound, "no receiver has this id; it may have ended or changed",
-                hint: "choose one under Receivers, or from `cairn receiver list`")
+                hint: "choose one under Receivers, or pass a whole id from `cairn receiver list`")
         }
         return receiver
     }
