@@ -58,8 +58,8 @@ extension FHIRHandler {
     ) async throws -> Response {
         var headers = outcome.row.map(ResourceResponse.headers) ?? HTTPFields()
         if let row = outcome.row, !row.deleted {
-            // `cairn put` before 0.8.0, which signs and names no agent, reads only a path.
-            let needsPath = isFile && call.body.isSigned && call.header(.userAgent) == nil
+            // Before 0.8.0, `cairn put` reads only a path.
+            let needsPath = isFile && call.header(.userAgent) == "cairn"
             headers[.location] =
                 "\(needsPath ? "/fhir" : call.fhirBase)/\(ResourceResponse.location(row))"
         }

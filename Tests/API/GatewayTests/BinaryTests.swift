@@ -72,7 +72,7 @@ import Testing
         #expect(data.map { [UInt8]($0) } == bytes)
         #expect(!resource.text.prefix(1_000).contains("SUBSETTED"))
         // In a Bundle it has no data, and says so.
-        let id = String(path.dropFirst("/fhir/Binary/".count))
+        let id = String(path.suffix(32))
         let found = try await server.send("GET", "/fhir/Binary?_id=\(id)")
         #expect(found.text.contains("SUBSETTED") && !found.text.contains("\"data\""))
         let head = try await server.send("HEAD", path)

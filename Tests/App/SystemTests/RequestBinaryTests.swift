@@ -3,6 +3,16 @@ import Testing
 
 @Suite("Files go through whole, and never stand in memory", .serialized)
 struct RequestBinaryTests {
+    @Test func theLocationIsAbsoluteExceptForCairnsOwnCommand() async throws {
+        let bench = try await Bench.start("binary")
+        for (agent, base) in [("curl/8", bench.server.url), ("cairn", "")] {
+            let made = try await bench.client.send(
+                "POST", "/fhir/Binary", Data([1]), type: "text/plain",
+                headers: ["User-Agent": agent])
+            #expect(made.headers["location"]?.hasPrefix("\(base)/fhir/Binary/") == true, "\(made)")
+        }
+    }
+
     @Test func smallFilesComeBackByteForByte() async throws {
         let bench = try await Bench.start("binary")
         for size in [0, 1, 65_535, 65_536, 65_537, 1_000_000] {
