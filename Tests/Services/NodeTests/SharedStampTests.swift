@@ -22,7 +22,9 @@ struct SharedStampTests {
             try await withThrowingTaskGroup(of: UnverifiedTransaction.self) { group in
                 for intent in intents.dropLast() {
                     group.addTask {
-                        let stamp = try await batcher.stamp(intent.id, signingWith: engine.stampKey)
+                        let stamp = try await batcher.stamps(
+                            intent.id, joining: nil, signingWith: engine.stampKey
+                        ).onBehalf
                         return try UnverifiedTransaction(
                             intent, stamps: [stamp], attachment: Attachment())
                     }
@@ -50,6 +52,50 @@ struct SharedStampTests {
             let alone = await StampChecker.check(
                 [transaction], state: engine.state, recent: batcher.recent)
             #expect(((try? alone[0].get()) == nil) == [1, 2].contains(place))
+        }
+        try await node.stop()
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test func joinedCommandsShareASignatureOfTheirOwn() async throws {
+        let folder = try TestFolder()
+        let node = try await TestNode(folder.path)
+        let engine = node.node.engine
+        let batcher = StampBatcher()
+        let intents = try (0..<8).map { _ in
+            try ReceivedIntent(bytes: node.node.records.committer.intentBytes([], node.request()))
+        }
+        var transactions = try await withTaskExecutorPreference(SerialThread("test")) {
+            try await withThrowingTaskGroup(of: [UnverifiedTransaction].self) { group in
+                for place in 0..<4 {
+                    group.addTask {
+                        let command = intents[place + 4]
+                        let stamps = try await batcher.stamps(
+                            intents[place].id, joining: place == 1 ? nil : command.id,
+                            signingWith: engine.stampKey)
+                        let own = try UnverifiedTransaction(
+                            intents[place], stamps: [stamps.onBehalf], attachment: Attachment())
+                        guard let stamp = stamps.command else { return [own] }
+                        let joined = try UnverifiedTransaction(
+                            command, stamps: [stamp], attachment: Attachment())
+                        return [own, joined]
+                    }
+                }
+                return try await group.reduce(into: [UnverifiedTransaction]()) { $0 += $1 }
+            }
+        }
+        let stamps = transactions.map { $0.stamps[0] }
+        let commands = stamps.filter { $0.purpose == .author }
+        #expect(commands.map { $0.batch?.size } == [3, 3, 3])
+        #expect(Set(stamps.map(\.signature)).count == 2)
+
+        // The command that was not joined is not covered, even once the signature is known.
+        transactions.append(
+            try UnverifiedTransaction(intents[5], stamps: [commands[0]], attachment: Attachment()))
+        for recent in [nil, batcher.recent] {
+            let results = await StampChecker.check(
+                transactions, state: engine.state, recent: recent)
+            #expect(results.indices.filter { (try? results[$0].get()) == nil } == [7])
         }
         try await node.stop()
         withExtendedLifetime(folder) {}

@@ -24,6 +24,16 @@ extension LedgerEngine {
     package func transaction(
         _ contract: Contracts.Name, _ command: [UInt8], nonce: Identifier?, nowMs: UInt64
     ) throws -> UnverifiedTransaction {
+        let intent = try ownIntent(contract, command, nonce: nonce, nowMs: nowMs)
+        let stamp = try EStamp(intent: intent.id, purpose: .author, signingWith: stampKey)
+        onBehalf.recent.add(LastValidSignature(own: stamp, intent: intent.id))
+        return try UnverifiedTransaction(intent, stamps: [stamp], attachment: Attachment())
+    }
+
+    /// The intent of that transaction, still to be signed.
+    package func ownIntent(
+        _ contract: Contracts.Name, _ command: [UInt8], nonce: Identifier?, nowMs: UInt64
+    ) throws -> ReceivedIntent {
         guard try !ContractVersions.isPaused(contract.rawValue, state.overlay) else {
             throw NodeError(
                 .unavailable, "the members have paused the contract \(contract.rawValue)",
@@ -32,7 +42,7 @@ extension LedgerEngine {
         var random = SystemRandomNumberGenerator()
         // Block times never decrease, even if the last block's clock was hours ahead.
         let nowMs = max(nowMs, head.tip.timeMs)
-        let intent = try ReceivedIntent(
+        return try ReceivedIntent(
             bytes: Intent(
                 network: network, channel: channel, author: node,
                 notBeforeMs: nowMs - LedgerEngine.actBeforeMs,
@@ -40,8 +50,5 @@ extension LedgerEngine {
                 nonce: nonce ?? Identifier(using: &random),
                 contract: contract.rawValue, contractVersion: Contracts.version, command: command
             ).bytes)
-        let stamp = try EStamp(intent: intent.id, purpose: .author, signingWith: stampKey)
-        onBehalf.recent.add(LastValidSignature(own: stamp, intent: intent.id))
-        return try UnverifiedTransaction(intent, stamps: [stamp], attachment: Attachment())
     }
 }

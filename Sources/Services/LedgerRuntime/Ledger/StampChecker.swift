@@ -13,6 +13,7 @@ enum StampChecker {
     static func check(
         _ transactions: [UnverifiedTransaction], state: LedgerState, recent: RecentSignatures? = nil
     ) async -> [Result<VerifiedTransaction, any Error>] {
+        let recent = recent ?? RecentSignatures()
         let chunk = min(max(transactions.count / parts, chunks.lowerBound), chunks.upperBound)
         if transactions.count <= chunk { return check(transactions[...], state, recent) }
         return await withTaskGroup(
@@ -33,14 +34,20 @@ enum StampChecker {
 
     private static func check(
         _ transactions: ArraySlice<UnverifiedTransaction>, _ state: LedgerState,
-        _ recent: RecentSignatures?
+        _ recent: RecentSignatures
     ) -> [Result<VerifiedTransaction, any Error>] {
-        let first = transactions.first?.stamps.first
-        let known = first.flatMap { recent?.find($0) }
-        var last = known ?? LastValidSignature()
-        defer { if known == nil, first?.batch != nil { recent?.add(last) } }
+        var last = LastValidSignature()
         return transactions.map { transaction in
-            Result { try transaction.verified(after: &last) { try state.key($0) } }
+            // The records and commands of joint commits alternate, and so do their signatures.
+            var unknown: EStamp?
+            if let stamp = transaction.stamps.first, stamp.signature != last.signature {
+                if let known = recent.find(stamp) { last = known } else { unknown = stamp }
+            }
+            let result = Result { try transaction.verified(after: &last) { try state.key($0) } }
+            if let unknown, unknown.batch != nil, unknown.signature == last.signature {
+                recent.add(last)
+            }
+            return result
         }
     }
 }
@@ -48,8 +55,8 @@ enum StampChecker {
 /// The last few signatures that this node made, or verified for a batch of intents. The
 /// transactions that share one are submitted separately.
 final class RecentSignatures: Sendable {
-    /// More than the batches that are on their way to the ledger at once.
-    private static let capacity = 16
+    /// More than the signatures of the batches that are on their way to the ledger at once.
+    private static let capacity = 32
     private let all = Mutex<[LastValidSignature]>([])
 
     func find(_ stamp: EStamp) -> LastValidSignature? {

@@ -102,10 +102,10 @@ package struct Committer: Sendable {
             idempotency: idempotency, joined: nil)
     }
 
-    /// - Parameter joined: the command of a `JointCommit`.
+    /// - Parameter joined: the command of a `JointCommit`, which is signed here.
     func commit(
         _ writes: [PlannedWrite], intentBytes: [UInt8], stamps: [EStamp], caller: Caller,
-        idempotency: IdempotencyReservation?, joined: UnverifiedTransaction?
+        idempotency: IdempotencyReservation?, joined: ReceivedIntent?
     ) async throws -> CommittedTransaction {
         try requireOpen()
         let intent = try ReceivedIntent(bytes: intentBytes)
@@ -127,18 +127,22 @@ package struct Committer: Sendable {
     private func submit(
         _ writes: [PlannedWrite], _ sizes: [UInt64], _ indexed: [IndexedVersion],
         intent: ReceivedIntent, stamps: [EStamp],
-        caller: Caller, idempotency: IdempotencyReservation?, joined: UnverifiedTransaction?
+        caller: Caller, idempotency: IdempotencyReservation?, joined: ReceivedIntent?
     ) async throws -> CommittedTransaction {
         let shared =
-            stamps.isEmpty
-            ? try await engine.onBehalf.stamp(intent.id, signingWith: engine.stampKey) : nil
+            stamps.isEmpty || joined != nil
+            ? try await engine.onBehalf.stamps(
+                intent.id, joining: joined?.id, signingWith: engine.stampKey) : nil
         let transaction = try transaction(
-            intent, stamps: stamps, onBehalf: shared,
+            intent, stamps: stamps, onBehalf: shared?.onBehalf,
             attachment: attachment(writes, sizes, idempotency: idempotency), caller: caller)
+        var all = [transaction]
+        if let joined, let stamp = shared?.command {
+            all.append(try UnverifiedTransaction(joined, stamps: [stamp], attachment: Attachment()))
+        }
         indexer.expect(indexed)
         let committed: CommittedTransaction
         do {
-            let all = joined.map { [transaction, $0] } ?? [transaction]
             committed = try await submit(all, by: caller).map { try $0.get() }[0]
         } catch {
             indexer.forget(indexed.map(\.row.locator))

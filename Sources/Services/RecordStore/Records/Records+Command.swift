@@ -28,9 +28,9 @@ extension Records {
         try requireOnline()
         let engine = committer.engine
         let intent = committer.intentBytes(writes, WriteRequest(caller: caller))
-        var joined: UnverifiedTransaction?
+        var joined: ReceivedIntent?
         if try JointCommit.isActive(state.overlay) {
-            joined = try engine.transaction(
+            joined = try engine.ownIntent(
                 contract, command, nonce: JointCommit.nonce(joining: Intent.id(of: intent)),
                 nowMs: clock())
         }
