@@ -133,9 +133,14 @@ package struct ClaimResources {
 
     static let hl7 = "http://terminology.hl7.org/CodeSystem/"
 
+    /// The categories that HL7 defines. They are built once, since each line has several.
+    private static let standardCategories = Dictionary(
+        uniqueKeysWithValues: ["submitted", "eligible", "deductible", "copay", "benefit"].map {
+            ($0, JSONObject.concept(hl7 + "adjudication", $0))
+        })
+
     private static func category(_ code: String) -> JSONObject {
-        let isStandard = ["submitted", "eligible", "deductible", "copay", "benefit"].contains(code)
-        return .concept(isStandard ? hl7 + "adjudication" : "urn:cairn:adjudication", code)
+        standardCategories[code] ?? .concept("urn:cairn:adjudication", code)
     }
 
     private static func decision(_ status: Adjudication.Status) -> JSONObject {

@@ -12,9 +12,25 @@ struct ServiceCode: Sendable, Hashable {
     private static let drugSystems = ["rxnorm", "/ndc", "/atc", "gtin", "/pzn", "dmd.nhs"]
 
     init(system: String?, code: String) {
-        let address = (system ?? "").lowercased().split(separator: "/")
-        self.system = address.drop { $0 == "http:" || $0 == "https:" }.joined(separator: "/")
-        self.code = code.uppercased().split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        self.system = Self.normalised(system: system ?? "")
+        let code = code.uppercased()
+        self.code =
+            Self.isPlain(code)
+            ? code : code.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+    }
+
+    private static func normalised(system: String) -> String {
+        let text = system.lowercased()
+        let address =
+            isPlain(text)
+            ? text.utf8.split(separator: UInt8(ascii: "/")).map(Substring.init)
+            : text.split(separator: "/")
+        return address.drop { $0 == "http:" || $0 == "https:" }.joined(separator: "/")
+    }
+
+    /// Whether it is ASCII without spaces, whose bytes are far quicker to read than characters.
+    private static func isPlain(_ text: String) -> Bool {
+        text.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
     }
 
     /// Reads a plan's `code` or `system|code`.

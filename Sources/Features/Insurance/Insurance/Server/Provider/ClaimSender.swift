@@ -18,7 +18,7 @@ struct ClaimSender: InsurancePart {
         _ reader: RecordReader, selected: (Selection) -> Void
     ) async throws -> ClaimReport? {
         let claim = try JSONDocument(parsing: stored.content).root
-        let (insured, tokens) = try await billing(stored, entry, reader)
+        let (insured, tokens, content) = try await billing(stored, entry, reader)
         for _ in 0..<Self.sendingsMax {
             let selection = try await insurance.discloser.select(stored, for: entry, reader) {
                 if let known = try await insurance.discloser.hasPolicy(stored, entry, nil) {
@@ -35,7 +35,7 @@ struct ClaimSender: InsurancePart {
                 cited: try await directory(citedBy: claim, reader), insured: insured,
                 tokens: tokens,
                 paidByOthers: try await insurance.coordinator.grants(
-                    beside: id, ClaimContent(claim), tokens),
+                    beside: id, content, tokens),
                 evidence: try await insurance.discloser.disclose(selection, for: entry))
             insurance.citedCopies.expectAuditEvents(with: entry)
             let report = try await insurance.batcher.send(submission, to: entry.insurer)
@@ -91,9 +91,10 @@ struct ClaimSender: InsurancePart {
             .first { try ledger.find($0, isPolicy: true) != nil }
     }
 
-    /// Whom a claim is for, and the tokens of its services by line.
+    /// Whom a claim is for, the tokens of its services by line, and what it bills.
     func billing(_ stored: StoredVersion, _ entry: WireInsuranceEntry, _ reader: RecordReader)
-        async throws -> (insured: Insured, tokens: [Int: ClaimSubmission.Tokens])
+        async throws
+        -> (insured: Insured, tokens: [Int: ClaimSubmission.Tokens], content: ClaimContent)
     {
         let claim = try JSONDocument(parsing: stored.content).root
         var intake = ClaimIntake(reader)
@@ -118,6 +119,6 @@ struct ClaimSender: InsurancePart {
                 primary: "\(key.token("service", name, identity))",
                 secondary: "\(key.token("secondary", name, identity))")
         }
-        return (insured, tokens)
+        return (insured, tokens, content)
     }
 }

@@ -132,17 +132,23 @@ struct ClaimSubmitter: InsurancePart {
         }
         var report: ClaimReport?
         var isWhole = false
+        var recorded: ClaimView?
         if waits {
             // After a failure the worker tries again.
             report = await logged("sending a claim", expecting: .unavailable, .conflict) {
-                try await update(id, claim, reader) { isWhole = $0.withheld.isEmpty }
+                try await update(
+                    id, claim, reader, selected: { isWhole = $0.withheld.isEmpty },
+                    recorded: { recorded = $0 })
             }
         }
         if report == nil { report = try await store.read(id.fileName(isInsurers: false)) }
         let newest = try await self.ledger.entry(id)
         isDone = report?.revision == newest.revision
-        var view = try insurance.viewer.view(
-            id, newest, claim: Data(claim.content), outcome: report?.outcome)
+        var view =
+            if isDone, let recorded, recorded.status == ClaimStatus(newest) { recorded } else {
+                try insurance.viewer.view(
+                    id, newest, claim: Data(claim.content), outcome: report?.outcome)
+            }
         view.actions = insurance.viewer.staffActions(newest)
         view.withheld =
             isWhole ? [] : try await insurance.discloser.withheld(claim, newest, report, reader)
@@ -210,9 +216,10 @@ struct ClaimSubmitter: InsurancePart {
     /// The caller must hold the claim's lock. A claim that is held back keeps the revision 0.
     ///
     /// - Parameter selected: receives the disclosable parts of the claim, each time it is sent.
+    /// - Parameter recorded: receives the view of the returned report, if this call stored it.
     func update(
         _ id: Identifier, _ claim: StoredVersion, _ reader: RecordReader,
-        selected: (Selection) -> Void = { _ in }
+        selected: (Selection) -> Void = { _ in }, recorded: (ClaimView) -> Void = { _ in }
     ) async throws
         -> ClaimReport
     {
@@ -273,6 +280,7 @@ struct ClaimSubmitter: InsurancePart {
         if try ledger.isErased(entry) || insurance.eraser.erased(among: sources) != nil {
             insurance.jobs.add(.erase)
         }
+        recorded(view)
         return report
     }
 }
