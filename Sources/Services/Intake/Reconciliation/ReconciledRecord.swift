@@ -187,7 +187,7 @@ package final class ReconciledRecord {
     package func assume(_ defaults: JSONValue, at time: SourceTime, refills: Bool = false) {
         isNamed = true
         let slots = slots(of: defaults)
-        let old = slots.isEmpty ? [:] : current
+        let old = slots.isEmpty ? [:] : current(near: slots)
         for slot in slots { assume(slot, over: old[slot.key], at: time, refills: refills) }
         add(meta: defaults["meta"])
     }
@@ -255,6 +255,16 @@ package final class ReconciledRecord {
 
     private var current: [String: Slot] {
         Dictionary(slots(of: content).map { ($0.key, $0) }) { $1 }
+    }
+
+    /// The part of `current` that may have the keys of these slots. An element's name begins its
+    /// members' keys, and a choice's key begins its name.
+    private func current(near wanted: [Slot]) -> [String: Slot] {
+        let near = content.pairs.filter { name, _ in
+            name == "extension"
+                || wanted.contains { name.hasPrefix($0.key) || $0.key.hasPrefix(name) }
+        }
+        return Dictionary(slots(of: .object(JSONObject(members: near))).map { ($0.key, $0) }) { $1 }
     }
 
     private func restate(at time: SourceTime) {

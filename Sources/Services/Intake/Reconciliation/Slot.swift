@@ -31,7 +31,7 @@ struct Slot {
                     }
             }
             let element = layout?.element(named: name)
-            let key = key(of: name, layout)
+            let key = key(of: name, element, layout)
             guard let element, key == name, !element.isList, value != .null,
                 element.type.name == "Period" || element.type.name.contains(".")
             else { return [Slot(key: key, element: name, value: withoutNulls(value))] }
@@ -41,9 +41,11 @@ struct Slot {
         }
     }
 
-    private static func key(of name: String, _ layout: TypeLayout?) -> String {
-        guard let element = layout?.element(named: name), !element.isList,
-            name.utf8.count > element.type.name.utf8.count, name.contains(where: \.isUppercase)
+    private static func key(of name: String, _ element: TypeLayout.Element?, _ layout: TypeLayout?)
+        -> String
+    {
+        guard let element, !element.isList, name.utf8.count > element.type.name.utf8.count,
+            name.utf8.contains(where: { (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains($0) })
         else { return name }
         let base = String(name.dropLast(element.type.name.count))
         let isChoice = choices.contains {

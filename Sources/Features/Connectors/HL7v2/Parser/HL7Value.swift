@@ -142,6 +142,9 @@ package struct Segment: Sendable {
     /// All repetitions of a field, including empty ones.
     package func repetitions(_ field: Int) -> [HL7Value] {
         guard fields.indices.contains(field), !fields[field].isEmpty else { return [] }
+        guard fields[field].contains(encoding.repetition) else {
+            return [HL7Value(bytes: fields[field], encoding: encoding)]
+        }
         return fields[field].split(separator: encoding.repetition, omittingEmptySubsequences: false)
             .map { HL7Value(bytes: $0, encoding: encoding) }
     }

@@ -1,5 +1,7 @@
 /// One line of a mapping table: `element = source… [as TABLE] [by CODES] [in SYSTEM] [if …]`.
-struct MappingRule: Sendable {
+///
+/// A class, because each message passes over hundreds of rules, and a copy retains every field.
+final class MappingRule: Sendable {
     /// Where a value comes from.
     enum Source: Sendable {
         /// `PID-5.1`; without numbers, each segment of that name.
@@ -55,16 +57,19 @@ struct MappingRule: Sendable {
     /// Written `?=`: it applies only if neither the message nor the stored resource has a value.
     let isDefault: Bool
     /// None for `element = -`, which turns the standard rules off.
-    var sources: [Source] = []
-    var table: String?
-    var codes: String?
+    let sources: [Source]
+    let table: String?
+    let codes: String?
     /// The coding system of a code that names none.
-    var system = ""
-    var conditions: [Condition] = []
+    let system: String
+    let conditions: [Condition]
     /// Whether an invalid value or unknown code stops the message, instead of being left out.
-    var isStrict = false
+    let isStrict: Bool
 
-    init(_ element: Substring, isDefault: Bool, _ text: Substring) throws(HL7Error) {
+    /// - Parameter more: sources that follow those of the text.
+    init(_ element: Substring, isDefault: Bool, _ text: Substring, more: [Source] = [])
+        throws(HL7Error)
+    {
         path = element.split(separator: ".").map(String.init)
         self.isDefault = isDefault
         // A quoted constant is one word, and keeps its opening quote.
@@ -73,12 +78,17 @@ struct MappingRule: Sendable {
         var words = pieces.enumerated().flatMap { index, piece in
             index % 2 == 1 ? ["'" + piece] : piece.split(whereSeparator: \.isWhitespace)
         }[...]
-        guard words != ["-"] else { return }
         func next() throws(HL7Error) -> Substring {
             guard let word = words.popFirst() else { throw HL7Error("the rule is incomplete") }
             return word
         }
-        sources = [try Source(try next())]
+        var sources = [Source]()
+        var conditions = [Condition]()
+        var table: String?
+        var codes: String?
+        var system = ""
+        var isStrict = false
+        if words == ["-"] { words = [] } else { sources = [try Source(try next())] }
         while let word = words.popFirst() {
             switch word {
             case "as": table = String(try next())
@@ -98,5 +108,11 @@ struct MappingRule: Sendable {
             default: sources.append(try Source(word))
             }
         }
+        self.sources = sources + more
+        self.conditions = conditions
+        self.table = table
+        self.codes = codes
+        self.system = system
+        self.isStrict = isStrict
     }
 }

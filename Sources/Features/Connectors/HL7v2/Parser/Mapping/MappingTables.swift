@@ -77,10 +77,10 @@ package struct MappingTables: Sendable {
     /// - Parameter authority: a name as in PID-3.4, an OID or a URI; empty for none.
     package func with(authority: String) -> MappingTables {
         guard !authority.isEmpty, let own = rules["patient-id"],
-            var rule = try? MappingRule("system", isDefault: false, "'' as authority"),
-            let source = try? MappingRule.Source("'" + authority[...])
+            let source = try? MappingRule.Source("'" + authority[...]),
+            let rule = try? MappingRule(
+                "system", isDefault: false, "'' as authority", more: [source])
         else { return self }
-        rule.sources.append(source)
         let place = own.firstIndex { $0.sources.first?.name?.hasPrefix("MSH") == true }
         var tables = self
         tables.rules["patient-id"]?.insert(rule, at: place ?? own.count)
