@@ -70,7 +70,7 @@ package enum RecordContext: String, CaseIterable {
 enum ContextMark {
     private static let parameter = "cairn-context"
     /// Elements that name a resource's author or source.
-    private static let authorElements = [
+    private static let authorElements: KeySet = [
         "assessor", "asserter", "author", "contributor", "enterer", "expressedBy",
         "informationSource", "interpreter", "operator", "orderer", "performer", "prescriber",
         "recorder", "requester", "resultsInterpreter", "sender", "source",
@@ -89,16 +89,16 @@ enum ContextMark {
     static func names(in resource: JSONView, _ sidecar: Sidecar) -> [String] {
         guard sidecar.type != "Patient" else { return [] }
         if let origin = sidecar.origin { return origin.contexts.map(name(of:)) }
-        var visits: Set<String> = []
-        collectVisits(resource, into: &visits)
         let named = authors(of: resource)
         let writers =
             named.isEmpty ? (sidecar.earlierAuthors + [sidecar.author]).map(name(of:)) : named
-        return visits.union(writers).sorted()
+        return Set(visits(of: resource) + writers).sorted()
     }
 
-    /// Elements that name a visit or an episode, if anything.
-    private static let visitElements: [StaticString] = ["context", "encounter", "episodeOfCare"]
+    /// Literal references, and the elements that name a visit or an episode, if anything.
+    private static let visitElements: KeySet = [
+        "reference", "context", "encounter", "episodeOfCare",
+    ]
     /// The pseudo-type for a visit known only by its identifier.
     fileprivate static let numbered = "number"
 
@@ -131,34 +131,30 @@ enum ContextMark {
         return "\(type)/\(id)"
     }
 
-    private static func collectVisits(_ view: JSONView, into names: inout Set<String>) {
-        for element in view.elements { collectVisits(element, into: &names) }
-        for (key, value) in view.members {
-            if value.kind == .object || value.kind == .array {
-                collectVisits(value, into: &names)
-                if visitElements.contains(where: key.isString) {
-                    names.formUnion(value.elementsOrSelf.compactMap(number))
-                }
-            } else if key.isString("reference"),
-                let name = value.string.flatMap({ name($0, .visit) })
-            {
-                names.insert(name)
+    private static func visits(of resource: JSONView) -> [String] {
+        var names: [String] = []
+        visitElements.forEachMember(below: resource) { key, value in
+            if !key.isString("reference") {
+                names += value.elementsOrSelf.compactMap(number)
+            } else if let name = value.string.flatMap({ name($0, .visit) }) {
+                names.append(name)
             }
         }
+        return names
     }
 
     private static func authors(of resource: JSONView) -> [String] {
-        authorElements.flatMap { element -> [String] in
+        var names: [String] = []
+        for (key, values) in resource.members where authorElements.contains(key) {
             // In a request, `performer` is who should act, not an author.
-            guard let values = resource[element],
-                element != "performer" || resource["intent"] == nil
-            else { return [] }
-            return values.elementsOrSelf.compactMap { value in
+            if key.isString("performer"), resource["intent"] != nil { continue }
+            names += values.elementsOrSelf.compactMap { value in
                 let who = value["actor"] ?? value
                 if let text = who["reference"]?.string { return name(text, .author) }
                 return IdentifierView(who["identifier"])?.person.map(name(of:))
             }
         }
+        return names
     }
 
     /// The context names stored in index entries.

@@ -12,7 +12,7 @@ package enum RoleMark {
         "RelatedPerson",
     ]
     /// Elements that say why somebody is cared for, in codes or in free text.
-    private static let reasons: Set<String> = [
+    private static let reasons: KeySet = [
         "cancelationReason", "comment", "description", "diagnosis", "note", "patientInstruction",
         "reason", "reasonCode", "reasonReference", "supportingInformation",
     ]
@@ -43,22 +43,17 @@ package enum RoleMark {
     }
 
     private static func statesDiagnosis(_ resource: JSONView) -> Bool {
-        resource.members.contains { key, value in
-            switch key.string ?? "" {
-            case "contained":
-                value.elements.contains {
-                    !administrative.contains($0["resourceType"]?.string ?? "")
-                }
-            case "item": value.elements.contains { $0["diagnosis"] != nil }
-            case "supportingInfo":
-                value.elements.contains { info in
-                    ["code", "reason", "valueAttachment", "valueQuantity", "valueString"]
-                        .contains { info[$0] != nil }
-                }
-            case "text": value["status"]?.string == "additional"
-            case let name: reasons.contains(name)
-            }
+        func any(in name: String, _ states: (JSONView) -> Bool) -> Bool {
+            resource[name]?.elements.contains(where: states) ?? false
         }
+        return resource.members.contains { reasons.contains($0.key) }
+            || any(in: "contained") { !administrative.contains($0["resourceType"]?.string ?? "") }
+            || any(in: "item") { $0["diagnosis"] != nil }
+            || any(in: "supportingInfo") { info in
+                ["code", "reason", "valueAttachment", "valueQuantity", "valueString"]
+                    .contains { info[$0] != nil }
+            }
+            || resource["text"]?["status"]?.isString("additional") == true
     }
 
     /// Whether an entry is one of these marks.

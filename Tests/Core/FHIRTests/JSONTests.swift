@@ -22,6 +22,18 @@ import Testing
                 == text.trimmingCharacters(in: .whitespaces))
     }
 
+    @Test func findsNamedMembersAtAnyDepth() throws {
+        let text = #"{"in":{"ab":1,"x":["ab",{"\u0061b":{"cde":2}}],"ac":3},"ab":4}"#
+        let inner = try #require(try JSONDocument(parsing: text).root["in"])
+        let names: KeySet = ["ab", "cde"]
+        var found: [String] = []
+        names.forEachMember(below: inner) { _, value in
+            found.append(String(decoding: value.rawBytes, as: UTF8.self))
+        }
+        #expect(found == ["1", #"{"cde":2}"#, "2"])
+        #expect(inner.members.map { names.contains($0.key) } == [true, false, false])
+    }
+
     @Test func findsMembersByEscapedKeys() throws {
         let root = try JSONDocument(parsing: #"{"\u0061b":1,"c":{"d":2}}"#).root
         #expect(root["ab"]?.numberText == "1")

@@ -14,6 +14,11 @@ package enum ReferenceTarget: Sendable, Equatable {
 
     /// Classify a text; never fails, see `malformed`.
     package init(_ text: String) {
+        var text = text
+        if let relative = text.withUTF8(Self.relative) {
+            self = relative
+            return
+        }
         let bytes = Array(text.utf8)
         if bytes.first == UInt8(ascii: "#") {
             self = Self.contained(bytes)
@@ -25,7 +30,7 @@ package enum ReferenceTarget: Sendable, Equatable {
             let (type, id) = Self.trailingTypeAndID(bytes)
             self = .absolute(url: text, type: type, id: id)
         } else {
-            self = Self.relativeOrConditional(bytes)
+            self = Self.conditional(bytes)
         }
     }
 
@@ -40,7 +45,7 @@ package enum ReferenceTarget: Sendable, Equatable {
 
     /// Whether `text` is a logical id: `[A-Za-z0-9\-.]{1,64}`.
     package static func isID(_ text: String) -> Bool {
-        PrimitiveFormat.isID(Array(text.utf8)[...])
+        PrimitiveFormat.isID(text.utf8)
     }
 
     private static func contained(_ bytes: [UInt8]) -> ReferenceTarget {
@@ -50,29 +55,31 @@ package enum ReferenceTarget: Sendable, Equatable {
         return .contained(id: String(decoding: id, as: UTF8.self))
     }
 
-    private static func relativeOrConditional(_ bytes: [UInt8]) -> ReferenceTarget {
-        if let mark = bytes.firstIndex(of: UInt8(ascii: "?")) {
-            let type = String(decoding: bytes[..<mark], as: UTF8.self)
-            let query = bytes[(mark + 1)...]
-            guard !query.isEmpty, FHIRDefinitions.shared.isResourceType(type) else {
-                return .malformed
-            }
-            return .conditional(type: type, query: String(decoding: query, as: UTF8.self))
+    private static func conditional(_ bytes: [UInt8]) -> ReferenceTarget {
+        guard let mark = bytes.firstIndex(of: UInt8(ascii: "?")) else { return .malformed }
+        let type = String(decoding: bytes[..<mark], as: UTF8.self)
+        let query = bytes[(mark + 1)...]
+        guard !query.isEmpty, FHIRDefinitions.shared.isResourceType(type) else { return .malformed }
+        return .conditional(type: type, query: String(decoding: query, as: UTF8.self))
+    }
+
+    /// The most common form. It can be tried first, because types and ids have none of the signs
+    /// that mark the other forms.
+    private static func relative(_ bytes: UnsafeBufferPointer<UInt8>) -> ReferenceTarget? {
+        func text(_ range: Range<Int>) -> String {
+            String(decoding: UnsafeBufferPointer(rebasing: bytes[range]), as: UTF8.self)
         }
-        guard let slash = bytes.firstIndex(of: UInt8(ascii: "/")) else { return .malformed }
+        guard let slash = bytes.firstIndex(of: UInt8(ascii: "/")) else { return nil }
         let end = bytes[(slash + 1)...].firstIndex(of: UInt8(ascii: "/")) ?? bytes.count
-        let type = String(decoding: bytes[..<slash], as: UTF8.self)
-        guard PrimitiveFormat.isID(bytes[slash + 1..<end]),
-            FHIRDefinitions.shared.isResourceType(type)
-        else { return .malformed }
-        let id = String(decoding: bytes[slash + 1..<end], as: UTF8.self)
+        guard PrimitiveFormat.isID(bytes[slash + 1..<end]) else { return nil }
+        let type = text(0..<slash)
+        guard FHIRDefinitions.shared.isResourceType(type) else { return nil }
+        let id = text(slash + 1..<end)
         guard end < bytes.count else { return .relative(type: type, id: id, version: nil) }
         let history = "/_history/".utf8
         let version = bytes[end...].dropFirst(history.count)
-        guard bytes[end...].starts(with: history), PrimitiveFormat.isID(version) else {
-            return .malformed
-        }
-        return .relative(type: type, id: id, version: String(decoding: version, as: UTF8.self))
+        guard bytes[end...].starts(with: history), PrimitiveFormat.isID(version) else { return nil }
+        return .relative(type: type, id: id, version: text(version.indices))
     }
 
     /// `…/Type/id` or `…/Type/id/_history/version`.

@@ -185,7 +185,7 @@ private struct SensitivityWalk {
     private mutating func visit(_ value: JSONView, of key: JSONView) {
         if value.kind == .array, key.isString("reference") { hasSource = true }
         let before = (readsNames, isNamed, isAsked)
-        readsNames = readsNames && !SensitivityWalk.isOther(key)
+        readsNames = readsNames && !SensitivityWalk.others.contains(key)
         isNamed =
             key.isString("coding") || key.isString("medicationReference")
             || key.isString("attachment") || key.isString("presentedForm")
@@ -194,15 +194,13 @@ private struct SensitivityWalk {
         (readsNames, isNamed, isAsked) = before
     }
 
-    /// Whether to ignore `text` and `display` below an element. Labels count by their code, names
+    /// Elements below which `text` and `display` are ignored. Labels count by their code, names
     /// and addresses are not concepts, and notes, dosage warnings and reference ranges also mention
     /// conditions that the patient does not have.
-    private static func isOther(_ key: JSONView) -> Bool {
-        key.isString("meta") || key.isString("securityLabel") || key.isString("name")
-            || key.isString("address") || key.isString("note") || key.isString("progress")
-            || key.isString("dosage") || key.isString("dosageInstruction")
-            || key.isString("referenceRange")
-    }
+    private static let others: KeySet = [
+        "meta", "securityLabel", "name", "address", "note", "progress", "dosage",
+        "dosageInstruction", "referenceRange",
+    ]
 
     /// Whether a question has an answer other than "no". The question alone reveals nothing.
     private static func isAffirmed(_ item: JSONView) -> Bool {

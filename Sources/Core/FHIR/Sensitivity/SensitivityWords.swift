@@ -13,7 +13,7 @@ struct SensitivityWords: Sendable {
     private static let blank = UInt8(ascii: " ")
 
     /// By the first byte of their text.
-    private var rules: [UInt8: [Rule]] = [:]
+    private var rules = [[Rule]](repeating: [], count: 256)
 
     /// - Parameter name: the sensitivity class.
     mutating func add(_ rule: String, _ name: String) {
@@ -22,7 +22,7 @@ struct SensitivityWords: Sendable {
         // Normalised words end with a space; drop it to match a prefix.
         if rule.hasSuffix("*"), !text.isEmpty { text.removeLast() }
         guard let first = text.first else { return }
-        rules[first, default: []].append(Rule(text: text, isFirst: isFirst, name: name))
+        rules[Int(first)].append(Rule(text: text, isFirst: isFirst, name: name))
     }
 
     /// The classes that a display text matches.
@@ -32,7 +32,7 @@ struct SensitivityWords: Sendable {
         var start = 0
         while start < text.count {
             let rest = text[start...]
-            for rule in rules[text[start]] ?? []
+            for rule in rules[Int(text[start])]
             where (start == 0 || !rule.isFirst) && rest.starts(with: rule.text) {
                 found.append(rule.name)
             }

@@ -74,11 +74,12 @@ enum PrimitiveFormat {
     }
 
     /// `[A-Za-z0-9\-\.]{1,64}`
-    static func isID(_ text: ArraySlice<UInt8>) -> Bool {
+    static func isID(_ text: some Collection<UInt8>) -> Bool {
+        // Counting needs no branch between digits and letters, which alternate at random in ids.
         (1...idBytesMax).contains(text.count)
-            && text.allSatisfy {
+            && text.count {
                 ASCII.isAlphanumeric($0) || $0 == UInt8(ascii: "-") || $0 == UInt8(ascii: ".")
-            }
+            } == text.count
     }
 
     /// `\S+`

@@ -7,6 +7,10 @@ struct FullText {
     /// Without the narrative, so that it is not stored twice.
     static let content = "_content"
 
+    private static let technical: KeySet = [
+        "system", "reference", "url", "resourceType", "id", "meta", "data", "valueBase64Binary",
+    ]
+
     private var narrative: [String] = []
     private var content: [String] = []
     private var known: Set<String> = []
@@ -28,7 +32,7 @@ struct FullText {
             for (key, value) in view.members {
                 if key.isString("div") {
                     narrative.append(IndexText.fold(Self.withoutMarkup(value.utf8)))
-                } else if !Self.isTechnical(key) {
+                } else if !Self.technical.contains(key) {
                     collect(value)
                 }
             }
@@ -42,12 +46,6 @@ struct FullText {
             content.append(IndexText.fold(text))
         default: return
         }
-    }
-
-    private static func isTechnical(_ key: JSONView) -> Bool {
-        key.isString("system") || key.isString("reference") || key.isString("url")
-            || key.isString("resourceType") || key.isString("id") || key.isString("meta")
-            || key.isString("data") || key.isString("valueBase64Binary")
     }
 
     private static func isURI(_ bytes: ArraySlice<UInt8>) -> Bool {

@@ -108,6 +108,8 @@ final class ReferenceResolver {
 
     /// The new text of a reference that names an entry of the bundle.
     private func entry(_ occurrence: ReferenceOccurrence, root: String?) -> String? {
+        // Spares hashing the URL of every code system.
+        guard hasURLs || occurrence.text.utf8.starts(with: "urn:".utf8) else { return nil }
         if hasURLs, occurrence.kind == .uri, case .absolute = occurrence.target { return nil }
         if let exact = targets[occurrence.text] { return exact.reference }
         guard hasURLs else { return nil }

@@ -13,11 +13,7 @@ struct Tokens {
 
     init(_ text: String) {
         let scalars = text.unicodeScalars.prefix(Self.scalarsMax + 1)
-        let visible = String(
-            scalars.filter { $0.properties.generalCategory != .format }.map(Character.init))
-        let plain = visible.map { Self.signs[$0] ?? String($0) }.joined()
-            .folding(options: [.diacriticInsensitive, .widthInsensitive], locale: nil)
-        let letters = Array(plain.lowercased())
+        let letters = Array(Self.plain(String(scalars)).lowercased())
         func isDigit(_ at: Int) -> Bool {
             letters.indices.contains(at) && letters[at].isASCII && letters[at].isNumber
         }
@@ -46,6 +42,17 @@ struct Tokens {
         if scalars.count > Self.scalarsMax { items.append("…") }
     }
 
+    /// Without invisible characters, accents and wide forms, and with `signs` replaced.
+    private static func plain(_ text: String) -> String {
+        // Folding is slow, and changes nothing in ASCII.
+        if text.utf8.allSatisfy({ $0 < 0x80 && !asciiSigns.contains($0) }) { return text }
+        let visible = String(
+            text.unicodeScalars.filter { $0.properties.generalCategory != .format })
+        return visible.map { signs[$0] ?? String($0) }.joined()
+            .folding(options: [.diacriticInsensitive, .widthInsensitive], locale: nil)
+    }
+
+    private static let asciiSigns = signs.keys.compactMap(\.asciiValue)
     private static let signs: [Character: String] = [
         "µ": "u", "μ": "u", "×": " x ", "*": " x ", "–": "-", "—": "-", "&": "+", "½": " 1/2 ",
         "¼": " 1/4 ", "¾": " 3/4 ", "\u{A0}": " ", "\u{202F}": " ",
