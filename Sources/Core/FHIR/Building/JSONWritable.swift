@@ -45,7 +45,7 @@ extension JSONView: JSONWritable {
 
 extension Array: JSONWritable where Element: JSONWritable {
     package var isEmptyJSON: Bool { isEmpty }
-    package var jsonValue: JSONValue { .array(map(\.jsonValue)) }
+    package var jsonValue: JSONValue { .array(map { $0.jsonValue }) }
 
     package func write(to writer: inout JSONWriter) {
         writer.beginArray()

@@ -14,7 +14,8 @@ struct ByteTable: Sendable {
             count = range.count
             bytes.withUnsafeBytes { all in
                 precondition(range.lowerBound >= 0 && range.upperBound <= all.count)
-                let (start, end) = (range.lowerBound, range.upperBound)
+                let start = range.lowerBound
+                let end = range.upperBound
                 if count >= 8 {
                     head = all.loadUnaligned(fromByteOffset: start, as: UInt64.self)
                     tail = all.loadUnaligned(fromByteOffset: end - 8, as: UInt64.self)

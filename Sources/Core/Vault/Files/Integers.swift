@@ -28,8 +28,16 @@ extension Domain {
 extension Identifier {
     /// 16 bytes from the system's generator.
     package static func random() -> Identifier {
-        var generator = SystemRandomNumberGenerator()
-        return Identifier(using: &generator)
+        guard let id = Identifier(Entropy.bytes(size)) else { preconditionFailure("wrong size") }
+        return id
+    }
+}
+
+extension LedgerCore.Digest {
+    /// 32 bytes from the system's generator, for a secret.
+    package static func random() -> Self {
+        guard let secret = Self(Entropy.bytes(size)) else { preconditionFailure("wrong size") }
+        return secret
     }
 }
 

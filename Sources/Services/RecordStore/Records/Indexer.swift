@@ -195,7 +195,8 @@ extension IndexedVersion {
     init(written write: PlannedWrite, for index: RecordIndex) throws {
         try self.init(
             sidecar: write.sidecar, content: write.content, locator: write.locator,
-            contributors: index.contributors, parameters: index.parameters)
+            contributors: index.contributors, parameters: index.parameters,
+            served: write.sidecar.form == .fhirJSON ? try write.served() : nil)
     }
 }
 

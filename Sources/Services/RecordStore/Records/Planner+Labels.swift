@@ -165,8 +165,7 @@ extension Records {
                 + #""code":"\#(SensitivityMark.code(of: name))"}"#
         }.joined(separator: ",")
         // The server's edits give every resource a `meta` with members.
-        let served = try JSONDocument(parsing: try write.sidecar.served(write.content)).root
-        guard let meta = served["meta"] else { return }
+        guard let meta = try write.served()["meta"] else { return }
         let (parent, text) =
             meta["security"].map {
                 ($0, $0.elements.contains { _ in true } ? codings + "," : codings)

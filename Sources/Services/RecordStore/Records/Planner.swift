@@ -1,10 +1,10 @@
-import Crypto
 package import FHIR
 import FHIRSearch
 import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import Vault
 import struct LedgerCore.Digest
 
 /// Chooses a write's record, version and reservations from the current state and index. The
@@ -166,9 +166,7 @@ package struct Planner {
     }
 
     private func newRecord(_ position: Int) -> Identifier {
-        if let stamp = request.stamp { return stamp.record(position) }
-        var random = SystemRandomNumberGenerator()
-        return Identifier(using: &random)
+        request.stamp?.record(position) ?? .random()
     }
 
     private func checkStamped(_ current: VersionRow) throws {
@@ -268,10 +266,9 @@ package struct Planner {
             target.position < commitments.count
             ? commitments[target.position]
             : self.commitment(to: content, resource, secret: secret)
-        var random = SystemRandomNumberGenerator()
         var write = PlannedWrite(
             record: target.record, previous: target.previous, content: content, secret: secret,
-            commitment: commitment, sidecar: sidecar, locator: Identifier(using: &random))
+            commitment: commitment, sidecar: sidecar, locator: .random())
         write.claims = target.claims
         write.sidecar.claims = target.held
         write.conditional = target.conditional
@@ -280,10 +277,7 @@ package struct Planner {
     }
 
     /// The commitment secret of one write: the author's, or fresh.
-    func secret(_ position: Int) -> Digest {
-        if let stamp = request.stamp { return stamp.secret(position) }
-        return SymmetricKey(size: .bits256).withUnsafeBytes { Digest($0) } ?? .zero
-    }
+    func secret(_ position: Int) -> Digest { request.stamp?.secret(position) ?? .random() }
 
     /// Sets the write's patient and label, and releases or keeps its record's reservations.
     /// `before` is the previous version's sidecar.
@@ -293,7 +287,8 @@ package struct Planner {
         try request.reader?.requireOthersWord(toChange: write)
         var served: JSONView?
         if write.sidecar.form == .fhirJSON {
-            served = try JSONDocument(parsing: try write.sidecar.served(write.content)).root
+            write.parsed = (write.sidecar.edits, try write.served())
+            served = write.parsed?.resource
         }
         if let served {
             try request.reader?.requireFiles(namedIn: served)

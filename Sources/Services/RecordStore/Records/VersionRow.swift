@@ -1,4 +1,4 @@
-import FHIR
+package import FHIR
 package import FHIRSearch
 package import LedgerCore
 package import SearchIndex
@@ -47,9 +47,12 @@ package struct IndexedVersion: Sendable {
 
     /// Reads from content and sidecar what the index holds of a version; also how the index is
     /// rebuilt.
+    ///
+    /// - Parameter served: the content with the sidecar's edits, if it is parsed already.
     package init(
         sidecar: Sidecar, content: [UInt8], locator: Identifier,
-        contributors: [any IndexContributor.Type], parameters: SearchParameters = .standard
+        contributors: [any IndexContributor.Type], parameters: SearchParameters = .standard,
+        served: JSONView? = nil
     ) throws {
         row = VersionRow(
             record: sidecar.record, type: sidecar.type, fhirID: sidecar.fhirID,
@@ -72,7 +75,7 @@ package struct IndexedVersion: Sendable {
             entries = row.deleted ? contributed(nil) : FileMark.author(of: sidecar)
             return
         }
-        let served = try JSONDocument(parsing: try sidecar.served(content)).root
+        let served = try served ?? JSONDocument(parsing: try sidecar.served(content)).root
         let people =
             LeavingMark.entries(of: served) + HolderMark.entries(of: served)
             + ReplacedMark.entries(of: served)

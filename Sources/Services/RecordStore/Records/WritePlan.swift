@@ -32,6 +32,14 @@ package struct PlannedWrite: Sendable {
     var medicine = Choice<Sensitivity>.none
     /// Set if the content was already streamed to the vault.
     var uploaded: SealedVersion?
+    /// The served resource as the planner parsed it, with the edits that it had then.
+    var parsed: (edits: [Edit], resource: JSONView)?
+
+    /// The resource as it will be served. It is parsed again only if its edits have changed.
+    func served() throws -> JSONView {
+        if let parsed, parsed.edits == sidecar.edits { return parsed.resource }
+        return try stored.parsed()
+    }
 
     /// The row that the version will have.
     var row: VersionRow {

@@ -23,8 +23,8 @@ package enum WriteRules {
 
     static func check(_ write: PlannedWrite) throws {
         guard write.satisfiedBy == nil, write.sidecar.form == .fhirJSON else { return }
-        for (types, rule) in current where types?.contains(write.stored.row.type) != false {
-            try rule(try write.stored.parsed())
+        for (types, rule) in current where types?.contains(write.sidecar.type) != false {
+            try rule(try write.served())
         }
     }
 }
