@@ -25,6 +25,14 @@ package final class FeatureServices: Sendable {
         /// By extension point, and by each service's own type.
         var byPoint: [ObjectIdentifier: [any Sendable]] = [:]
         var registrations: [(service: any Sendable, points: [Any.Type])] = []
+        /// The results of `all`. Every request asks for some, and casting them takes long.
+        var results: [ObjectIdentifier: any AnyObject & Sendable] = [:]
+    }
+
+    private final class Result<Point: Sendable>: Sendable {
+        let services: [Point]
+
+        init(_ services: [any Sendable]) { self.services = services.compactMap { $0 as? Point } }
     }
 
     private let state = Mutex(State())
@@ -47,6 +55,7 @@ package final class FeatureServices: Sendable {
                 state.byPoint[ObjectIdentifier(point), default: []].append(service)
             }
             state.registrations.append((service, points))
+            state.results = [:]
         }
     }
 
@@ -71,8 +80,17 @@ package final class FeatureServices: Sendable {
     }
 
     /// The services that are registered for an extension point, or that have this type.
-    package func all<Point>(_ point: Point.Type) -> [Point] {
-        state.withLock { $0.byPoint[ObjectIdentifier(point)] ?? [] }.compactMap { $0 as? Point }
+    package func all<Point: Sendable>(_ point: Point.Type) -> [Point] {
+        let key = ObjectIdentifier(point)
+        let result = state.withLock { state in
+            if let known = state.results[key] {
+                return unsafeDowncast(known, to: Result<Point>.self)
+            }
+            let result = Result<Point>(state.byPoint[key] ?? [])
+            state.results[key] = result
+            return result
+        }
+        return result.services
     }
 }
 
