@@ -124,10 +124,13 @@ final class Connection: @unchecked Sendable {
         rocksdb_options_set_allow_concurrent_memtable_write(options, 0)
         rocksdb_options_set_max_open_files(options, Int32(clamping: configuration.openFilesMax))
         rocksdb_options_set_max_background_jobs(options, KeyValueOptions.backgroundJobs)
+        rocksdb_options_set_level0_file_num_compaction_trigger(options, KeyValueOptions.newFilesMax)
         yieldToCallers()
         setPace(of: options)
-        // Keys and values are mostly digests and ciphertext, which do not compress.
         rocksdb_options_set_compression(options, Int32(rocksdb_no_compression))
+        if configuration.compressesOldRows {
+            rocksdb_options_set_bottommost_compression(options, Int32(rocksdb_lz4_compression))
+        }
         rocksdb_options_set_paranoid_checks(options, 1)
         rocksdb_options_set_stats_dump_period_sec(options, 0)
         rocksdb_options_set_keep_log_file_num(options, KeyValueOptions.infoLogFiles)

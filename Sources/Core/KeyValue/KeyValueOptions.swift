@@ -18,6 +18,9 @@ package struct KeyValueOptions: Sendable {
     /// Below the usual limit of 1,024 descriptors a process, with room for sockets.
     package var openFilesMax = 256
 
+    /// Whether the last level, which has most rows and is rewritten least, is compressed with LZ4.
+    package var compressesOldRows = false
+
     /// Where keys carry versions: which of them may go.
     package var pruning: VersionPruning?
 
@@ -30,6 +33,9 @@ package struct KeyValueOptions: Sendable {
     /// Memtables at once: one that takes writes, and others that wait to be written out, so that a
     /// burst need not wait for the disk.
     static let writeBuffers: Int32 = 4
+    /// Flushed files that are merged into the next level together. Keys are random, so each merge
+    /// rewrites that whole level; RocksDB's default is 4.
+    static let newFilesMax: Int32 = 10
     /// Ten bits a key make one in a hundred reads of an absent key touch the disk.
     static let bloomBitsPerKey = 10.0
     /// What a memtable's filter takes of its size.

@@ -62,6 +62,8 @@ package final class RocksLedgerStore: LedgerStore {
         var options = options
         options.writeAheadLog = false
         options.apart = pages
+        // The versions of a page lie side by side, and share most of their hashes.
+        options.compressesOldRows = true
         options.writeBufferBytes = max(options.writeBufferBytes, writeBufferBytes)
         return options
     }

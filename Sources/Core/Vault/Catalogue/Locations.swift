@@ -26,6 +26,10 @@ struct Locations: Sendable {
         var options = KeyValueOptions()
         options.readOnly = readOnly
         options.writeAheadLog = false
+        // Each row is written again when its pack is merged, which is often before a flush.
+        options.writeBufferBytes = 16 << 20
+        // A row repeats its locator, and so shrinks to half.
+        options.compressesOldRows = true
         return options
     }
 
