@@ -445,7 +445,8 @@ let core: [Target] = [
     target(.core, "S3Backend", ["BackendHTTP", "FHIRXML"]),
     target(.core, "IPFSBackend", ["BackendHTTP"], settings: sizeOptimised),
     target(.core, "SQLite", ["CSQLite"]),
-    target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", "CivilTime", "SQLite"]),
+    target(
+        .core, "SearchIndex", ["CSealedVFS", "ChainStore", "CivilTime", "Compression", "SQLite"]),
     target(.core, "FHIRSearch", ["FHIRPath", "SearchIndex"]),
     target(.core, "VaultSharing", ["CGFShare", "Vault"]),
     target(

@@ -40,7 +40,10 @@ enum Imports {
         "Identity": ["LedgerCore", "CPKCS11"],
         "ChainStore": ["LedgerCore", "KeyValue"],
         "SQLite": ["CSQLite"],
-        "SearchIndex": ["LedgerCore", "ChainStore", "CSealedVFS", "CSQLite", "KeyValue", "SQLite"],
+        "SearchIndex": [
+            "LedgerCore", "ChainStore", "Compression", "CSealedVFS", "CSQLite", "KeyValue",
+            "SQLite",
+        ],
         "ClientKit": ["LedgerCore", "Contracts", "Identity", "FHIR"],
     ]
 

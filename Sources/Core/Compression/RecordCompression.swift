@@ -1,67 +1,13 @@
-import CZstd
-import Synchronization
-
 /// Compresses one record at a time into a Zstandard frame (RFC 8878). Records share nothing but a
 /// fixed dictionary, so the size of one says nothing about another.
 package enum RecordCompression {
-    /// Level 3 saves another hundredth of a FHIR resource, and takes a fifth longer or more.
-    private static let level: Int32 = 1
-    /// Shorter content gets level -1, which does not Huffman-code literals. The table would take
-    /// most of the time of each write and read, and save some 40 bytes.
-    private static let shortBytes = 1_024
+    private static let compressor = DictionaryCompressor(dictionary: dictionary)
 
     /// The frame of `content`; `nil` unless it is shorter.
-    package static func compress(_ content: [UInt8]) -> [UInt8]? {
-        guard content.count > 1 else { return nil }
-        let frame = output(atMost: content.count - 1) { contexts, buffer in
-            ZSTD_compress_usingCDict(
-                contexts.compressing, buffer.baseAddress, content.count - 1, content, content.count,
-                content.count < shortBytes ? contexts.digestedForShort : contexts.digested)
-        }
-        return frame.isEmpty ? nil : frame
-    }
+    package static func compress(_ content: [UInt8]) -> [UInt8]? { compressor.compress(content) }
 
-    /// The content of a frame; `nil` unless it has exactly `sizeBytes`. Memory is allocated by that
-    /// number alone, whatever the frame claims.
+    /// The content of a frame; `nil` unless it has exactly `sizeBytes`.
     package static func decompress(_ frame: [UInt8], sizeBytes: Int) -> [UInt8]? {
-        let content = output(atMost: sizeBytes) { contexts, buffer in
-            ZSTD_decompress_usingDict(
-                contexts.decompressing, buffer.baseAddress, sizeBytes, frame, frame.count,
-                dictionary, dictionary.count)
-        }
-        return sizeBytes > 0 && content.count == sizeBytes ? content : nil
-    }
-
-    /// The library's working memory, kept for the life of the process: making it queries the
-    /// processor's features, which is slower than a decompression in a virtual machine.
-    private struct Contexts {
-        let compressing = ZSTD_createCCtx()
-        let decompressing = ZSTD_createDCtx()
-        /// Indexing the dictionary takes longer than compressing a record.
-        let digested = ZSTD_createCDict(dictionary, dictionary.count, level)
-        let digestedForShort = ZSTD_createCDict(dictionary, dictionary.count, -1)
-    }
-
-    private final class Shared: Sendable {
-        let contexts = Mutex(Contexts())
-    }
-
-    /// Each is held for microseconds, so few are in use at once.
-    private static let pool = (0..<16).map { _ in Shared() }
-
-    /// What a call of the library writes; nothing where it fails or needs more room.
-    private static func output(
-        atMost capacity: Int, _ call: @Sendable (Contexts, UnsafeMutableBufferPointer<UInt8>) -> Int
-    ) -> [UInt8] {
-        @Sendable func run(_ contexts: inout sending Contexts) -> [UInt8] {
-            [UInt8](unsafeUninitializedCapacity: capacity) { [contexts] buffer, count in
-                let size = call(contexts, buffer)
-                count = ZSTD_isError(size) == 0 ? size : 0
-            }
-        }
-        for shared in pool {
-            if let bytes = shared.contexts.withLockIfAvailable({ run(&$0) }) { return bytes }
-        }
-        return pool[0].contexts.withLock { run(&$0) }
+        compressor.decompress(frame, sizeBytes: sizeBytes)
     }
 }
