@@ -1,5 +1,6 @@
 import CairnKit
 import NodeHost
+import Synchronization
 
 /// What a node logs as it starts.
 extension ServeCommand {
@@ -17,6 +18,30 @@ extension ServeCommand {
             ])
         return logger
     }
+
+    /// Logs the progress of long steps of the start, which come before the node's own log is open.
+    /// A step that is done at its first report is not worth a line.
+    static func startProgress(_ directory: DataDirectory, _ level: Logger.Level)
+        -> @Sendable (_ step: String, _ done: Double) -> Void
+    {
+        let running = Mutex<(logger: Logger, reported: ContinuousClock.Instant)?>(nil)
+        return { step, done in
+            running.withLock { running in
+                let isDue = running.map { done == 1 || $0.reported + progressPause < .now }
+                guard isDue ?? (done < 1) else { return }
+                let logger =
+                    running?.logger
+                    ?? JSONLogHandler.logger(
+                        "cairn", sink: LogSink(path: directory.log + "/cairn.log"), level: level,
+                        clock: WallClock.nowMs)
+                logger.notice("\(step)", metadata: ["percent": "\(Int(done * 100))"])
+                running = (logger, .now)
+                if done == 1 { running = nil }
+            }
+        }
+    }
+
+    private static let progressPause = Duration.seconds(2)
 
     /// Logs warnings about settings that the operator may not have intended.
     func warn(

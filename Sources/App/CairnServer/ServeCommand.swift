@@ -329,6 +329,7 @@ package struct ServeCommand: AsyncParsableCommand {
         }
         var configuration = base
         configuration.founding = plan
+        configuration.startProgress = Self.startProgress(directory, settings.logLevel)
         try configure(&configuration)
         if let reserve = settings.reserveMiB { configuration.reserveBytes = UInt64(reserve) << 20 }
         if let cache = settings.cacheGiB { configuration.cacheBytesMax = cache << 30 }

@@ -82,41 +82,4 @@ package struct Database {
             throw error
         }
     }
-
-    /// Defines a deterministic SQL function that returns text.
-    package func define(
-        _ name: String, argumentCount: Int32, _ body: @escaping @Sendable (Arguments) -> String
-    ) throws {
-        let flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC
-        let code = sqlite3_create_function_v2(
-            try handle, name, argumentCount, flags,
-            Unmanaged.passRetained(Function(body)).toOpaque(),
-            { call, count, values in
-                let function = Unmanaged<Function>.fromOpaque(sqlite3_user_data(call))
-                let arguments = Arguments(values: .init(start: values, count: Int(count)))
-                let text = function.takeUnretainedValue().body(arguments)
-                cairn_sqlite_result_text(call, text, text.utf8.count)
-            }, nil, nil, { $0.map { Unmanaged<Function>.fromOpaque($0).release() } })
-        try DatabaseError.check(code)
-    }
-
-    private final class Function {
-        let body: (Arguments) -> String
-
-        init(_ body: @escaping (Arguments) -> String) { self.body = body }
-    }
-
-    /// The arguments of an SQL function, during its call. They convert as a `Row`'s columns do.
-    package struct Arguments {
-        fileprivate let values: UnsafeBufferPointer<OpaquePointer?>
-
-        /// An argument as a number.
-        package func integer(_ place: Int) -> Int64 { sqlite3_value_int64(values[place]) }
-
-        /// The bytes of a blob or text.
-        package func buffer(_ place: Int) -> UnsafeRawBufferPointer {
-            let start = sqlite3_value_blob(values[place])
-            return .init(start: start, count: Int(sqlite3_value_bytes(values[place])))
-        }
-    }
 }

@@ -10,10 +10,19 @@ extension Index {
             guard let parameter = try names.number(.parameter, parameter, db),
                 let type = try names.number(.type, type, db)
             else { return [] }
-            return try db.all(
-                "SELECT DISTINCT system, code FROM tokens WHERE type = ? AND parameter = ?",
-                [.integer(type), .integer(parameter)]
-            ) { (try names.text(.system, $0.integer(0), db), $0.text(1)) }
+            let all = PostingKey(.token, type, parameter)
+            var tokens = [(system: String?, code: String)]()
+            var last = [UInt8]()
+            try Postings(db).forEachSorted(KeyScan(all)) { key in
+                let value = key.dropLast(PostingKey.resourceBytes)
+                guard !value.elementsEqual(last) else { return true }
+                last = [UInt8](value)
+                var reader = KeyReader(key, after: all.bytes.count)
+                let system = try names.text(.system, reader.name(), db)
+                tokens.append((system, String(decoding: reader.text(), as: UTF8.self)))
+                return true
+            }
+            return tokens
         }
     }
 
@@ -24,19 +33,25 @@ extension Index {
     ) throws -> [(code: String, record: Identifier)] {
         try look { db in
             guard let parameter = try names.number(.parameter, parameter, db) else { return [] }
-            let numbers = try types.compactMap { try names.number(.type, $0, db) }
-            let sql = """
-                SELECT t.code, r.record FROM tokens t JOIN resources r ON r.id = t.resource
-                WHERE t.type IN (\(SQLValue.placeholders(numbers.count))) AND t.parameter = ?
-                    AND t.system = \(IndexNames.none) AND t.code >= ? AND t.code < ?
-                ORDER BY t.code
-                """
-            let values = (numbers + [parameter]).map(SQLValue.integer) + [.text(low), .text(high)]
-            return try db.all(sql, values) { row -> (code: String, record: Identifier) in
-                guard let record = row.identifier(1) else {
-                    throw IndexError.malformed(table: "resources", row: 0)
+            let postings = try Postings(db)
+            var found = [(code: [UInt8], resource: Int64)]()
+            for type in try types.compactMap({ try names.number(.type, $0, db) }) {
+                let all = PostingKey(.token, type, parameter, IndexNames.none)
+                var scan = KeyScan(all)
+                scan.lower = all.textPrefix(low.utf8).bytes
+                scan.upper = all.textPrefix(high.utf8).bytes
+                try postings.forEach(scan) { key in
+                    var reader = KeyReader(key, after: all.bytes.count)
+                    found.append((reader.text(), key.resource))
+                    return true
                 }
-                return (row.text(0), record)
+            }
+            found.sort {
+                $0.code == $1.code
+                    ? $0.resource < $1.resource : $0.code.lexicographicallyPrecedes($1.code)
+            }
+            return zip(found, try resources(found.map(\.resource), db)).map {
+                (String(decoding: $0.code, as: UTF8.self), $1.record)
             }
         }
     }

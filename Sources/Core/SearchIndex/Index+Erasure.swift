@@ -25,7 +25,7 @@ extension Index {
             guard let height = try db.integer(IndexSchema.selectHeight) else { return }
             var batch = IndexBatch(appliedHeight: UInt64(clamping: height))
             batch.erased = records
-            var writer = try IndexWriter(db, names)
+            var writer = try IndexWriter(db, self)
             try writer.apply(batch)
         }
         try IndexError.naming {
@@ -83,16 +83,13 @@ extension Index {
         guard writer != nil else { return [] }
         // The decision about a moved record's file asks this from within a query.
         return try look { db in
-            var condition = "WHERE r.subject = ? AND \(try isListed(db))"
-            var values: [SQLValue] = [.blob(subject.bytes)]
+            var scan = try listedRecords(of: subject, db)
             if let type {
-                guard let number = try names.number(.type, type, db) else { return [] }
-                condition += " AND r.type = ?"
-                values.append(.integer(number))
+                guard type != Index.unlistedType, let number = try names.number(.type, type, db)
+                else { return [] }
+                scan = KeyScan(PostingKey.subject(subject).name(number))
             }
-            return try db.all(IndexRow.select + condition + " ORDER BY r.id", values) {
-                try resource($0, db)
-            }
+            return try resources(Postings(db).resources([scan]), db)
         }
     }
 
@@ -112,18 +109,22 @@ extension Index {
     /// Up to `limit` subjects after `subject`, in byte order.
     package func subjects(after subject: Identifier?, limit: Int) throws -> [Identifier] {
         try read { db in
-            try db.all(
-                "SELECT DISTINCT subject FROM resources WHERE subject > ? ORDER BY subject LIMIT ?",
-                [.blob(subject?.bytes ?? []), .int(limit)]
-            ) { $0.identifier(0) }.compactMap(\.self)
+            var subjects = [Identifier]()
+            var scan = KeyScan(PostingKey(.subject))
+            if let subject { scan.lower = PostingKey.subject(subject).end }
+            try Postings(db).forEachSorted(scan) { key in
+                var reader = KeyReader(key, after: 1)
+                guard let found = reader.identifier(), found != subjects.last else { return true }
+                guard subjects.count < limit else { return false }
+                subjects.append(found)
+                return true
+            }
+            return subjects
         }
     }
 
     /// How many records of a subject there are, also deleted ones.
     package func count(ofSubject subject: Identifier) throws -> Int {
-        try read { db in
-            let sql = "SELECT COUNT(*) FROM resources r WHERE subject = ? AND \(try isListed(db))"
-            return Int(try db.integer(sql, [.blob(subject.bytes)]) ?? 0)
-        }
+        try read { db in try Postings(db).resources([listedRecords(of: subject, db)]).count }
     }
 }

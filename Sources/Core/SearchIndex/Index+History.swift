@@ -71,7 +71,7 @@ extension Index {
         }
     }
 
-    /// The sort key of a row of `IndexVersionRow.columns`: time, resource and version.
+    /// The sort key of a row of `IndexVersionRow.select`: time, resource and version.
     private static func position(_ row: Row) -> [UInt8] {
         var bytes: [UInt8] = []
         for column in [6, 0, 4] { bytes.append(bigEndian: row.integer(column)) }
@@ -90,8 +90,8 @@ extension Index {
         var values = ([query.sinceMs ?? .min] + key).map(SQLValue.integer)
         var few: String?
         if let subjects = query.subjects {
-            few = "r.subject IN (\(SQLValue.placeholders(subjects.count)))"
-            values += subjects.map(SQLValue.identifier)
+            few = "r.id IN (SELECT value FROM json_each(?5))"
+            values.append(try Postings(db).resources(subjects.map { KeyScan(.subject($0)) }).json)
         } else if let name = query.type {
             guard let type = try names.number(.type, name, db) else { return nil }
             let count = try db.integer(
@@ -99,21 +99,22 @@ extension Index {
                 [.integer(type), .int(planning.manyRows)])
             if count ?? 0 < planning.manyRows { few = "r.type = \(type)" }
         }
-        let superseded = """
-            SELECT 1 FROM versions n WHERE n.resource = v.resource AND n.version > v.version
-                AND n.last_updated <= \(query.currentMs.lowerBound)
-            """
-        let isCurrent = query.currentMs.lowerBound == .min ? "1" : "NOT EXISTS (\(superseded))"
-        let tables =
-            few == nil
-            ? "versions v INDEXED BY versions_by_time CROSS JOIN resources r"
-            : "resources r CROSS JOIN versions v"
-        return try db.rows(
-            """
-            SELECT \(IndexVersionRow.columns) FROM \(tables) ON r.id = v.resource
-            WHERE v.last_updated >= ? AND (v.last_updated, v.resource, v.version) < (?, ?, ?)
-                AND \(few ?? "1") AND \(isCurrent)
-            ORDER BY v.last_updated DESC, v.resource DESC, v.version DESC
-            """, values)
+        let since = query.currentMs.lowerBound
+        let select = IndexVersionRow.select(isByTime: few == nil) { version in
+            let isNewest = version == "r"
+            let id = isNewest ? "r.id" : "v.resource"
+            // The unary `+` keeps SQLite from walking all resources by time for a few of them.
+            let time = (few == nil ? "" : "+") + version + ".last_updated"
+            let wasCurrent = """
+                r.last_updated > \(since) AND NOT EXISTS (SELECT 1 FROM earlier_versions n
+                    WHERE n.resource = r.id AND n.version > v.version
+                        AND n.last_updated <= \(since))
+                """
+            return """
+                \(time) BETWEEN ?1 AND ?2 AND (\(time), \(id), \(version).version) < (?2, ?3, ?4)
+                    AND \(few ?? "1") AND \(isNewest || since == .min ? "1" : wasCurrent)
+                """
+        }
+        return try db.rows(select + " ORDER BY last_updated DESC, id DESC, version DESC", values)
     }
 }

@@ -19,14 +19,15 @@ extension Index {
             if let type = try names.number(.type, "Patient", db),
                 let parameter = try names.number(.parameter, "identifier", db)
             {
-                let found = try db.rows(
-                    """
-                    SELECT r.subject, t.code FROM tokens t JOIN resources r ON r.id = t.resource
-                    WHERE t.type = ? AND t.parameter = ?
-                    """, [.integer(type), .integer(parameter)])
-                while let row = try found.next() {
-                    guard let patient = row.identifier(0) else { continue }
-                    try visit(patient, .identifier(row.text(1)))
+                let identifiers = PostingKey(.token, type, parameter)
+                let select = try db.statement("SELECT subject FROM resources WHERE id = ?")
+                try Postings(db).forEachSorted(KeyScan(identifiers)) { key in
+                    let subject = try select.first([.integer(key.resource)]) { $0.identifier(0) }
+                    guard case let patient?? = subject else { return true }
+                    var reader = KeyReader(key, after: identifiers.bytes.count)
+                    _ = reader.name()
+                    try visit(patient, .identifier(String(decoding: reader.text(), as: UTF8.self)))
+                    return true
                 }
             }
             let records = try db.rows(
@@ -49,8 +50,8 @@ extension Index {
         return try read { db in
             let versions = try db.rows(
                 """
-                SELECT r.record, v.locator FROM resources r CROSS JOIN versions v
-                WHERE r.version > 1 AND v.resource = r.id AND v.version < r.version
+                SELECT r.record, v.locator
+                FROM earlier_versions v CROSS JOIN resources r ON r.id = v.resource
                 """)
             var records = Set<Identifier>()
             while let row = try versions.next() {

@@ -48,9 +48,14 @@ extension Index {
         at positions: ClosedRange<Int64>, types: Set<String>?, limit: Int
     ) throws -> [PositionedRow] {
         try read { db in
-            try positioned(
-                "NOT INDEXED WHERE r.id BETWEEN ? AND ? AND r.type IN (\(numbers(of: types, db)))",
-                [.integer(positions.lowerBound), .integer(positions.upperBound)], limit: limit, db)
+            let types = try numbers(of: types, db).map { String($0) }.joined(separator: ", ")
+            return try db.all(
+                IndexRow.select + """
+                    NOT INDEXED WHERE r.id BETWEEN ? AND ? AND r.type IN (\(types))
+                    ORDER BY r.id LIMIT ?
+                    """,
+                [.integer(positions.lowerBound), .integer(positions.upperBound), .int(limit)]
+            ) { PositionedRow(position: $0.integer(IndexRow.idColumn), row: try resource($0, db)) }
         }
     }
 
@@ -60,26 +65,29 @@ extension Index {
         limit: Int
     ) throws -> [PositionedRow] {
         try read { db in
-            let tokens = try tokens(of: parameter, types: types, db)
-            return try positioned(
-                "WHERE r.id IN (SELECT resource \(tokens) AND code = ? AND resource > ?)",
-                [.text(code), .integer(position)], limit: limit, db)
+            let ids = try resources(withToken: code, of: parameter, types: types, db)
+                .drop { $0 <= position }.prefix(limit)
+            return zip(ids, try resources(ids, db)).map(PositionedRow.init)
         }
     }
 
     /// How many resources have a token without a system.
     package func count(withToken code: String, of parameter: String) throws -> Int {
-        try read { db in
-            let tokens = try tokens(of: parameter, types: nil, db)
-            return Int(try db.integer("SELECT count(*) \(tokens) AND code = ?", [.text(code)]) ?? 0)
-        }
+        try read { try resources(withToken: code, of: parameter, types: nil, $0).count }
     }
 
     /// All tokens without a system of one parameter, in the order of their resources' creation.
     package func tokens(of parameter: String, type: String) throws -> [String] {
         try read { db in
-            try db.texts(
-                "SELECT code \(tokens(of: parameter, types: [type], db)) ORDER BY resource")
+            var found = [(resource: Int64, code: String)]()
+            for all in try tokens(of: parameter, types: [type], db) {
+                try Postings(db).forEachSorted(KeyScan(all)) { key in
+                    var reader = KeyReader(key, after: all.bytes.count)
+                    found.append((key.resource, String(decoding: reader.text(), as: UTF8.self)))
+                    return true
+                }
+            }
+            return found.sorted { $0.resource < $1.resource }.map(\.code)
         }
     }
 
@@ -91,14 +99,14 @@ extension Index {
         _ rows: [ReindexedRow], meta: (key: String, value: [UInt8]), completesReading: Bool = false
     ) throws {
         try write { db in
-            let newest = try db.statement(IndexRow.byRecord)
+            let postings = try Postings(db)
             let unchanged = try rows.filter { reindexed in
                 let row = reindexed.row
-                return try newest.first([.blob(row.record.bytes)]) {
+                return try postings.row(IndexRow.byRecord, record: row.record) {
                     try IndexRow($0, type: row.type)
                 } == row
             }
-            var writer = try IndexWriter(db, names)
+            var writer = try IndexWriter(db, self)
             try writer.replace(unchanged)
             let set = "INSERT OR REPLACE INTO meta (key, value) VALUES (?, ?)"
             try db.run(set, [.text("app." + meta.key), .blob(meta.value)])
@@ -108,29 +116,30 @@ extension Index {
         }
     }
 
-    private func positioned(
-        _ condition: String, _ values: [SQLValue], limit: Int, _ db: Database
-    ) throws -> [PositionedRow] {
-        try db.all(IndexRow.select + condition + " ORDER BY r.id LIMIT \(limit)", values) {
-            PositionedRow(position: $0.integer(IndexRow.idColumn), row: try resource($0, db))
-        }
+    private func resources(
+        withToken code: String, of parameter: String, types: Set<String>?, _ db: Database
+    ) throws -> [Int64] {
+        try Postings(db).resources(
+            tokens(of: parameter, types: types, db).map { KeyScan($0.text(code.utf8)) })
     }
 
-    private func tokens(of parameter: String, types: Set<String>?, _ db: Database) throws -> String
+    /// The beginnings of a parameter's tokens without a system, for each type that has any.
+    private func tokens(of parameter: String, types: Set<String>?, _ db: Database) throws
+        -> [PostingKey]
     {
-        let parameter = try names.number(.parameter, parameter, db) ?? IndexNames.none
-        return """
-            FROM tokens WHERE type IN (\(try numbers(of: types, db)))
-                AND parameter = \(parameter) AND system = \(IndexNames.none)
+        guard let parameter = try names.number(.parameter, parameter, db) else { return [] }
+        return try db.all(
             """
+            SELECT type FROM token_systems
+            WHERE type IN (SELECT value FROM json_each(?)) AND parameter = ? AND system = ?
+            """, [numbers(of: types, db).json, .integer(parameter), .integer(IndexNames.none)]
+        ) { PostingKey(.token, $0.integer(0), parameter, IndexNames.none) }
     }
 
-    /// The right side of an SQL `IN`.
-    private func numbers(of types: Set<String>?, _ db: Database) throws -> String {
-        guard let types else {
-            return "SELECT id FROM names WHERE kind = \(IndexNames.Kind.type.rawValue)"
-        }
-        return try types.compactMap { try names.number(.type, $0, db) }.map { String($0) }
-            .joined(separator: ", ")
+    private func numbers(of types: Set<String>?, _ db: Database) throws -> [Int64] {
+        try types?.compactMap { try names.number(.type, $0, db) }
+            ?? db.all("SELECT id FROM names WHERE kind = \(IndexNames.Kind.type.rawValue)") {
+                $0.integer(0)
+            }
     }
 }

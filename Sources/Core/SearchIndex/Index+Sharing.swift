@@ -14,23 +14,32 @@ package struct VersionPlace: Hashable, Sendable {
 }
 
 extension Index {
+    private static let selectId = "SELECT id FROM resources r " + Postings.ofRecord
+    private static let selectAfter =
+        IndexVersionRow.select {
+            "r.id IN (SELECT value FROM json_each(?1)) AND (\($0).height, \($0).locator) > (?2, ?3)"
+        } + " ORDER BY height, locator LIMIT ?4"
+
     /// The versions of a subject's records after `place`, in order. If `records` is given, it
     /// selects the records instead, regardless of subject.
     package func versions(
         ofSubject subject: Identifier, records: [Identifier] = [], after place: VersionPlace,
         limit: Int
     ) throws -> [IndexVersionRow] {
-        let places = SQLValue.placeholders(records.count)
-        let whose =
-            records.isEmpty
-            ? "r.subject = ? AND \(try look(isListed))" : "r.record IN (\(places))"
-        var values = (records.isEmpty ? [subject] : records).map(SQLValue.identifier)
-        values += [
-            .integer(Int64(clamping: place.height)), .blob(place.locator?.bytes ?? []), .int(limit),
-        ]
-        return try versions(
-            whose + " AND (v.height, v.locator) > (?, ?) ORDER BY v.height, v.locator LIMIT ?",
-            values)
+        try look { db in
+            let postings = try Postings(db)
+            let ids =
+                records.isEmpty
+                ? try postings.resources([listedRecords(of: subject, db)])
+                : try records.compactMap {
+                    try postings.row(Self.selectId, record: $0) { $0.integer(0) }
+                }
+            let values: [SQLValue] = [
+                ids.json, .integer(Int64(clamping: place.height)),
+                .blob(place.locator?.bytes ?? []), .int(limit),
+            ]
+            return try db.all(Self.selectAfter, values) { try version($0, db) }
+        }
     }
 
     /// Adds copies of other members' records, outside any block. The applied height is unchanged,
@@ -40,7 +49,7 @@ extension Index {
             let height = try db.integer(IndexSchema.selectHeight)
             var batch = IndexBatch(appliedHeight: UInt64(clamping: height ?? 0))
             batch.versions = versions
-            var writer = try IndexWriter(db, names)
+            var writer = try IndexWriter(db, self)
             try writer.apply(batch)
         }
     }

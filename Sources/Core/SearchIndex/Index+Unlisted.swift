@@ -1,3 +1,4 @@
+import LedgerCore
 import SQLite
 
 extension Index {
@@ -8,5 +9,15 @@ extension Index {
     /// An SQL condition on `resources r` that leaves them out.
     func isListed(_ db: Database) throws -> String {
         try names.number(.type, Index.unlistedType, db).map { "r.type <> \($0)" } ?? "1"
+    }
+
+    /// The keys of a subject's other records, also of deleted ones.
+    func listedRecords(of subject: Identifier, _ db: Database) throws -> KeyScan {
+        let unlisted = try names.number(.type, Index.unlistedType, db)
+        let all = PostingKey.subject(subject)
+        return KeyScan(all) { key in
+            var reader = KeyReader(key, after: all.bytes.count)
+            return reader.name() != unlisted
+        }
     }
 }

@@ -12,7 +12,7 @@ import SQLite
 ///   last flush, never a part of one; `appliedHeight` says where to go on. Applying a batch again
 ///   changes nothing.
 /// - Reads MAY come from any threads at once and do not wait for writes; each sees one commit.
-/// - A deleted resource keeps a tombstone and its history, and loses its search rows.
+/// - A deleted resource keeps a tombstone and its history, and loses its search entries.
 /// - All that it writes is sealed page by page (`PageSeal`). A page that does not open is
 ///   `IndexError.altered`, whatever asked for it.
 package final class Index: Sendable {
@@ -35,10 +35,11 @@ package final class Index: Sendable {
     ///   - storageRootKey: the node's key, from which the page key is derived.
     ///   - earlierRootKeys: replaced keys that may still encrypt pages.
     ///   - secrets: a file with a second input to the page key, which an erasure changes.
+    ///   - converting: follows the conversion of an index from an earlier release.
     package static func open(
         directory: String, storageRootKey: SymmetricKey, earlierRootKeys: [SymmetricKey] = [],
         secrets: String? = nil,
-        planning: IndexPlanning = IndexPlanning()
+        planning: IndexPlanning = IndexPlanning(), converting: IndexProgress = { _ in }
     ) throws -> Index {
         try FileManager.default.createDirectory(
             atPath: directory, withIntermediateDirectories: true,
@@ -55,7 +56,9 @@ package final class Index: Sendable {
         case .clear, .foreign: try file.remove()
         }
         return try IndexError.naming {
-            try Index(
+            try IndexConversion(directory: directory, seal: seal, limits: planning.postings)
+                .run(progress: converting)
+            return try Index(
                 PageStore(directory: directory, seal), isWritable: true,
                 CursorSeal(storageRootKey: storageRootKey), planning: planning, renewal: renewal)
         }
@@ -86,7 +89,6 @@ package final class Index: Sendable {
             let cacheBytes =
                 isReadOnly ? IndexLimits.readerCacheBytes : IndexLimits.writerCacheBytes
             try db.execute("PRAGMA cache_size = -\(cacheBytes >> 10)")
-            try db.define("targets", argumentCount: 3, CompiledLink.targets)
             guard !isReadOnly else { return }
             // Neither VFS has rollback journals.
             if try db.texts("PRAGMA journal_mode") != ["wal"] {
@@ -99,7 +101,7 @@ package final class Index: Sendable {
     /// Applies a batch. Throws `IndexError.identityConflict` where it contradicts the index.
     package func apply(_ batch: IndexBatch) throws {
         try write { db in
-            var writer = try IndexWriter(db, names)
+            var writer = try IndexWriter(db, self)
             try writer.apply(batch)
         }
     }
@@ -131,8 +133,8 @@ package final class Index: Sendable {
         try IndexError.naming { try readers.read(body) }
     }
 
-    /// Reads with a single statement and no transaction. An `IndexScope` may call this within a
-    /// query, and sees the same commit.
+    /// Reads a few rows as of one commit, without waiting for queries. An `IndexScope` may call
+    /// this within a query, and sees the same commit.
     func look<Result>(_ body: (Database) throws -> Result) throws -> Result {
         try IndexError.naming { try readers.look(body) }
     }
@@ -183,7 +185,7 @@ package final class Index: Sendable {
             guard type != Index.unlistedType, let number = try names.number(.type, type, db) else {
                 return nil
             }
-            return try db.first(IndexRow.byFHIRID, [.integer(number), .text(fhirId)]) {
+            return try Postings(db).row(IndexRow.byFHIRID, type: number, fhirId: fhirId) {
                 try IndexRow($0, type: type)
             }
         }
@@ -191,7 +193,7 @@ package final class Index: Sendable {
 
     package func resource(record: Identifier) throws -> IndexRow? {
         try look { db in
-            try db.first(IndexRow.byRecord, [.blob(record.bytes)]) { try resource($0, db) }
+            try Postings(db).row(IndexRow.byRecord, record: record) { try resource($0, db) }
         }
     }
 
@@ -204,61 +206,63 @@ package final class Index: Sendable {
             guard let parameter = try names.number(.parameter, parameter, db),
                 let type = try names.number(.type, type, db)
             else { return [] }
-            // Each type is one seek, and there are some hundred.
-            let types = "SELECT id FROM names WHERE kind = \(IndexNames.Kind.type.rawValue)"
-            let sql =
-                IndexRow.select + """
-                    WHERE r.id IN (SELECT resource FROM refs WHERE type IN (\(types))
-                        AND parameter = ? AND target = ? AND target_type = ?) ORDER BY r.id
-                    """
-            return try db.all(sql, [.integer(parameter), .text(target), .integer(type)]) {
-                try resource($0, db)
+            let references = PostingKey.references(parameter, to: target.utf8)
+            let scan = KeyScan(references) { key in
+                var reader = KeyReader(key, after: references.bytes.count)
+                _ = reader.name()
+                return reader.name() == type
             }
+            return try resources(Postings(db).resources([scan]), db)
         }
     }
 
     /// All indexed versions of a record, the newest first.
     package func history(_ record: Identifier) throws -> [IndexVersionRow] {
-        try versions("r.record = ? ORDER BY v.version DESC", [.blob(record.bytes)])
+        try versions(Self.selectHistory, of: record)
     }
 
     package func version(_ record: Identifier, _ version: UInt64) throws -> IndexVersionRow? {
-        try versions(
-            "r.record = ? AND v.version = ?",
-            [.blob(record.bytes), .integer(Int64(clamping: version))]
-        ).first
+        try versions(Self.selectVersion, of: record, [.integer(Int64(clamping: version))]).first
     }
 
-    /// Whether a version of a record is indexed. Avoids the large resource rows, because startup
-    /// calls it for every shared copy.
+    /// Whether a version of a record is indexed.
     package func has(_ record: Identifier, _ version: UInt64) throws -> Bool {
-        try look { db in
-            try db.integer(
-                """
-                SELECT 1 FROM versions
-                WHERE resource = (SELECT id FROM resources WHERE record = ?) AND version = ?
-                """, [.blob(record.bytes), .integer(Int64(clamping: version))]) != nil
-        }
+        try self.version(record, version) != nil
     }
 
     /// The search entries of the newest version, for following references.
     package func entries(_ record: Identifier) throws -> [SearchEntry] {
         try look { db in
-            try db.first(
-                "SELECT id, entries FROM resources WHERE record = ?", [.blob(record.bytes)]
-            ) {
-                try unpack($0.buffer(1), row: $0.integer(0), db)
+            try Postings(db).row(Self.selectEntries, record: record) {
+                try unpack($0.packedEntries(1), row: $0.integer(0), db)
             } ?? []
         }
     }
 
-    func versions(_ condition: String, _ values: [SQLValue]) throws -> [IndexVersionRow] {
+    private static let selectEntries = "SELECT id, entries FROM resources r " + Postings.ofRecord
+    private static let selectHistory =
+        IndexVersionRow.select { _ in "r.id = ?1 AND r.record = ?2" } + " ORDER BY version DESC"
+    private static let selectVersion = IndexVersionRow.select {
+        "r.id = ?1 AND r.record = ?2 AND \($0).version = ?3"
+    }
+
+    private func versions(_ sql: String, of record: Identifier, _ values: [SQLValue] = []) throws
+        -> [IndexVersionRow]
+    {
         try look { db in
-            try db.all(IndexVersionRow.select + condition, values) { row in
-                let type = try names.text(.type, row.integer(IndexVersionRow.typeColumn), db)
-                return try IndexVersionRow(row, type: type ?? "")
-            }
+            try Postings(db).first(.record(record)) { id in
+                let versions = try db.all(sql, [.integer(id), .identifier(record)] + values) {
+                    try version($0, db)
+                }
+                return versions.isEmpty ? nil : versions
+            } ?? []
         }
+    }
+
+    /// Reads a row of `IndexVersionRow.select`, and looks up the name of its type.
+    func version(_ row: Row, _ db: Database) throws -> IndexVersionRow {
+        let type = try names.text(.type, row.integer(IndexVersionRow.typeColumn), db)
+        return try IndexVersionRow(row, type: type ?? "")
     }
 
     /// Reads a row of `IndexRow.columns`, and looks up the name of its type.
@@ -266,18 +270,23 @@ package final class Index: Sendable {
         try IndexRow(row, type: names.text(.type, row.integer(IndexRow.typeColumn), db) ?? "")
     }
 
-    /// The entries in packed form, with their names.
-    func unpack(_ bytes: UnsafeRawBufferPointer, row: Int64, _ db: Database) throws -> [SearchEntry]
-    {
-        var entries = [SearchEntry]()
-        let isWhole = try PackedView.forEach(bytes) { entry in
-            guard let view = PackedView(entry) else {
-                throw IndexError.malformed(table: "resources", row: row)
+    /// The resources with these row ids.
+    func resources(_ ids: some Sequence<Int64>, _ db: Database) throws -> [IndexRow] {
+        let select = try db.statement(IndexRow.select + "WHERE r.id = ?")
+        return try ids.map { id in
+            guard let row = try select.first([.integer(id)], read: { try resource($0, db) }) else {
+                throw IndexError.malformed(table: "resources", row: id)
             }
-            entries.append(try unpack(PackedEntry(view), db))
-            return true
+            return row
         }
-        guard isWhole else { throw IndexError.malformed(table: "resources", row: row) }
+    }
+
+    /// The entries in packed form, with their names.
+    func unpack(_ packed: [UInt8], row: Int64, _ db: Database) throws -> [SearchEntry] {
+        var entries = [SearchEntry]()
+        try PackedView.forEach(in: packed, of: row) {
+            entries.append(try unpack(PackedEntry($0), db))
+        }
         return entries
     }
 

@@ -9,10 +9,10 @@ package struct IndexedRecord: Sendable {
     package let row: IndexRow
     /// The oldest first.
     package let versions: [IndexVersionRow]
-    /// What searches find the resource by: the rows of the search tables, in no order.
+    /// The entries packed in the resource's row.
     package let entries: [SearchEntry]
-    /// The entries packed in the resource's row. In a sound index, their `row`s equal `entries`.
-    package let packedEntries: [SearchEntry]
+    /// Whether the postings have exactly the keys that follow from the row, as in a sound index.
+    package let hasItsKeys: Bool
 }
 
 /// A private copy of an index, for an offline checker, sealed like it. The original is only read.
@@ -84,22 +84,18 @@ package final class IndexCopy: Sendable {
     }
 
     private static func derivedRowsCheck(_ db: Database) throws -> [String] {
-        var problems = [String]()
-        let strings = try db.rows("SELECT value, folded FROM strings")
-        var folded = 0
-        while let row = try strings.next() {
-            if IndexText.fold(row.text(0)) != row.text(1) { folded += 1 }
-        }
-        if folded > 0 { problems.append("\(folded) folded strings do not match their values") }
-        let systems = try db.integer(
+        let miscounted = try db.integer(
             """
-            SELECT count(*) FROM (SELECT type, parameter, system FROM tokens
-                EXCEPT SELECT type, parameter, system FROM token_systems)
+            SELECT count(*) FROM (SELECT number FROM (
+                SELECT number, -versions AS share FROM transactions
+                UNION ALL SELECT transaction_number, 1 FROM resources
+                UNION ALL SELECT transaction_number, 1 FROM earlier_versions)
+            GROUP BY number HAVING sum(share) <> 0)
             """)
-        if let systems, systems > 0 {
-            problems.append("\(systems) token systems are not listed")
-        }
-        return problems
+        let transactions =
+            miscounted == 0
+            ? [] : ["\(miscounted ?? 0) transactions have a wrong count of versions"]
+        return try transactions + PostingsCheck(db).problems()
     }
 
     package func close() throws { try index.close() }
@@ -146,14 +142,15 @@ extension Index {
                 try files.copyItem(atPath: log, toPath: folder + "/" + fileName + "-wal")
             }
             let index = try IndexError.naming {
-                try Index(
+                try IndexConversion(directory: folder, seal: seal).run { _ in }
+                return try Index(
                     PageStore(directory: folder, seal), isWritable: false,
                     CursorSeal(storageRootKey: storageRootKey))
             }
             return IndexCopy(index: index, folder: folder)
         } catch {
             try? files.removeItem(atPath: folder)
-            throw error
+            throw error as? IndexError == .full ? IndexError.uncopied(folder: temporary) : error
         }
     }
 
@@ -163,96 +160,30 @@ extension Index {
         return stat(path, &status) == 0 ? Int(status.st_size) : 0
     }
 
-    /// Visits every record in the order of creation with all its rows. Rows of a search table that
+    /// Visits every record in the order of creation with all its rows. Keys of the postings that
     /// belong to no resource are counted in the result; a sound index has none. `visit` MUST NOT
     /// call the index.
     package func forEachRecord(_ visit: (IndexedRecord) throws -> Void) throws -> UInt64 {
         try read { db in
-            var merged = try SearchTable.all.map { try SearchTableWalk($0, db) }
+            var sums = try KeySums(db)
             let versions = try db.rows(
-                IndexVersionRow.select + "TRUE ORDER BY r.id, v.version")
+                IndexVersionRow.select { _ in "TRUE" } + " ORDER BY id, version")
             var nextVersion = try versions.next()
-            var orphans: UInt64 = 0
-            let rows = try db.rows(
-                "SELECT \(IndexRow.columns), r.entries FROM resources r ORDER BY r.id")
+            let rows = try db.rows(Candidate.select + "resources r ORDER BY r.id")
             while let row = try rows.next() {
-                let id = row.integer(IndexRow.idColumn)
-                let type = row.integer(IndexRow.typeColumn)
-                let name = try names.text(.type, type, db) ?? ""
+                let keyed = try KeyedResource(row)
                 var history = [IndexVersionRow]()
-                while let version = nextVersion, version.integer(0) == id {
-                    history.append(try IndexVersionRow(version, type: name))
+                while let next = nextVersion, next.integer(0) == keyed.id {
+                    history.append(try version(next, db))
                     nextVersion = try versions.next()
                 }
-                var entries = [SearchEntry]()
-                for index in merged.indices {
-                    orphans += try merged[index].skip(before: id)
-                    try merged[index].take(id, type: type) { entries.append(try unpack($0, db)) }
-                }
-                let packed = row.buffer(IndexRow.entriesColumn)
                 try visit(
                     IndexedRecord(
-                        row: IndexRow(row, type: name), versions: history, entries: entries,
-                        packedEntries: unpack(packed, row: id, db)))
+                        row: resource(row, db), versions: history,
+                        entries: unpack(keyed.entries, row: keyed.id, db),
+                        hasItsKeys: sums.take(keyed)))
             }
-            for index in merged.indices { orphans += try merged[index].skip(before: .max) }
-            return orphans
-        }
-    }
-}
-
-/// One search table in the order of its resources.
-private struct SearchTable {
-    let select: String
-    let entry: @Sendable (Row) -> PackedEntry
-
-    static let all = [
-        SearchTable(select: "resource, type, parameter, system, code FROM tokens") {
-            .token(parameter: $0.integer(2), system: $0.integer(3), code: $0.text(4))
-        },
-        SearchTable(select: "resource, type, parameter, value FROM strings") {
-            .string(parameter: $0.integer(2), value: $0.text(3))
-        },
-        SearchTable(select: "resource, type, parameter, low, high FROM dates") {
-            .date(parameter: $0.integer(2), low: $0.integer(3), high: $0.integer(4))
-        },
-        SearchTable(select: "resource, type, parameter, target_type, target FROM refs") {
-            .reference(parameter: $0.integer(2), type: $0.integer(3), target: $0.text(4))
-        },
-    ]
-}
-
-private struct SearchTableWalk {
-    private let table: SearchTable
-    private let cursor: RowCursor
-    private var row: Row?
-
-    init(_ table: SearchTable, _ db: Database) throws {
-        self.table = table
-        cursor = try db.rows("SELECT \(table.select) ORDER BY resource")
-        row = try cursor.next()
-    }
-
-    private var resource: Int64? { row?.integer(0) }
-
-    /// Steps over the rows of lower resources; how many there were.
-    mutating func skip(before id: Int64) throws -> UInt64 {
-        var count: UInt64 = 0
-        while let resource, resource < id {
-            count += 1
-            row = try cursor.next()
-        }
-        return count
-    }
-
-    /// Visits the rows of a resource. A row under another type than the resource's is found by no
-    /// search for it, and is left out.
-    mutating func take(
-        _ id: Int64, type: Int64, _ visit: (PackedEntry) throws -> Void
-    ) throws {
-        while let found = row, resource == id {
-            if found.integer(1) == type { try visit(table.entry(found)) }
-            row = try cursor.next()
+            return sums.untakenKeys
         }
     }
 }

@@ -53,18 +53,4 @@ package enum IndexText {
         }
         return false
     }
-
-    /// The first text behind all those that start with `prefix`, in the order of UTF-8 bytes; `nil`
-    /// if there is none.
-    static func end(ofPrefix prefix: String) -> String? {
-        var scalars = Array(prefix.unicodeScalars)
-        while let last = scalars.popLast() {
-            // Skip the surrogates; U+10FFFF has no successor.
-            let next = last.value == 0xD7FF ? 0xE000 : last.value + 1
-            guard let scalar = Unicode.Scalar(next) else { continue }
-            scalars.append(scalar)
-            return String(String.UnicodeScalarView(scalars))
-        }
-        return nil
-    }
 }

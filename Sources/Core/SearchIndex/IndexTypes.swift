@@ -14,15 +14,6 @@ package struct SearchEntry: Hashable, Sendable {
         self.parameter = parameter
         self.value = value
     }
-
-    /// The entry as stored in a search table; `nil` if it is only packed in the resource's row.
-    package var row: SearchEntry? {
-        switch value {
-        case .text, .group: nil
-        case .date(let low, let high, _): SearchEntry(parameter, .date(lowMs: low, highMs: high))
-        case .token, .string, .reference: self
-        }
-    }
 }
 
 /// The zones in which the two ends of a date were written, in minutes ahead of UTC.
@@ -210,7 +201,7 @@ package enum IndexError: Error, Sendable, Equatable, CustomStringConvertible {
 package enum IndexLimits {
     /// Rows of one page.
     package static let pageRowsMax = 1_000
-    /// Values over all clauses of a query: below SQLite's 32,766 bound variables, five a value.
+    /// Values over all clauses of a query, each of which may need seeks of its own.
     package static let alternativesMax = 6_000
     /// Queries that run at once.
     static let queriesMax = 5
@@ -219,9 +210,9 @@ package enum IndexLimits {
     /// SQLite's page cache of a reader, which every commit empties.
     static let readerCacheBytes = 2 << 20
     /// Unchanged pages that are kept decrypted for all readers.
-    static let sharedCacheBytes = MemoryProfile.scaled(64 << 20)
-    /// Changed pages that start a flush: an eighth of the database, within these bounds.
-    static let flushBytes = (32 << 20)...MemoryProfile.scaled(128 << 20)
+    static let sharedCacheBytes = MemoryProfile.scaled(192 << 20)
+    /// Changed pages that start a flush.
+    static let flushBytes = MemoryProfile.scaled(64 << 20)
     /// How long a change waits for its flush, which bounds the replay after a crash.
     static let flushSeconds = 10
     /// Replaced pages that a long read may keep in memory beyond a flush.
@@ -234,10 +225,14 @@ package enum IndexLimits {
     static let namesMax = 65_536
 }
 
-/// Thresholds of the query planner. They affect cost but not results, except for the last two.
+/// Thresholds of the query planner. They affect cost but not results, except for the time limit and
+/// `countMax`.
 package struct IndexPlanning: Sendable {
     /// A clause with fewer rows drives the query, without counting larger clauses further.
     package var fewRows = 256
+    /// Keys of another clause that may be scanned for each candidate, to exclude candidates without
+    /// reading their rows. A row costs as much as a hundred keys or more.
+    package var keysPerRow = 20
     /// From this many rows on, walking in order may cost less than collecting them (some 20 ms).
     package var manyRows = 20_000
     /// Candidates that such a walk may look at (some 10 ms) before the rows are collected.
@@ -249,6 +244,8 @@ package struct IndexPlanning: Sendable {
     /// The time limit for scanning rows. After it the page ends early with a cursor, and there is
     /// no total.
     package var judgesFor = Duration.seconds(10)
+
+    var postings = PostingLimits()
 
     /// Creates the defaults, chosen by measurement.
     package init() {}

@@ -26,7 +26,7 @@ final class ReaderPool: Sendable {
         state = Mutex(State(idle: [try vfs.connect(isReadOnly: true)]))
     }
 
-    /// Runs statements without a transaction of their own. A nested call gets the same connection.
+    /// Runs a few quick statements as of one commit. A nested call gets the same connection.
     func look<Result>(_ body: (Database) throws -> Result) throws -> Result {
         if let current { return try body(current.heldDatabase) }
         let connection = try take()
@@ -36,20 +36,20 @@ final class ReaderPool: Sendable {
                 state.idle.append(connection)
             }
         }
-        return try connection.withDatabase(body)
-    }
-
-    /// Runs statements as of one commit.
-    func read<Result>(_ body: (Database) throws -> Result) throws -> Result {
-        if let current { return try body(current.heldDatabase) }
-        queries.wait()
-        defer { queries.signal() }
-        return try look { db in
+        return try connection.withDatabase { db in
             try db.run("BEGIN")
             // It fails only where an error has ended the transaction already.
             defer { try? db.run("ROLLBACK") }
             return try body(db)
         }
+    }
+
+    /// The same for a query, which waits for its turn.
+    func read<Result>(_ body: (Database) throws -> Result) throws -> Result {
+        if let current { return try body(current.heldDatabase) }
+        queries.wait()
+        defer { queries.signal() }
+        return try look(body)
     }
 
     /// Waits for the reads that are running, without delaying others.

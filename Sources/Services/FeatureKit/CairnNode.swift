@@ -147,7 +147,8 @@ package final class CairnNode: Sendable {
         hosted = try CairnNode.hosted(configuration)
         index = try RecordIndex(
             directory, identity, contributors: features.all((any IndexContributor.Type).self),
-            planning: configuration.indexPlanning)
+            planning: configuration.indexPlanning
+        ) { configuration.startProgress("converting the search index", $0) }
         tokens = try ProvidersFile.allowedTokenHolder(directory, among: storage).map {
             [index] in TokenIndex($0, index, clock: clock)
         }

@@ -42,6 +42,8 @@ package struct NodeConfiguration: Sendable {
     package var etcd = EtcdSettings()
     /// The thresholds by which the index chooses its query plans.
     package var indexPlanning = IndexPlanning()
+    /// Is told how far a long step of the start is, from 0 to 1.
+    package var startProgress: @Sendable (_ step: String, _ done: Double) -> Void = { _, _ in }
 
     package init(
         directory: DataDirectory, founding: FoundingPlan = FoundingPlan(),

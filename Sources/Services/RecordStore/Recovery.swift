@@ -18,6 +18,8 @@ package struct Recovery {
     var submission: ([UInt8]) -> Submission? = { try? Submission(bytes: $0) }
     /// For how many blocks back the state can be proved.
     var stateHistoryBlocks = NodeConfiguration.stateHistoryBlocksDefault
+    /// As `NodeConfiguration.startProgress`.
+    var progress: @Sendable (_ step: String, _ done: Double) -> Void = { _, _ in }
 
     /// Applies the blocks that the state lacks; writes block 0 into an empty chain.
     ///
@@ -138,6 +140,7 @@ package struct Recovery {
             }
         }
         var waiting = [PublishedBlock]()
+        var waitingVersions = 0
         for height in next...tip.height {
             guard let block = try reader.block(height) else {
                 throw damaged(
@@ -148,17 +151,24 @@ package struct Recovery {
                 versions += try await indexer.versions(of: transaction)
             }
             waiting.append(PublishedBlock(height: height, versions: versions))
-            if waiting.count == Recovery.indexBatch {
+            waitingVersions += versions.count
+            if waiting.count == Recovery.indexBatch || waitingVersions >= Recovery.versionsMax {
                 try index.apply(waiting)
                 waiting.removeAll()
+                waitingVersions = 0
+                progress(Recovery.step, Double(height - next) / Double(tip.height + 1 - next))
             }
         }
         try index.apply(waiting)
         index.flush()
+        progress(Recovery.step, 1)
     }
 
     /// Blocks in one index transaction while catching up.
     private static let indexBatch = 64
+    /// Versions after which it ends earlier, to bound memory.
+    private static let versionsMax = 10_000
+    private static let step = "adding records to the search index"
 
     private func damaged(_ height: UInt64, _ what: String) -> NodeError {
         NodeError(
@@ -176,6 +186,7 @@ extension Recovery {
         let directory = configuration.directory
         let network = identity.genesis.digest
         stateHistoryBlocks = configuration.stateHistoryBlocks
+        progress = configuration.startProgress
         let store = try RocksLedgerStore(directory: directory.state)
         self.identity = identity
         state = LedgerState(store: store, contracts: contracts)

@@ -25,7 +25,3 @@ static inline int cairn_sqlite_bind_blob(
 ) {
     return sqlite3_bind_blob64(statement, place, count ? bytes : "", count, SQLITE_TRANSIENT);
 }
-
-static inline void cairn_sqlite_result_text(sqlite3_context *call, const char *text, long count) {
-    sqlite3_result_text64(call, text, count, SQLITE_TRANSIENT, SQLITE_UTF8);
-}

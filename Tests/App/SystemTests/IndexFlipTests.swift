@@ -5,8 +5,9 @@ import Testing
 /// One bit of the query index is wrong: behind the node's own seal, or on the disk.
 @Suite("One flipped bit in the index", .serialized)
 struct IndexFlipTests {
+    /// So small an index has no blocks of keys; `PostingsTests` damages those.
     static let tables = [
-        "resources", "versions", "tokens", "token_systems", "strings", "dates", "refs", "names",
+        "resources", "earlier_versions", "transactions", "recent_keys", "token_systems", "names",
     ]
 
     /// One bit of a value that a search or a read relies on, in each column of each table.
@@ -15,6 +16,7 @@ struct IndexFlipTests {
         let node = try await StoppedNode.make(seed: random.next())
         let index = try SealedIndex(node.data)
         let sound = try index.content()
+        let entries = try index.packedEntries()
         for table in IndexFlipTests.tables {
             let live = table == "names" ? IndexFlipTests.isNameLive : "TRUE"
             let rows = try FlippedRows(of: table, where: live, in: index)
@@ -28,6 +30,11 @@ struct IndexFlipTests {
                     change = rows.flip(column, &random)
                 }
                 let made = try #require(change, "\(table).\(rows.columns[column]) holds nothing")
+                // A few bits of compressed entries mean nothing.
+                if rows.columns[column] == "entries", try index.packedEntries() == entries {
+                    try index.restore(sound)
+                    continue
+                }
                 let found = try await node.inspect()
                 #expect(found.exit == 1, "\(item) \(made): \(found)")
                 #expect(found.damage.contains { $0.part == "index" }, "\(made): \(found)")
@@ -39,10 +46,8 @@ struct IndexFlipTests {
 
     /// Names that rows refer to; those of versions that were replaced may stay without any.
     private static let isNameLive = """
-        id IN (SELECT type FROM resources UNION SELECT type FROM tokens
-            UNION SELECT parameter FROM tokens UNION SELECT system FROM tokens
-            UNION SELECT parameter FROM strings UNION SELECT parameter FROM dates
-            UNION SELECT parameter FROM refs UNION SELECT target_type FROM refs)
+        id IN (SELECT type FROM resources
+            UNION SELECT parameter FROM token_systems UNION SELECT system FROM token_systems)
         """
 
     /// A name that became one of another kind is found by no search, though its text is the same.

@@ -49,6 +49,15 @@ struct SealedIndex {
         }
     }
 
+    /// Each resource's entries after decompression; `nil` for malformed ones.
+    func packedEntries() throws -> [[UInt8]?] {
+        try open(path) { db in
+            try db.all("SELECT entries FROM resources") {
+                EntryCompression.decompress($0.buffer(0))
+            }
+        }
+    }
+
     /// - Returns: whether one row was changed; a table may refuse the change.
     func execute(_ sql: String) throws -> Bool {
         try open(path) { db in

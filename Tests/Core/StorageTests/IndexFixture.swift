@@ -1,7 +1,7 @@
 import Crypto
 import Foundation
 import LedgerCore
-import SearchIndex
+@testable import SearchIndex
 import TestSupport
 import Testing
 
@@ -103,7 +103,7 @@ struct IndexFixture {
             records.append(record.row.record)
             let newest = self.newest[record.row.record]
             #expect(Set(record.entries) == Set(newest?.entries ?? []))
-            #expect(Set(record.packedEntries) == Set(newest?.entries ?? []))
+            #expect(record.hasItsKeys)
             #expect(record.entries.count == Set(record.entries).count)
             #expect(record.versions.map(\.version) == Array(1...(newest?.version ?? 1)))
             #expect(record.row.isDeleted == newest?.isDeleted)
@@ -237,6 +237,16 @@ struct IndexFixture {
         case .before(let wanted): return folded(text) < folded(wanted)
         case .after(let wanted): return folded(text) > folded(wanted)
         }
+    }
+}
+
+extension IndexPlanning {
+    /// Levels and blocks so small that a few hundred resources fill many of each.
+    static var tinyLevels: IndexPlanning {
+        var planning = IndexPlanning()
+        planning.postings = PostingLimits(
+            recentKeys: 20, bulkKeys: 60, firstLevelKeys: 50, ratio: 3, blockBytes: 90)
+        return planning
     }
 }
 

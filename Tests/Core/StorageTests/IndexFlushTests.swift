@@ -216,7 +216,7 @@ import Testing
         defer { index.pages.background.resume() }
         var batch = IndexBatch(appliedHeight: 1)
         batch.meta = [
-            ("filler", [UInt8](repeating: 1, count: IndexLimits.flushBytes.lowerBound * 3 / 2))
+            ("filler", [UInt8](repeating: 1, count: IndexLimits.flushBytes * 3 / 2))
         ]
         try index.apply(batch)
         try index.apply(IndexBatch(appliedHeight: 2))

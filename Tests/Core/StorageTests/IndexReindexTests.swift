@@ -36,7 +36,7 @@ import Testing
                 == [named("reindexed"), named("updated"), [], named("relabelled"), []])
         #expect(try index.resource(record: relabelled.record)?.access == [9])
         #expect(try index.meta("progress") == [1])
-        let orphans = try index.forEachRecord { #expect($0.entries == $0.packedEntries) }
+        let orphans = try index.forEachRecord { #expect($0.hasItsKeys) }
         #expect(orphans == 0)
         try index.close()
     }

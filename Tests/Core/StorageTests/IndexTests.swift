@@ -16,6 +16,7 @@ import Testing
         let folder = TestFolder()
         var planning = IndexPlanning()
         if tightPlanning {
+            planning = .tinyLevels
             // So that few resources are enough to take every way.
             planning.fewRows = 3
             planning.manyRows = 12
@@ -100,8 +101,8 @@ import Testing
         var query = IndexQuery(
             type: "Patient", clauses: [.lastUpdated(anyOf: [always])], sort: .lastUpdatedDescending,
             limit: 1_000)
-        let plan = try index.explain(query)
-        #expect(!plan.isEmpty && !plan.contains { $0.contains("TEMP B-TREE") }, "\(plan)")
+        let sources = try index.sources(of: query)
+        #expect(!sources.isEmpty && sources.allSatisfy(Self.looksAtAll))
         let expected = fixture.answer(query)
         var records = [Identifier]()
         var pages = 0
@@ -112,6 +113,10 @@ import Testing
             query.cursor = page.next
         } while query.cursor != nil
         #expect(records == expected && pages > 1)
+    }
+
+    private static func looksAtAll(_ source: QueryPlan.Source) -> Bool {
+        if case .inOrder = source { true } else { false }
     }
 
     /// Hides a third of all records, and looks them up to decide.
@@ -305,10 +310,8 @@ import Testing
         for clause in clauses {
             for sort in [IndexSort.creation, .lastUpdatedDescending] {
                 let query = IndexQuery(type: "Patient", clauses: [clause], sort: sort)
-                let plan = try index.explain(query)
-                #expect(!plan.isEmpty)
-                #expect(!plan.contains { $0.hasPrefix("SCAN") }, "\(plan)")
-                #expect(!plan.contains { $0.contains("resources_in_order") }, "\(plan)")
+                let sources = try index.sources(of: query)
+                #expect(!sources.isEmpty && !sources.contains(where: Self.looksAtAll), "\(clause)")
             }
         }
     }
@@ -337,7 +340,7 @@ import Testing
 
     @Test func readsGoOnDuringWrites() async throws {
         let folder = TestFolder()
-        let index = try Index.open(in: folder)
+        let index = try Index.open(in: folder, planning: .tinyLevels)
         var fixture = IndexFixture(seed: 10)
         try index.apply(fixture.batch(50))
         let batches = (0..<20).map { _ in fixture.batch(50) }

@@ -63,7 +63,7 @@ import Testing
         let index = try Self.index(folder, ["Ab\0c", "Ab"])
         #expect(try Self.find(.exact("Ab\0c"), index) == ["Ab\0c"])
         try index.erase(index.find(IndexQuery(type: "Patient")).rows.map(\.record))
-        #expect(try index.read { try $0.integer("SELECT count(*) FROM strings") } == 0)
+        #expect(try index.read { try $0.integer("SELECT count(*) FROM recent_keys") } == 0)
     }
 
     @Test func anIndexWithAnUnknownMigrationIsRefused() throws {
@@ -72,30 +72,5 @@ import Testing
         try index.write { try $0.execute("INSERT INTO grdb_migrations VALUES ('999')") }
         try index.close()
         #expect(throws: IndexError.newerVersion) { try Index.open(in: folder) }
-    }
-
-    @Test func aMigrationRefoldsTheStringsOfAnOlderIndex() throws {
-        let folder = TestFolder()
-        let index = try Self.index(folder, ["Wałęsa", "Groß"])
-        #expect(try index.isCurrent)
-        try index.write { db in
-            try db.execute("UPDATE strings SET folded = 'wałesa' WHERE folded = 'walesa'")
-            try db.execute("DELETE FROM grdb_migrations WHERE identifier = '2'")
-            try db.execute("DELETE FROM meta WHERE key = 'reading'")
-        }
-        let old = try index.find(
-            IndexQuery(
-                type: "Patient",
-                clauses: [.string(parameter: "name", anyOf: [.prefix("walesa")])]))
-        #expect(old.rows.isEmpty)
-        try index.close()
-        let copy = try Index.copy(of: folder)
-        #expect(try copy.integrityCheck() == [])
-        try copy.close()
-        let again = try Index.open(in: folder)
-        #expect(try Self.find(.prefix("walesa"), again) == ["Wałęsa"])
-        #expect(try Self.find(.prefix("gross"), again) == ["Groß"])
-        #expect(try !again.isCurrent)
-        try again.close()
     }
 }

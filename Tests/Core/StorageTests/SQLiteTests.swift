@@ -170,15 +170,4 @@ import Testing
         }
         #expect(try connection.withDatabase { try $0.integer("SELECT max(n) FROM t") } == 2_002)
     }
-
-    @Test func functionsGetAndReturnWholeValues() throws {
-        try withDatabase { db throws in
-            try db.define("repeated", argumentCount: 2) {
-                let text = String(decoding: $0.buffer(0), as: UTF8.self)
-                return String(repeating: text, count: Int($0.integer(1)))
-            }
-            let sql = "SELECT repeated(?, n - 1) FROM t"
-            #expect(try db.texts(sql, [.text("a\0")]) == ["", "a\0"])
-        }
-    }
 }

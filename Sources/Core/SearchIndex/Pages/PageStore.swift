@@ -30,15 +30,10 @@ final class PageStore: Sendable {
         var isFlushQueued = false
         /// Counts flushes, which cancel the timers set before them.
         var flushes = 0
-
-        /// Dirty pages that start a flush. They grow with the database, so that rows with random
-        /// keys keep sharing pages.
-        var batchPages: Int {
-            let bytes = IndexLimits.flushBytes
-            return min(
-                max(storedCount / 8, bytes.lowerBound / Page.size), bytes.upperBound / Page.size)
-        }
     }
+
+    /// Dirty pages that start a flush.
+    private static let batchPages = IndexLimits.flushBytes / Page.size
 
     /// Opens the database in a directory, applies the log that a crash left, and migrates it.
     init(directory: String, _ seal: PageSeal) throws {
@@ -99,7 +94,7 @@ final class PageStore: Sendable {
         }
         state.withLock { state in
             let fitting = (state.freeBytes ?? .max) / Page.size / 8
-            if dirty >= min(state.batchPages, fitting), !state.isFlushQueued {
+            if dirty >= min(Self.batchPages, fitting), !state.isFlushQueued {
                 state.isFlushQueued = true
                 schedule(state.flushes, inSeconds: 0)
             } else if wasClean {
@@ -117,10 +112,8 @@ final class PageStore: Sendable {
 
     /// Called before a write. Bounds memory by making the writer wait for a disk that is behind.
     func makeRoom() throws {
-        func isOverfull(_ state: State) -> Bool {
-            table.withLock { $0.dirty.count } >= state.batchPages * 3 / 2
-        }
-        if isOverfull(state.withLock { $0 }) { try flush(if: isOverfull) }
+        func isOverfull() -> Bool { table.withLock { $0.dirty.count } >= Self.batchPages * 3 / 2 }
+        if isOverfull() { try flush(if: { _ in isOverfull() }) }
     }
 
     // MARK: Flushes

@@ -60,37 +60,45 @@ final class CompiledLink {
         return found
     }
 
-    /// The resources at the far end of a reference.
-    func rows(of reference: Reference, _ db: Database) throws -> RowCursor {
-        let joined = "k CROSS JOIN resources r ON r.id = k.resource WHERE k.type = \(farType) AND"
-        let source =
-            if isReverse {
-                "refs \(joined) k.parameter = \(parameter) AND k.target = ? AND k.target_type = "
-                    + "\(reference.isCanonical ? IndexNames.none : nearType)"
-            } else if reference.isCanonical {
-                "tokens \(joined) k.parameter = \(urlParameter ?? 0) AND k.code = ? AND k.system = "
-                    + "\(IndexNames.none)"
-            } else {
-                "resources r WHERE r.type = \(farType) AND r.fhir_id = ? AND +r.deleted = 0"
+    /// The FHIR ids of the near resources that a far one of a reversed step refers to. The postings
+    /// lead only the other way.
+    func nearIds(of far: Candidate) throws -> [String] {
+        var ids = [String]()
+        _ = try far.hasValue(of: parameter) { value in
+            if case .reference(nearType, let id) = value {
+                ids.append(String(decoding: id, as: UTF8.self))
             }
-        return try db.rows(Candidate.select + source, [.text(reference.target)])
+            return false
+        }
+        return ids
     }
 
-    /// `targets(entries, parameter, type)`: the ids that a resource refers to, as a JSON array. The
-    /// table of references leads only the other way.
-    @Sendable static func targets(_ arguments: Database.Arguments) -> String {
-        let parameter = arguments.integer(1)
-        let wanted = arguments.integer(2)
-        var ids = [String]()
-        _ = PackedView.forEach(arguments.buffer(0)) { bytes in
-            if let entry = PackedView(bytes), entry.parameter == parameter,
-                case .reference(let type, let id) = entry.value, type == wanted
-            {
-                // Logical ids need no escapes.
-                ids.append("\"\(String(decoding: id, as: UTF8.self))\"")
+    /// Visits the resources at the far end of a reference in the order of creation, as rows of
+    /// `Candidate.select`, until the visitor returns `false`.
+    func forEachRow(of reference: Reference, _ postings: Postings, _ visit: (Row) throws -> Bool)
+        throws
+    {
+        let target = reference.target.utf8
+        guard isReverse || reference.isCanonical else {
+            _ = try postings.row(selectNamed, type: farType, fhirId: reference.target) {
+                try $0.integer(5) == 0 && visit($0)
             }
-            return true
+            return
         }
-        return "[\(ids.joined(separator: ","))]"
+        let key =
+            isReverse
+            ? PostingKey.references(parameter, to: target).name(farType)
+                .name(reference.isCanonical ? IndexNames.none : nearType)
+            : PostingKey(.token, farType, urlParameter ?? 0, IndexNames.none).text(target)
+        let select = try postings.db.statement(selectFar)
+        try postings.forEachSorted(KeyScan(key)) {
+            try select.first([.integer($0.resource)], read: visit) ?? true
+        }
     }
+
+    // The type tells the statements of two steps apart, so that each stays prepared.
+    private lazy var selectFar =
+        Candidate.select + "resources r WHERE r.id = ? AND r.type = \(farType)"
+    private lazy var selectNamed =
+        Candidate.select + "resources r \(Postings.ofFHIRID) AND r.type = \(farType)"
 }

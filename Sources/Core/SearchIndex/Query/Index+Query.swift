@@ -23,10 +23,11 @@ extension Index {
             throw IndexError.queryTooLarge
         }
         return try read { db in
+            let postings = try Postings(db)
             let planners = try queries.compactMap {
-                try QueryPlanner($0, after: cursor, scope, self, db)
+                try QueryPlanner($0, after: cursor, scope, self, postings)
             }
-            let run = QueryRun(matcher: Matcher(db, scope, for: planning.judgesFor))
+            let run = QueryRun(matcher: Matcher(postings, scope, for: planning.judgesFor))
             if first.countOnly {
                 guard let total = try run.count(planners, atMost: nil) else {
                     throw IndexError.queryTooLarge
@@ -66,17 +67,19 @@ extension Index {
             throw IndexError.queryTooLarge
         }
         try read { db in
-            guard let plan = try QueryPlanner(query, after: nil, chains, self, db)?.countPlan()
+            let postings = try Postings(db)
+            guard
+                let plan = try QueryPlanner(query, after: nil, chains, self, postings)?.countPlan()
             else { return }
-            let matcher = Matcher(db, chains, for: planning.judgesFor)
-            let rows = try db.rows(plan.sql, plan.arguments)
-            while let row = try rows.next() {
-                guard try matcher.holds(plan.remaining, Candidate(row: row)) else { continue }
+            let matcher = Matcher(postings, chains, for: planning.judgesFor)
+            try plan.forEach(postings) { candidate in
+                guard try matcher.holds(plan.remaining, candidate) else { return true }
+                let row = candidate.row
                 guard let record = row.identifier(1) else {
-                    throw IndexError.malformed(
-                        table: "resources", row: row.integer(IndexRow.idColumn))
+                    throw IndexError.malformed(table: "resources", row: candidate.id)
                 }
                 try visit(record, row.identifier(8), row.buffer(10))
+                return true
             }
         }
     }
@@ -84,25 +87,24 @@ extension Index {
     /// Whether a record matches all clauses. An `IndexScope` may call this within a query.
     package func holds(_ clauses: [IndexClause], for record: Identifier) throws -> Bool {
         try look { db in
-            try db.first(Candidate.select + "resources r WHERE r.record = ?", [.blob(record.bytes)])
-            { row in
+            let postings = try Postings(db)
+            return try postings.row(Self.selectCandidate, record: record) { row in
                 let clause = try CompiledClause(
                     .all(clauses), type: row.integer(IndexRow.typeColumn), names, db)
-                return try Matcher(db, .whole, for: planning.judgesFor).holds(
-                    clause, Candidate(row: row))
+                return try Matcher(postings, .whole, for: planning.judgesFor).holds(
+                    clause, Candidate(row))
             } ?? false
         }
     }
 
-    /// SQLite's plan for a query, one step a line, so that tests can verify index seeks.
-    package func explain(_ query: IndexQuery) throws -> [String] {
+    private static let selectCandidate = Candidate.select + "resources r " + Postings.ofRecord
+
+    /// Where the plans for a query's first page take their candidates from, for tests.
+    func sources(of query: IndexQuery) throws -> [QueryPlan.Source] {
         try read { db in
-            guard let planner = try QueryPlanner(query, after: nil, .whole, self, db) else {
-                return []
-            }
-            return try planner.pagePlans.filter { try !planner.isTooMuch($0) }.flatMap { plan in
-                try db.all("EXPLAIN QUERY PLAN " + plan.sql, plan.arguments) { $0.text(3) }
-            }
+            guard let planner = try QueryPlanner(query, after: nil, .whole, self, Postings(db))
+            else { return [] }
+            return try planner.pagePlans.filter { try !planner.isTooMuch($0) }.map(\.source)
         }
     }
 

@@ -2,27 +2,32 @@ import LedgerCore
 import SQLite
 
 /// A row of `resources` while a cursor stands on it. Its columns are read only when needed.
-struct Candidate {
+final class Candidate {
     static let select = "SELECT \(IndexRow.columns), r.entries FROM "
-    static let selectEntries = "SELECT r.id, r.entries FROM "
 
     let row: Row
-    var entriesColumn = IndexRow.entriesColumn
+    private var entries: [UInt8]?
+
+    init(_ row: Row) { self.row = row }
 
     var id: Int64 { row.integer(IndexRow.idColumn) }
-    var fhirId: String { row.text(3) }
+    var fhirId: String { row.fhirId }
     var lastUpdatedMs: Int64 { row.integer(6) }
 
     /// Whether any value of a parameter passes a test.
     func hasValue(of parameter: Int64, _ test: (PackedView.Value) throws -> Bool) throws -> Bool {
+        let entries = try entries ?? row.packedEntries(IndexRow.entriesColumn)
+        self.entries = entries
         var found = false
-        let isWhole = try PackedView.forEach(row.buffer(entriesColumn)) { bytes in
-            var head = bytes
-            guard head.takeVarint() == parameter, let entry = PackedView(bytes) else {
-                return true
+        let isWhole = try entries.withUnsafeBytes { entries in
+            try PackedView.forEach(entries) { bytes in
+                var head = bytes
+                guard head.takeVarint() == parameter, let entry = PackedView(bytes) else {
+                    return true
+                }
+                found = try test(entry.value)
+                return !found
             }
-            found = try test(entry.value)
-            return !found
         }
         guard isWhole else { throw IndexError.malformed(table: "resources", row: id) }
         return found
@@ -31,7 +36,7 @@ struct Candidate {
 
 /// Tests the candidates of one query. Chains pass only through what the scope admits.
 final class Matcher {
-    let db: Database
+    let postings: Postings
     let scope: IndexScope
     /// If not `nil`, collects the resources through which chains matched.
     private var linked: [IndexRow]?
@@ -40,8 +45,8 @@ final class Matcher {
     private var deadline: ContinuousClock.Instant?
     private var followedRows = 0
 
-    init(_ db: Database, _ scope: IndexScope, for duration: Duration) {
-        self.db = db
+    init(_ postings: Postings, _ scope: IndexScope, for duration: Duration) {
+        self.postings = postings
         self.scope = scope
         self.duration = duration
     }
@@ -97,15 +102,16 @@ final class Matcher {
     private func path(_ link: CompiledLink, _ reference: CompiledLink.Reference) throws
         -> [IndexRow]
     {
-        let rows = try link.rows(of: reference, db)
-        while let row = try rows.next() {
+        var path = [IndexRow]()
+        try link.forEachRow(of: reference, postings) { row in
             followedRows += 1
             // A page can end between candidates, but not within one.
             if followedRows % 1_024 == 0, isLate(by: duration) { throw IndexError.queryTooLarge }
-            guard let further = try linked(link.inner, Candidate(row: row)) else { continue }
+            guard let further = try linked(link.inner, Candidate(row)) else { return true }
             let far = try IndexRow(row, type: link.farName)
-            if try scope.admits(far) { return [far] + further }
+            if try scope.admits(far) { path = [far] + further }
+            return path.isEmpty
         }
-        return []
+        return path
     }
 }

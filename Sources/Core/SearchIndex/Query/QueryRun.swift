@@ -41,13 +41,12 @@ struct QueryRun {
             // Records hidden from the caller must not affect whether a total is returned.
             if matcher.scope.isWhole {
                 if let limit, try planner.hasCandidates(atLeast: limit) { return nil }
-                if let numbers = planner.numbers {
-                    total += try planner.count(numbers.sql, numbers.arguments, .max)
+                if let count = try planner.countWithoutRows() {
+                    total += count
                     continue
                 }
             }
-            guard var plan = try planner.countPlan() else { continue }
-            if matcher.scope.isWhole { plan.selectEntriesOnly() }
+            guard let plan = try planner.countPlan() else { continue }
             let parts = plan.remaining.conjuncts
             let test = parts.count == 1 ? parts[0] : plan.remaining
             let ending = try scan(plan) { candidate in
@@ -75,10 +74,14 @@ struct QueryRun {
         let followsReferences = whole.followsReferences
         var matches = [Match]()
         var last: (id: Int64, lastUpdatedMs: Int64)?
-        let ending = try scan(plan) { candidate in
+        var worst: IndexCursor? { matches.count == count ? matches.last?.place : nil }
+        let ending = try scan(plan) { key in
+            guard plan.followsFirstKey, let worst else { return .read }
+            return order.step(at: key, beating: worst)
+        } _: { candidate in
             last = (candidate.id, candidate.lastUpdatedMs)
-            let worst = matches.count == count ? matches.last?.place : nil
-            if plan.followsFirstKey, let worst, order.isBehind(candidate.row, worst) {
+            let worst = worst
+            if plan.followsFirstKey, let worst, order.isBehindInTime(candidate, worst) {
                 return false
             }
             guard try matcher.holds(plan.remaining, candidate) else { return true }
@@ -113,26 +116,30 @@ struct QueryRun {
 
     /// Visits the candidates of a plan until `visit` returns `false`.
     private func scan(
-        _ plan: QueryPlan,
+        _ plan: QueryPlan, step: (KeyBytes) -> QueryPlan.Step = { _ in .read },
         _ visit: (Candidate) throws -> Bool
     ) throws -> Ending {
-        let rows = try matcher.db.rows(plan.sql, plan.arguments)
         var candidates = 0
-        while let row = try rows.next() {
+        var ending = Ending.stopped
+        let isComplete = try plan.forEach(matcher.postings, step: step) { candidate in
             candidates += 1
             if candidates == 1 { _ = matcher.isLate() }
-            if candidates > plan.candidatesMax { return .usedUp }
-            let candidate = Candidate(row: row, entriesColumn: plan.entriesColumn)
-            guard try visit(candidate) else { return .stopped }
-            if candidates % Index.rowsBetween == 0, matcher.isLate() { return .outOfTime }
+            guard candidates <= plan.candidatesMax else {
+                ending = .usedUp
+                return false
+            }
+            guard try visit(candidate) else { return false }
+            guard candidates % Index.rowsBetween == 0, matcher.isLate() else { return true }
+            ending = .outOfTime
+            return false
         }
-        return .complete
+        return isComplete ? .complete : ending
     }
 }
 
 extension Array {
     /// The index of the first element of the second partition, by binary search.
-    fileprivate func partitioningIndex(where isInSecondPart: (Element) -> Bool) -> Int {
+    func partitioningIndex(where isInSecondPart: (Element) -> Bool) -> Int {
         var low = 0
         var high = count
         while low < high {

@@ -9,7 +9,7 @@ struct SortOrder {
     fileprivate static let textBytesMax = 128
 
     private let sort: IndexSort
-    private let keys: [(key: SortKey, parameters: [Int64])]
+    let keys: [(key: SortKey, parameters: [Int64])]
 
     init(_ sort: IndexSort, _ names: IndexNames, _ db: Database) throws {
         self.sort = sort
@@ -56,73 +56,9 @@ struct SortOrder {
         return IndexCursor(
             sort: sort, lastUpdatedMs: candidate.lastUpdatedMs, resource: candidate.id, key: bytes)
     }
-
-    /// The resources in the order of the values of the first key, from a cursor on. A resource
-    /// comes once for each value, and not at all without one. `nil` where no index has that order.
-    ///
-    /// - Parameter clauses: of the query; those on the key itself are tested in the index.
-    func walk(type: Int64, after cursor: IndexCursor?, _ clauses: [CompiledClause]) -> ClauseSeek
-        .Condition?
-    {
-        guard let (key, parameters) = keys.first, cursor?.key.first != 1 else { return nil }
-        var arguments: [SQLValue] = []
-        var source: String
-        let column: String
-        let joined =
-            "CROSS JOIN resources r ON r.id = k.resource WHERE k.type = \(type) AND k.parameter ="
-        switch (key.values, parameters.count) {
-        case (.fhirId, _):
-            source = "resources r WHERE r.type = \(type) AND +r.deleted = 0"
-            column = "r.fhir_id"
-        case (.lastUpdated, _):
-            source = "resources r WHERE r.type = \(type) AND r.deleted = 0"
-            column = "r.last_updated"
-        case (.strings, 1):
-            source = "strings k \(joined) \(parameters[0])"
-            column = "k.folded"
-        case (.ranges, 1):
-            let table = key.isDescending ? "dates k INDEXED BY dates_by_high" : "dates k"
-            source = "\(table) \(joined) \(parameters[0])"
-            column = key.isDescending ? "k.high" : "k.low"
-            for case .entry(parameters[0], .date(let dates)) in clauses where key.isSingleValued {
-                // The unary `+` keeps SQLite from choosing the other index and losing the order.
-                let conditions = dates.flatMap {
-                    $0.conditions(
-                        low: key.isDescending ? "+k.low" : "k.low",
-                        high: key.isDescending ? "k.high" : "+k.high", hasZones: true)
-                }
-                guard conditions.count == 1 else { continue }
-                source += " AND \(conditions[0].sql)"
-                arguments += conditions[0].arguments
-            }
-        default: return nil
-        }
-        if let cursor {
-            guard let start = key.value(beginning: cursor.key) else { return nil }
-            source += " AND \(column) \(key.isDescending ? "<=" : ">=") ?"
-            arguments.append(start)
-        }
-        return ClauseSeek.Condition(
-            sql:
-                "SELECT \(IndexRow.columns), r.entries, \(column) FROM \(source) ORDER BY \(column)"
-                + (key.isDescending ? " DESC" : ""), arguments: arguments)
-    }
-
-    /// Whether a row of `walk`, and so every unseen row after it, sorts after `place`.
-    func isBehind(_ row: Row, _ place: IndexCursor) -> Bool {
-        let key = keys[0].key
-        let column = IndexRow.entriesColumn + 1
-        let bytes =
-            key.isNumber ? key.bytes(row.integer(column)) : key.bytes(row.text(column).utf8)
-        return place.key.prefix(bytes.count).lexicographicallyPrecedes(bytes)
-    }
 }
 
 extension SortKey {
-    fileprivate var isNumber: Bool {
-        if case .ranges = values { true } else { values == .lastUpdated }
-    }
-
     private var mask: UInt8 { isDescending ? 0xFF : 0 }
 
     func bytes(_ number: Int64) -> [UInt8] {
@@ -134,15 +70,14 @@ extension SortKey {
         [0] + (Array(text.prefix(SortOrder.textBytesMax)) + [0]).map { $0 ^ mask }
     }
 
-    /// The value at the start of a cursor's bytes; `nil` where it was cut.
-    fileprivate func value(beginning bytes: [UInt8]) -> SQLValue? {
-        let plain = bytes.dropFirst().map { $0 ^ mask }
-        guard !isNumber else {
-            let bits: UInt64 = plain.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
-            return .integer(Int64(bitPattern: bits ^ 1 << 63))
-        }
-        let text = plain.prefix { $0 != 0 }
-        return text.count < SortOrder.textBytesMax
-            ? .text(String(decoding: text, as: UTF8.self)) : nil
+    /// The number at the start of a cursor's bytes.
+    func number(beginning bytes: [UInt8]) -> Int64 {
+        bytes.dropFirst().prefix(8).reduce(0) { $0 << 8 | Int64($1 ^ mask) } ^ .min
+    }
+
+    /// The text at the start of a cursor's bytes; `nil` where it was cut.
+    func text(beginning bytes: [UInt8]) -> [UInt8]? {
+        let text = Array(bytes.dropFirst().map { $0 ^ mask }.prefix { $0 != 0 })
+        return text.count < SortOrder.textBytesMax ? text : nil
     }
 }

@@ -158,12 +158,11 @@ struct IndexCheck {
                 found.fhirId == record.row.fhirId, found.isDeleted == wanted.row.deleted
             else { return "the index row of version \(wanted.row.version) differs from the chain" }
         }
-        let used = record.packedEntries.filter { entry in
+        let used = record.entries.filter { entry in
             !entry.parameter.hasPrefix(CustomParameter.entryPrefix)
                 || indexed.contains(String(entry.parameter.prefix { $0 != ":" }))
         }
-        guard Set(record.packedEntries.compactMap(\.row)) == Set(record.entries),
-            digest(used) == newest.entries || !isCurrent
+        guard record.hasItsKeys, digest(used) == newest.entries || !isCurrent
         else { return "the search rows differ from the record's content" }
         return nil
     }

@@ -24,7 +24,8 @@ package final class RecordIndex: Sendable {
     /// Opens it, made if absent.
     package init(
         _ directory: DataDirectory, _ identity: NodeIdentity,
-        contributors: [any IndexContributor.Type], planning: IndexPlanning = IndexPlanning()
+        contributors: [any IndexContributor.Type], planning: IndexPlanning = IndexPlanning(),
+        converting: IndexProgress = { _ in }
     ) throws {
         self.contributors = contributors
         lost = try LostVersions(directory)
@@ -33,7 +34,7 @@ package final class RecordIndex: Sendable {
             try SearchIndex.Index.open(
                 directory: directory.index, storageRootKey: identity.keys.storageRoot,
                 earlierRootKeys: identity.keys.earlierStorageRoots, secrets: directory.indexKey,
-                planning: planning)
+                planning: planning, converting: converting)
         }
         tracker = ReindexTracker(try RecordIndex.telling { [index] in try ReindexState(index) })
     }

@@ -1,6 +1,6 @@
 import ChainStore
 
-/// A search entry with its names as numbers: what a search row holds, and its packed form.
+/// A search entry with its names as numbers: the form in which it is packed.
 ///
 /// Packed: parameter varint · kind byte · then token: system varint, code; string: text; date: low
 /// and high, 8 bytes little-endian each, and their offsets of 2 unless both are 0; reference: type
@@ -66,7 +66,6 @@ enum PackedEntry {
 struct PackedEntries {
     /// Each one's length as varint, then itself.
     private(set) var bytes: [UInt8] = []
-    private(set) var entries: [PackedEntry] = []
     private var places: [Range<Int>] = []
     /// Those after the first `comparedMax`, for which comparing costs less than hashing.
     private var later: Set<[UInt8]> = []
@@ -76,13 +75,9 @@ struct PackedEntries {
 
     init(capacity: Int) {
         bytes.reserveCapacity(48 * capacity)
-        entries.reserveCapacity(capacity)
         places.reserveCapacity(capacity)
         encoded.reserveCapacity(256)
     }
-
-    /// The packed form of each entry.
-    var keys: [ArraySlice<UInt8>] { places.map { bytes[$0] } }
 
     /// Adds an entry unless it is there.
     mutating func add(_ entry: PackedEntry) {
@@ -97,7 +92,6 @@ struct PackedEntries {
         bytes.append(varint: UInt64(encoded.count))
         places.append(bytes.count..<bytes.count + encoded.count)
         bytes += encoded
-        entries.append(entry)
     }
 }
 
@@ -142,6 +136,21 @@ struct PackedView {
             value = .reference(type: type, target: rest)
         default: return nil
         }
+    }
+
+    /// Visits all entries of a resource, or throws if they are malformed.
+    static func forEach(
+        in entries: [UInt8], of resource: Int64, _ visit: (PackedView) throws -> Void
+    ) throws {
+        let malformed = IndexError.malformed(table: "resources", row: resource)
+        let isWhole = try entries.withUnsafeBytes { bytes in
+            try forEach(bytes) { entry in
+                guard let view = PackedView(entry) else { throw malformed }
+                try visit(view)
+                return true
+            }
+        }
+        guard isWhole else { throw malformed }
     }
 
     /// Visits the entries in `bytes`; `false` if they are malformed. The visitor's `false` stops.

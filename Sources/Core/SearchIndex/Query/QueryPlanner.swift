@@ -1,0 +1,180 @@
+import SQLite
+
+/// Chooses how a query is answered.
+///
+/// There are three strategies. *Collect*: take the rows of the most selective clause, intersect
+/// them with the postings of others where that is cheap, and test the rest. *Along a key*: scan the
+/// postings of an exact value, already in creation order, until the page is full. *In order*: if no
+/// clause is selective, scan and test all resources in order; if that does not fill a page soon,
+/// collect after all, unless there are millions of rows. Counting scans to the end by the cheapest
+/// strategy.
+struct QueryPlanner {
+    let query: IndexQuery
+    let order: SortOrder
+    let cursor: IndexCursor?
+    /// All that must hold.
+    let clauses: [CompiledClause]
+    private let type: Int64
+    private let planning: IndexPlanning
+    private let postings: Postings
+    private var driver: Driver?
+
+    /// The clause whose rows are the candidates.
+    private struct Driver {
+        let sought: SoughtRows
+        /// Counted no further than `IndexPlanning.manyRows`.
+        let rows: Int
+        /// The clauses still to be tested on its rows.
+        let remaining: [CompiledClause]
+    }
+
+    /// `nil` if nothing can match.
+    init?(
+        _ query: IndexQuery, after cursor: IndexCursor?, _ scope: IndexScope, _ index: Index,
+        _ postings: Postings
+    ) throws {
+        let db = postings.db
+        guard let type = try index.names.number(.type, query.type, db) else { return nil }
+        let whole = try CompiledClause(.all(query.clauses), type: type, index.names, db)
+        guard !whole.isNever else { return nil }
+        self.query = query
+        self.type = type
+        planning = index.planning
+        self.postings = postings
+        // Chains cost most, and so are tested last.
+        clauses =
+            whole.conjuncts.filter { !$0.followsReferences }
+            + whole.conjuncts.filter(\.followsReferences)
+        order = try SortOrder(query.sort, index.names, db)
+        self.cursor = cursor
+        let seeks = try clauses.map { try ClauseSeek($0, type: type, db) }
+        guard let (place, ids) = try chooseDriver(seeks), let seek = seeks[place] else { return }
+        var isTested = clauses.map { _ in true }
+        isTested[place] = !seek.isExact || !scope.isWhole && clauses[place].followsReferences
+        var found: [Int64]?
+        if ids.count < planning.manyRows, !seek.looksAtAll, !seek.isEstimated {
+            var candidates = ids.sortedUniquely()
+            for (other, seek) in seeks.enumerated() where other != place {
+                let keysMax = planning.keysPerRow * candidates.count
+                guard let seek, let fewer = try seek.filter(candidates, postings, keysMax: keysMax)
+                else { continue }
+                candidates = fewer
+                isTested[other] = !seek.isExact
+            }
+            found = candidates
+        }
+        driver = Driver(
+            sought: SoughtRows(seek, found: found), rows: found?.count ?? ids.count,
+            remaining: zip(clauses, isTested).filter(\.1).map(\.0))
+    }
+
+    /// The plans to try for a page, one after the other.
+    var pagePlans: [QueryPlan] {
+        guard !order.hasKeys else {
+            // Sorting by keys takes every match, unless an index has the order of the first.
+            guard driver?.rows ?? .max >= planning.manyRows / 10,
+                let walk = order.walk(type: type, after: cursor, clauses)
+            else { return plans(.creation, after: nil) }
+            let first = QueryPlan(
+                source: walk, type: type, remaining: .all(clauses),
+                candidatesMax: 4 * planning.walkMax + query.limit, followsFirstKey: true)
+            return [first] + plans(.creation, after: nil)
+        }
+        let plans = plans(query.sort, after: cursor)
+        guard plans.count > 1, var first = plans.last else { return plans }
+        first.candidatesMax = planning.walkMax
+        return [first] + plans
+    }
+
+    /// The plan that visits every match.
+    func countPlan() throws -> QueryPlan? {
+        try plans(.creation, after: nil).first { try !isTooMuch($0) }
+    }
+
+    /// The number of matches, if it can be told without reading their rows.
+    func countWithoutRows() throws -> Int? {
+        guard let driver else { return clauses.isEmpty ? try countAll(upTo: .max) : nil }
+        return driver.remaining.isEmpty ? try driver.sought.count(postings) : nil
+    }
+
+    /// Whether counting would look at so many rows.
+    func hasCandidates(atLeast limit: Int) throws -> Bool {
+        guard let driver else { return try countAll(upTo: limit) == limit }
+        guard limit > planning.manyRows, driver.rows == planning.manyRows else {
+            return driver.rows >= limit
+        }
+        return try estimate(driver.sought.seek, upTo: limit).count == limit
+    }
+
+    /// Whether to skip a plan that would collect millions of rows, which cannot be interrupted and
+    /// ties up a reader. The check takes some milliseconds, so it runs only when a plan is tried.
+    func isTooMuch(_ plan: QueryPlan) throws -> Bool {
+        guard let seek = plan.collected else { return false }
+        return try estimate(seek, upTo: planning.collectMax).count == planning.collectMax
+    }
+
+    private func countAll(upTo limit: Int) throws -> Int {
+        let sql =
+            "SELECT count(*) FROM (SELECT 1 FROM resources WHERE type = ? AND deleted = 0 LIMIT ?)"
+        return Int(try postings.db.integer(sql, [.integer(type), .int(limit)]) ?? 0)
+    }
+
+    /// The first ids that a seek would visit, whose number tells its cost.
+    private func estimate(_ seek: ClauseSeek, upTo limit: Int) throws -> [Int64] {
+        var ids = [Int64]()
+        guard limit > 0 else { return ids }
+        try seek.forEach(postings, isEstimating: true) { id in
+            ids.append(id)
+            return ids.count < limit
+        }
+        return ids
+    }
+
+    /// Plans that give every match in the order of creation or time; the last is never skipped.
+    private func plans(_ sort: IndexSort, after cursor: IndexCursor?) -> [QueryPlan] {
+        func inOrder() -> QueryPlan {
+            QueryPlan(
+                source: .inOrder(sort.select(type: type, after: cursor)), type: type,
+                remaining: .all(clauses))
+        }
+        guard let driver else { return [inOrder()] }
+        let remaining = CompiledClause.all(driver.remaining)
+        if sort == .creation, !driver.sought.areKnown, let key = driver.sought.seek.ordered {
+            var scan = KeyScan(key)
+            if let cursor { scan.begin(at: key.resource(cursor.resource + 1)) }
+            return [
+                QueryPlan(
+                    source: .along([scan], isDescending: false), type: type, remaining: remaining)
+            ]
+        }
+        var collecting = QueryPlan(
+            source: .collected(driver.sought, sort, after: cursor), type: type, remaining: remaining
+        )
+        if driver.rows < planning.manyRows { return [collecting] }
+        collecting.collected = driver.sought.seek
+        return [collecting, inOrder()]
+    }
+
+    /// The clause with the fewest rows, and their estimate, which goes no further than needed. One
+    /// that must look at every value is not estimated, and is taken only if the others have many.
+    private func chooseDriver(_ seeks: [ClauseSeek?]) throws -> (index: Int, ids: [Int64])? {
+        let sought = seeks.indices.filter { seeks[$0]?.looksAtAll == false }
+        let scanned = seeks.indices.first { seeks[$0]?.looksAtAll == true }
+        for bound in [planning.fewRows, planning.manyRows] {
+            var best: (index: Int, ids: [Int64])?
+            for index in sought {
+                guard let seek = seeks[index] else { continue }
+                let ids = try estimate(seek, upTo: min(bound, best?.ids.count ?? bound))
+                // If both clauses have many rows, prefer the one whose rows are already in order.
+                let isBetter = best.map { best in
+                    ids.count < best.ids.count
+                        || (ids.count == bound && seeks[best.index]?.ordered == nil)
+                }
+                if isBetter ?? true { best = (index, ids) }
+            }
+            if let best, best.ids.count < bound { return best }
+            if bound == planning.manyRows, scanned == nil, let best { return best }
+        }
+        return scanned.map { ($0, []) }
+    }
+}
