@@ -38,6 +38,7 @@ struct ReleasePromiseTests {
         for (server, records) in members {
             let client = try await server.client()
             try await expectRecords(records, at: client)
+            #expect(server.stderr.contains("converting the search index"), "\(server.stderr)")
             try await expectReindexing(of: records, at: client)
             #expect(try await client.get("/fhir/\(expected.erased)").status == 410)
             let body = Data(Sample.patient(family: "Later").utf8)

@@ -24,10 +24,12 @@ import Testing
     }
 
     /// Of the node's kind: with a secret beside the storage root key.
-    private static func open(_ folder: TestFolder, _ secrets: TestFolder) throws -> Index {
+    private static func open(
+        _ folder: TestFolder, _ secrets: TestFolder, planning: IndexPlanning = IndexPlanning()
+    ) throws -> Index {
         try Index.open(
             directory: folder.path, storageRootKey: Index.testKey,
-            secrets: secrets.path + "/index.key")
+            secrets: secrets.path + "/index.key", planning: planning)
     }
 
     private static func search(_ index: Index) throws -> UInt64? {
@@ -88,19 +90,29 @@ import Testing
             var random = item.random
             let folder = TestFolder()
             let secrets = TestFolder()
-            let index = try Self.open(folder, secrets)
-            var batch = IndexBatch(appliedHeight: 1)
-            batch.versions = (0..<1_500).map { number in
+            var planning = IndexPlanning()
+            planning.postings.recentKeys = 100
+            planning.postings.firstLevelKeys = 300
+            planning.postings.ratio = 3
+            let index = try Self.open(folder, secrets, planning: planning)
+            // Compression and front coding leave random text, ids and digests as they are.
+            let versions = (0..<1_500).map { number in
                 var version = Self.version(number, subject: Identifier(using: &random), &random)
                 let word = number % 8 == 0 ? "erased" : "living"
                 let count = number % 100 == 0 ? 900 : Int.random(in: 1...20, using: &random)
-                let text = "\(version.locator)" + String(repeating: word, count: count)
-                version.entries = [SearchEntry("name", .string(text))]
+                let noise = (0..<count).map { _ in String(random.next(), radix: 36) + word }
+                version.entries = [SearchEntry("name", .string(noise.joined()))]
                 return version
             }
-            try index.apply(batch)
+            for start in stride(from: 0, to: 1_500, by: 20) {
+                var batch = IndexBatch(appliedHeight: 1)
+                batch.versions = Array(versions[start..<start + 20])
+                try index.apply(batch)
+            }
             try index.flush()
-            try index.erase(stride(from: 0, to: 1_500, by: 8).map { batch.versions[$0].record })
+            #expect(try index.read { try Postings($0).levels.count } > 3)
+            let erased = stride(from: 0, to: 1_500, by: 8).map { versions[$0] }
+            try index.erase(erased.map(\.record))
             let count = index.pages.table.withLock { $0.count }
             try index.close()
             let path = index.pages.seal.location(of: "\(folder.path)/\(Index.fileName)")
@@ -114,6 +126,14 @@ import Testing
                     / Page.usableSize * Page.size)
             #expect(clear.range(of: Data("living".utf8)) != nil)
             #expect(clear.range(of: Data("erased".utf8)) == nil, "\(item)")
+            func isKept(_ version: IndexableVersion) -> [Bool] {
+                let ids = [version.record, version.subject].compactMap { $0?.bytes }
+                return (ids + [version.transaction.bytes]).map {
+                    clear.range(of: Data($0.suffix(12))) != nil
+                }
+            }
+            #expect(isKept(versions[1]) == [true, true, true])
+            #expect(!erased.prefix(20).flatMap(isKept).contains(true), "\(item)")
             withExtendedLifetime(secrets) {}
         }
     }

@@ -1,0 +1,90 @@
+import LedgerCore
+import SQLite
+@testable import SearchIndex
+import TestSupport
+import Testing
+
+/// FHIR ids are kept in two forms, and share keys with record ids.
+@Suite struct IndexIdTests {
+    @Test(arguments: [false, true]) func aTakenIdGoesToItsFirstOwner(inOneBatch: Bool) throws {
+        let folder = TestFolder()
+        let index = try Index.open(in: folder)
+        var fixture = IndexFixture(seed: 1)
+        var all = (0..<7).map { _ in fixture.version(of: nil) }
+        for place in all.indices { all[place].type = place == 6 ? "Observation" : "Patient" }
+        // The id of an earlier record, of a later one, a text twice, and that of another type.
+        all[1].fhirId = all[0].fhirId
+        all[2].fhirId = all[3].fhirId
+        all[4].fhirId = "mrn-1"
+        all[5].fhirId = "mrn-1"
+        all[6].fhirId = all[0].fhirId
+        for versions in inOneBatch ? [all] : all.map({ [$0] }) {
+            var batch = IndexBatch(appliedHeight: 1)
+            batch.versions = versions
+            try index.apply(batch)
+        }
+        for (place, version) in all.enumerated() {
+            let id = [1, 3, 5].contains(place) ? "\(version.locator)" : version.fhirId
+            #expect(try index.resource(record: version.record)?.fhirId == id)
+            #expect(try index.resource(type: version.type, fhirId: id)?.record == version.record)
+        }
+        #expect(try index.resource(type: "Patient", fhirId: "\(all[4].record)") == nil)
+        #expect(try index.resource(type: "Patient", fhirId: all[0].fhirId.uppercased()) == nil)
+    }
+
+    /// Pages that follow the postings, against one page that was collected and sorted.
+    @Test(arguments: [false, true]) func sortedPagesGiveEachResourceOnce(isDescending: Bool) throws
+    {
+        let folder = TestFolder()
+        var planning = IndexPlanning.tinyLevels
+        planning.fewRows = 3
+        planning.manyRows = 12
+        let index = try Index.open(in: folder, planning: planning)
+        var fixture = IndexFixture(seed: 2)
+        var batch = IndexBatch(appliedHeight: 1)
+        batch.versions = (0..<300).map { number in
+            var version = fixture.version(of: nil)
+            let chosen = ["mrn-\(number)", "A\(number)", "\(number)", "a\(number)Z", "c-\(number)"]
+            version.fhirId = fixture.pick([version.fhirId, version.fhirId, fixture.pick(chosen)])
+            return version
+        }
+        try index.apply(batch)
+        let ids = batch.versions.filter { $0.type == "Patient" }.map(\.fhirId).sorted()
+        for values in [SortKey.Values.fhirId, .lastUpdated, .strings(["name"]), .ranges(["date"])] {
+            var query = IndexQuery(
+                type: "Patient", sort: .keys([SortKey(values, isDescending: isDescending)]),
+                limit: 1_000)
+            let expected = try index.find(query).rows.map(\.fhirId)
+            #expect(expected.sorted() == ids)
+            if values == .fhirId { #expect(expected == (isDescending ? ids.reversed() : ids)) }
+            query.limit = 2
+            var found = [String]()
+            repeat {
+                let page = try index.find(query)
+                found += page.rows.map(\.fhirId)
+                query.cursor = page.next
+            } while query.cursor != nil
+            #expect(found == expected, "\(values)")
+        }
+    }
+
+    @Test func aLookupFindsItsRecordWhileKeysMoveBetweenLevels() async throws {
+        let folder = TestFolder()
+        let index = try Index.open(in: folder, planning: .tinyLevels)
+        var fixture = IndexFixture(seed: 3)
+        let batches = (0..<150).map { height in
+            var batch = IndexBatch(appliedHeight: UInt64(height))
+            batch.versions = (0..<5).map { _ in fixture.version(of: nil) }
+            return batch
+        }
+        try index.apply(batches[0])
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { for batch in batches.dropFirst() { try index.apply(batch) } }
+            for _ in 0..<2_000 {
+                let record = batches[Int(try index.appliedHeight ?? 0)].versions[0].record
+                #expect(try index.resource(record: record) != nil)
+            }
+            try await group.waitForAll()
+        }
+    }
+}
