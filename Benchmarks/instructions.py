@@ -28,6 +28,7 @@ RISE_MAX = 0.05
 CLIENTS = 16
 STORED = 200
 PAGE = 20
+FIRST_READ_ROUNDS = 24
 
 
 @dataclass
@@ -43,13 +44,13 @@ def concept(system: str, code: str, display: str) -> dict[str, object]:
     return {"coding": [{"system": system, "code": code, "display": display}]}
 
 
-def height() -> dict[str, object]:
+def height(patient: str = "p") -> dict[str, object]:
     categories = "http://terminology.hl7.org/CodeSystem/observation-category"
     return dict(
         resourceType="Observation", status="final",
         category=[concept(categories, "vital-signs", "Vital signs")],
         code=concept("http://loinc.org", "8302-2", "Body height"),
-        subject={"reference": "Patient/p"}, effectiveDateTime="2024-03-01T10:00:00Z",
+        subject={"reference": f"Patient/{patient}"}, effectiveDateTime="2024-03-01T10:00:00Z",
         valueQuantity=dict(value=171.2, unit="cm", system="http://unitsofmeasure.org", code="cm"))
 
 
@@ -58,25 +59,33 @@ def bundle(method: str, url: str, resources: list[dict[str, object]]) -> bytes:
     return json.dumps(dict(resourceType="Bundle", type="transaction", entry=entries)).encode()
 
 
+def store(node: Cairn, patient: str, count: int) -> list[str]:
+    """Stores a patient with Observations, and returns their paths."""
+    node.post(bundle("PUT", f"Patient/{patient}", [dict(resourceType="Patient", id=patient)]))
+    answer = node.post(bundle("POST", "Observation", [height(patient)] * count)).decode()
+    return [f"/fhir/{name}" for name in re.findall(r"(Observation/\w+)/_history", answer)]
+
+
 def workloads(node: Cairn) -> list[Workload]:
-    """Stores one patient's Observations, and returns the requests to count."""
-    node.post(bundle("PUT", "Patient/p", [dict(resourceType="Patient", id="p")]))
-    answer = node.post(bundle("POST", "Observation", [height()] * STORED)).decode()
-    stored = [f"/fhir/{name}" for name in re.findall(r"(Observation/\w+)/_history", answer)]
+    """Stores what the requests need, and returns the requests to count."""
+    # Enough for the warm-up too, so that none is read twice.
+    unread = store(node, "q", CLIENTS * (FIRST_READ_ROUNDS + FIRST_READ_ROUNDS // 4))
     return [
         Workload("livez", ["/livez"], 60),
-        Workload("read", stored, 50),
+        Workload("read", store(node, "p", STORED), 50),
+        Workload("uncached read", unread, FIRST_READ_ROUNDS),
         Workload("search", [f"/fhir/Observation?patient=p&code=8302-2&_count={PAGE}"], 8),
         Workload("create", ["/fhir/Observation"], 30, json.dumps(height()).encode()),
         Workload("transaction", ["/fhir"], 1, bundle("POST", "Observation", [height()] * PAGE)),
     ]
 
 
-def send(node: Cairn, headers: dict[str, str], work: Workload, rounds: int) -> None:
+def send(node: Cairn, headers: dict[str, str], work: Workload, rounds: int, start: int = 0) -> None:
+    """Sends the paths in turn, from the one at `start` on."""
     def client(first: int) -> None:
         with closing(http.client.HTTPConnection(node.address.removeprefix("http://"), timeout=600)) as line:
             for number in range(first, first + rounds):
-                path = work.paths[number % len(work.paths)]
+                path = work.paths[(start + number) % len(work.paths)]
                 line.request("POST" if work.body else "GET", path, work.body, headers)
                 response = line.getresponse()
                 answer = response.read()
@@ -124,9 +133,10 @@ def measure(program: str, folder: Path, keep: Path | None) -> Iterator[tuple[str
             run("callgrind_control", "--instr=on", node.pid)
             for number, work in enumerate(all_work, 1):
                 headers = node.headers()
-                send(node, headers, work, max(work.rounds // 4, 1))  # Warms the caches.
+                warm_up = max(work.rounds // 4, 1)
+                send(node, headers, work, warm_up)
                 run("callgrind_control", "--zero", node.pid)
-                send(node, headers, work, work.rounds)
+                send(node, headers, work, work.rounds, start=CLIENTS * warm_up)
                 run("callgrind_control", "--dump", node.pid)
                 profile, requests = folder / f"profile.{number}", work.rounds * CLIENTS
                 if keep:

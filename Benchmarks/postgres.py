@@ -8,9 +8,9 @@ parts:
   import   copies of the Synthea bundles with fresh ids, four at a time, a transaction each
   disk     the node's folder after that import, against the size of the resources as compact JSON
   create   single Observations on one connection, then at 64
-  read     random resources by id at 64 connections
-  search   a patient's Observations of one code, 20 to a page, at 64 connections
-  scale    Cairn alone: a large import, its last rate against its first, then first search pages
+  read     resources by id at 64 connections, each too rarely for its key to stay cached
+  search   a full page of 20 of a patient's vital signs, at 64 connections
+  scale    Cairn alone: a large import, its later rates against its first, then first search pages
 """
 import argparse
 import itertools
@@ -23,7 +23,6 @@ import sys
 import tempfile
 import time
 import uuid
-from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -53,6 +52,7 @@ SEARCHES = [
     "Patient?_id={patient}&_revinclude=Condition:patient",
 ]
 SEARCH_RUNS = 15
+SCALE_STEP = 100_000
 PAGE = 20
 Item = TypeVar("Item")
 
@@ -136,24 +136,25 @@ def disk(node: Cairn, json_bytes: int, count: int, settle_seconds: int) -> None:
 
 def compare_search(node: Cairn, database: Postgres, patients: list[tuple[str, list[Any]]],
                    seconds: int) -> None:
-    """Searches each patient's most frequent code. A patient is her path and her resources."""
-    requests, selects, sizes = [], [], []
+    """Searches the patients who fill a page. A patient is her path and her resources."""
+    requests, selects = [], []
     for path, rows in patients:
-        codes = Counter((row["subject"]["reference"], coding["code"]) for row in rows
-                        if row["resourceType"] == "Observation" for coding in row["code"]["coding"])
-        for (subject, code), _ in codes.most_common(1):
-            request = f"/fhir/Observation?patient={path}&code={code}&_count={PAGE}"
-            wanted = compact({"resourceType": "Observation", "subject": {"reference": subject},
-                              "code": {"coding": [{"code": code}]}})
-            select = f"SELECT resource FROM resources WHERE resource @> $json${wanted}$json$ LIMIT {PAGE};"
-            sizes.append(len(json.loads(node.request(request)[1]).get("entry", [])))
-            if sizes[-1] != len(database.execute(select).splitlines()):
-                sys.exit(f"the two servers find different numbers of results for {request}")
+        subject = next((row["subject"] for row in rows if row["resourceType"] == "Observation"), {})
+        request = f"/fhir/Observation?patient={path}&category=vital-signs&_count={PAGE}"
+        wanted = compact({"resourceType": "Observation",
+                          "subject": {"reference": subject.get("reference")},
+                          "category": [{"coding": [{"code": "vital-signs"}]}]})
+        select = f"SELECT resource FROM resources WHERE resource @> $json${wanted}$json$ LIMIT {PAGE};"
+        size = len(json.loads(node.request(request)[1]).get("entry", []))
+        if size != len(database.execute(select).splitlines()):
+            sys.exit(f"the two servers find different numbers of results for {request}")
+        if size == PAGE:
             requests.append((request, ""))
             selects.append(select)
+    if not requests:
+        sys.exit(f"no patient has {PAGE} vital signs")
     ours, cpu = node.rate(requests, seconds)
-    report(f"search, {statistics.mean(sizes):.0f} results on average", ours,
-           database.rate(selects, seconds), cpu)
+    report("search", ours, database.rate(selects, seconds), cpu)
 
 
 def compare(node: Cairn, database: Postgres, data: Synthea, options: argparse.Namespace) -> None:
@@ -177,9 +178,7 @@ def compare(node: Cairn, database: Postgres, data: Synthea, options: argparse.Na
     paths = [re.findall(r"(\w+/[^/]+)/_history", entry["response"]["location"])[0]
              for answer in answers for entry in json.loads(answer)["entry"]]
     if "read" in options.parts:
-        # Lua limits the constants of one script.
-        reads = [(f"/fhir/{path}", "") for path in paths[::len(paths) // 10_000 + 1]]
-        ours, cpu = node.rate(reads, options.seconds)
+        ours, cpu = node.rate([(f"/fhir/{path}", "") for path in paths], options.seconds)
         select = f"\\set id random(1, {count})\nSELECT resource FROM resources WHERE id = :id;"
         report("read", ours, database.rate([select], options.seconds), cpu)
     patients = [path for path in paths if path.startswith("Patient/")][:100]
@@ -200,17 +199,22 @@ def compare(node: Cairn, database: Postgres, data: Synthea, options: argparse.Na
             report(f"create, {connections} at a time, {each:,.0f} bytes written", ours, theirs, cpu)
 
 
-def fill(node: Cairn, data: Synthea, count: int) -> None:
-    """Imports in ten equal steps, and compares the last with the first."""
+def fill(node: Cairn, data: Synthea, count: int) -> int:
+    """Imports in equal steps, compares each with the first, and returns the number imported."""
     for bundle in data.shared:
         node.post(bundle.encode())
-    rates = []
-    for step in range(10):
-        chosen = list(data.choose(count // 10))
+    chosen = list(data.choose(min(SCALE_STEP, count)))
+    step = sum(size for _, size in chosen)
+    rates: list[float] = []
+    while len(rates) * step < count:
+        before = node.cpu_seconds()
         seconds, _ = timed(lambda patient: len(node.post(data.copy(patient[0]).encode())), chosen)
-        rates.append(sum(size for _, size in chosen) / seconds)
-        print(f"scale: tenth {step + 1}: {rates[-1]:,.0f} resources a second", flush=True)
-    print(f"scale: the import ends at {rates[-1] / rates[0]:.2f} of its first rate")
+        rates.append(step / seconds)
+        print(f"scale: up to {len(rates) * step:,}: {rates[-1]:,.0f} resources a second, "
+              f"{rates[-1] / rates[0]:.2f} of the first rate, "
+              f"{(node.cpu_seconds() - before) / step * 1e6:,.0f} µs of the node's CPU each",
+              flush=True)
+    return len(rates) * step
 
 
 def search(node: Cairn) -> None:
@@ -235,14 +239,12 @@ def scale(program: str, folder: Path, data: Synthea, options: argparse.Namespace
     folder.mkdir(exist_ok=True)
     with cairn(program, folder / "data") as node:
         if not is_filled:
-            fill(node, data, options.scale)
-            chosen = list(data.choose(options.scale // 10))
-            rows = [row for pieces, _ in chosen[:len(data.patients)]
-                    for row in resources("".join(pieces))]
+            count = fill(node, data, options.scale)
+            rows = [row for pieces, _ in data.patients for row in resources("".join(pieces))]
             each = sum(len(compact(row).encode()) for row in rows) // len(rows)
-            count = 10 * sum(size for _, size in chosen)
             disk(node, each * count, count, options.settle)
         search(node)
+        print(f"scale: memory peaked at {node.peak_memory_bytes() / 1e6:,.0f} MB")
 
 
 def main() -> None:

@@ -2,6 +2,7 @@
 import glob
 import http.client
 import os
+import random
 import re
 import secrets
 import shutil
@@ -57,23 +58,34 @@ class Cairn:
         fields = Path(f"/proc/{self.pid}/stat").read_text().rsplit(")", 1)[1].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
+    def peak_memory_bytes(self) -> int:
+        status = Path(f"/proc/{self.pid}/status").read_text()
+        return int(re.findall(r"VmHWM:\s+(\d+)", status)[0]) * 1024
+
     def written_bytes(self) -> int:
         """To files and sockets."""
         return int(re.findall(r"wchar: (\d+)", Path(f"/proc/{self.pid}/io").read_text())[0])
 
     def rate(self, requests: list[tuple[str, str]], seconds: int,
              connections: int = CONNECTIONS) -> tuple[float, float]:
-        """Sends random ones of these paths and bodies: requests a second, and CPU seconds each."""
-        script = self.data.parent / "requests.lua"
-        calls = ",\n".join(
-            f'{{"POST", "{path}", [====[{body}]====]}}' if body else f'{{"GET", "{path}"}}'
-            for path, body in requests)
+        """Sends these paths and one-line bodies, shuffled once and then in turn, so that a cache
+        smaller than the list never helps: requests a second, and CPU seconds each."""
+        script, listing = self.data.parent / "requests.lua", self.data.parent / "requests.txt"
+        shuffled = random.sample(requests, len(requests))
+        listing.write_text("".join(f"{path} {body}\n" for path, body in shuffled))
         script.write_text(f"""
-            local all = {{{calls}}}
+            local all, sent = {{}}, 0
             function init()
-                for i, r in ipairs(all) do all[i] = wrk.format(r[1], r[2], nil, r[3]) end
+                for line in io.lines([[{listing}]]) do
+                    local path, body = line:match("(%S+) (.*)")
+                    all[#all + 1] = body == "" and wrk.format("GET", path)
+                        or wrk.format("POST", path, nil, body)
+                end
             end
-            function request() return all[math.random(#all)] end""")
+            function request()
+                sent = sent + 1
+                return all[sent % #all + 1]
+            end""")
         headers = [word for pair in self.headers().items() for word in ("-H", ": ".join(pair))]
         before = self.cpu_seconds()
         report = run("wrk", "-t1", f"-c{connections}", f"-d{seconds}", "--timeout", "30",
