@@ -3,6 +3,7 @@ package import Crypto
 import Foundation
 package import LedgerCore
 import SQLite
+import Synchronization
 
 /// The query index of one node (`DIR/index/index.sqlite`): what FHIR search, reads by id and
 /// histories need, rebuildable from chain and vault.
@@ -21,6 +22,8 @@ package final class Index: Sendable {
     /// `nil` for a copy that is only read.
     let writer: DatabaseConnection?
     let names = IndexNames()
+    /// Made by the first large batch. The running write has it meanwhile.
+    let records = Mutex<RecordFilter?>(nil)
     let planning: IndexPlanning
     let cursors: CursorSeal
     /// `nil` if the index's key is never rotated.

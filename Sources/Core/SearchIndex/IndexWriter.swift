@@ -1,9 +1,13 @@
 import LedgerCore
 import SQLite
+import Synchronization
 
 /// Applies one batch inside one write transaction.
 struct IndexWriter {
     private let db: Database
+    private let index: Index
+    /// The index's, during `apply`.
+    private var known: RecordFilter?
     private var names: IndexNames.Pending
     private var nextResource: Int64
     private var keys: PendingKeys
@@ -20,6 +24,7 @@ struct IndexWriter {
 
     init(_ db: Database, _ index: Index) throws {
         self.db = db
+        self.index = index
         names = IndexNames.Pending(index.names)
         keys = PendingKeys(db, index.planning.postings)
         versions = VersionWriter(db)
@@ -28,6 +33,11 @@ struct IndexWriter {
     }
 
     mutating func apply(_ batch: IndexBatch) throws {
+        known = index.records.withLock { $0.take() }
+        defer { index.records.withLock { [filter = known.take()] in $0 = filter } }
+        if known?.isFull ?? true, batch.versions.count >= RecordFilter.versionsMin {
+            known = try RecordFilter(postings, resources: Int(nextResource))
+        }
         for record in batch.erased { try erase(record) }
         for version in batch.versions { try apply(version) }
         try keys.flush()
@@ -74,6 +84,7 @@ struct IndexWriter {
             try flushKeys()
         }
         pendingRecords.insert(record)
+        guard known?.mayContain(record) ?? true else { return (nil, false) }
         var isNamed = false
         let stored = try postings.first(.record(record)) { [db] id in
             let stored = try db.first(Self.selectStored, [.integer(id)]) {
@@ -94,6 +105,7 @@ struct IndexWriter {
             try flushKeys()
             pendingRecords.insert(record)
         }
+        if let asRecord, known?.mayContain(asRecord) == false { return false }
         return try postings.row(Self.selectTaken, type: type, fhirId: fhirId) { _ in } != nil
     }
 
@@ -134,7 +146,11 @@ struct IndexWriter {
         if !isRecordId || isNamed, try isTaken(version.fhirId, type: type, by: version.record) {
             fhirId = "\(version.locator)"
         }
-        if let fhirId { pendingFHIRIds.insert(fhirId) }
+        known?.insert(version.record)
+        if let fhirId {
+            pendingFHIRIds.insert(fhirId)
+            if let id = Identifier(lowercaseHex: fhirId.utf8) { known?.insert(id) }
+        }
         let resource = KeyedResource(
             id: nextResource, record: version.record, type: type, chosenFHIRId: fhirId,
             subject: version.subject, isDeleted: version.isDeleted,

@@ -130,7 +130,7 @@ package final class Vault: Sendable {
 
     /// Marks locators as being put. Throws `refused` where one is kept already or is on its way.
     func reserve(_ locators: [Identifier]) throws {
-        for locator in locators where try catalogue.contains(locator) {
+        if let locator = try catalogue.firstKept(of: locators) {
             throw VaultError.refused("locator \(locator) is already in use")
         }
         let isFresh = incoming.withLock { incoming in

@@ -6,7 +6,8 @@ import Testing
 
 /// FHIR ids are kept in two forms, and share keys with record ids.
 @Suite struct IndexIdTests {
-    @Test(arguments: [false, true]) func aTakenIdGoesToItsFirstOwner(inOneBatch: Bool) throws {
+    @Test(arguments: [false, true], [0, RecordFilter.versionsMin])
+    func aTakenIdGoesToItsFirstOwner(inOneBatch: Bool, others: Int) throws {
         let folder = TestFolder()
         let index = try Index.open(in: folder)
         var fixture = IndexFixture(seed: 1)
@@ -20,7 +21,7 @@ import Testing
         all[6].fhirId = all[0].fhirId
         for versions in inOneBatch ? [all] : all.map({ [$0] }) {
             var batch = IndexBatch(appliedHeight: 1)
-            batch.versions = versions
+            batch.versions = versions + (0..<others).map { _ in fixture.version(of: nil) }
             try index.apply(batch)
         }
         for (place, version) in all.enumerated() {
@@ -30,6 +31,18 @@ import Testing
         }
         #expect(try index.resource(type: "Patient", fhirId: "\(all[4].record)") == nil)
         #expect(try index.resource(type: "Patient", fhirId: all[0].fhirId.uppercased()) == nil)
+    }
+
+    /// The filter of known records is made from the postings, here after a restart.
+    @Test func aLargeBatchUpdatesTheRecordsThatAreThere() throws {
+        let folder = TestFolder()
+        var fixture = IndexFixture(seed: 4)
+        for _ in 0..<2 {
+            let index = try Index.open(in: folder, planning: .tinyLevels)
+            for count in [5, 200, 5, 200] { try index.apply(fixture.batch(count)) }
+            try fixture.checkRows(of: index)
+            try index.close()
+        }
     }
 
     /// Pages that follow the postings, against one page that was collected and sorted.

@@ -27,6 +27,7 @@ package final class RocksLedgerStore: LedgerStore {
     /// Whether an earlier version of this program wrote it, whose state tree this one cannot read.
     package let isOlderForm: Bool
     private let cache = EntryCache()
+    private let treePages = TreePageCache()
 
     /// Opens the folder, made if absent. A read-only open changes no file in it and refuses
     /// commits. What an earlier version wrote is emptied, and built again from the chain.
@@ -95,6 +96,7 @@ package final class RocksLedgerStore: LedgerStore {
                     if let value { batch.put(key, value) } else { batch.delete(key) }
                 }
             }
+            for (name, bytes) in commit.nodes { treePages.note(name, bytes) }
             applied = AppliedHead(height: commit.height, bytes: commit.head)
         }
     }
@@ -107,6 +109,7 @@ package final class RocksLedgerStore: LedgerStore {
         try store.write(durable: false) { batch in
             for (key, value) in nodes { batch.put(RocksLedgerStore.key(.node, key), value) }
         }
+        for (name, bytes) in nodes { treePages.note(name, bytes) }
     }
 
     package func prune(below height: UInt64) throws {
@@ -122,6 +125,7 @@ package final class RocksLedgerStore: LedgerStore {
                 for row in rows { batch.put(RocksLedgerStore.key(row.kind, row.key), row.value) }
                 if let head { batch.put(RocksLedgerStore.key(.head, []), LedgerEntry.encode(head)) }
             }
+            treePages.removeAll()
             applied = head
         }
     }
@@ -145,7 +149,10 @@ package final class RocksLedgerStore: LedgerStore {
     }
 
     /// Flushes and releases the folder; later calls throw.
-    package func close() { applied.withLock { _ in cache.changing(nil) { store.close() } } }
+    package func close() {
+        applied.withLock { _ in cache.changing(nil) { store.close() } }
+        treePages.removeAll()
+    }
 
     /// Reads everything and checks every checksum; the number of entries. See `KeyValueStore`.
     @discardableResult
@@ -162,6 +169,7 @@ package final class RocksLedgerStore: LedgerStore {
 
     package func get(_ kind: LedgerKind, _ key: [UInt8]) throws -> [UInt8]? {
         func load() throws -> [UInt8]? { try store.get(RocksLedgerStore.key(kind, key)) }
+        if kind == .node, let page = treePages.page(key) { return page }
         return try kind == .state ? cache.value(key, load: load) : load()
     }
 

@@ -53,7 +53,7 @@ struct PageTable {
         return .memory(page)
     }
 
-    /// Keeps a page that was read from the database file in this generation.
+    /// Keeps a page as the database file has it in this generation.
     mutating func cache(_ page: Page, _ number: Int) {
         guard dirty[number] == nil, flushing[number] == nil else { return }
         if recent.count >= IndexLimits.sharedCacheBytes / Page.size / 2 {
@@ -96,5 +96,10 @@ struct PageTable {
         return flushing
     }
 
-    mutating func endFlush() { flushing = [:] }
+    /// The written pages stay cached: the next merges and most searches need the newest ones.
+    mutating func endFlush() {
+        let written = flushing
+        flushing = [:]
+        for (number, page) in written { cache(page, number) }
+    }
 }

@@ -171,6 +171,10 @@ package final class Catalogue: Sendable {
 
     func contains(_ locator: Identifier) throws -> Bool { try locations.contains(locator) }
 
+    func firstKept(of locators: [Identifier]) throws -> Identifier? {
+        try locations.firstKept(of: locators)
+    }
+
     /// Whether the catalogue has every segment of a version.
     package func containsWhole(_ locator: Identifier) throws -> Bool {
         let segments = try locations.segments(locator)

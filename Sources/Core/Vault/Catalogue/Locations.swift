@@ -153,6 +153,13 @@ struct Locations: Sendable {
         try vaultErrors { try store.get([1] + locator.bytes + [0, 0, 0, 0]) } != nil
     }
 
+    /// The first of many versions of which any part is kept.
+    func firstKept(of locators: [Identifier]) throws -> Identifier? {
+        let keys = locators.map { [1] + $0.bytes + [0, 0, 0, 0] }
+        return try vaultErrors { try store.get(many: keys) }.firstIndex { $0 != nil }
+            .map { locators[$0] }
+    }
+
     /// Where the catalogue keeps a pack's record.
     func record(of pack: Identifier) throws -> (file: UInt64, offset: Int) {
         guard let row = try row(of: pack) else { throw damaged("pack \(pack)") }

@@ -39,8 +39,8 @@ extension Vault {
     func add(_ record: PackRecord, to joined: inout Joined) async throws {
         let locations = (Location.all(pack: record.pack, entries: record.entries) ?? [])
             .sorted { $0.content.offset < $1.content.offset }
-        let kept = try locations.filter { try keystore.keeps($0.content.locator) }
-        let locators = Set(kept.map(\.content.locator))
+        let locators = try keystore.kept(locations.map(\.content.locator))
+        let kept = locations.filter { locators.contains($0.content.locator) }
         guard !kept.isEmpty, joined.locators.isDisjoint(with: locators) else { return }
         let bytes = try await bytes(of: record)
         joined.add(kept, of: record.pack, from: bytes)

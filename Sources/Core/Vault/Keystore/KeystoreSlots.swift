@@ -135,6 +135,12 @@ extension Keystore {
         try vaultErrors { try store.get(Self.slotKey(locator)) } != nil
     }
 
+    /// Those of many versions whose slots are kept.
+    func kept(_ locators: [Identifier]) throws -> Set<Identifier> {
+        let slots = try vaultErrors { try store.get(many: locators.map(Self.slotKey)) }
+        return Set(zip(locators, slots).compactMap { $1 == nil ? nil : $0 })
+    }
+
     /// Visits the locators whose slots a key scope holds, in order.
     package func locators(in handle: Identifier, _ visit: (Identifier) throws -> Void) throws {
         let prefix = [4] + handle.bytes

@@ -72,7 +72,7 @@ extension Vault {
     func replace(_ packs: [Identifier], with record: PackRecord) throws -> Bool {
         try noting.withLock { _ in
             let locators = Set(record.entries.map(\.locator))
-            guard try locators.allSatisfy(keystore.keeps) else { return false }
+            guard try keystore.kept(Array(locators)) == locators else { return false }
             return try catalogue.merge(packs, into: record)
         }
     }
