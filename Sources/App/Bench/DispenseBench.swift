@@ -2,7 +2,7 @@ import CairnKit
 
 /// Dispenses over HTTP at one node, which is also the prescriber's.
 enum DispenseBench {
-    /// Each for a patient of its own, and large enough never to run out.
+    /// Each for a patient of its own, and nearly a year's supply, the most without an alert.
     private static let prescriptions = 1_000
     private static let connections = 128
 
@@ -48,7 +48,7 @@ enum DispenseBench {
                 {"resourceType":"MedicationRequest","id":"p\(number)","status":"active",\
                 "intent":"order",\(about(number)),"reasonCode":[{"text":"Otitis media"}],\
                 "dosageInstruction":[{"text":"One capsule every 8 hours"}],\
-                "dispenseRequest":{"quantity":{"value":1000000,"unit":"capsules"}}}
+                "dispenseRequest":{"quantity":{"value":1000,"unit":"capsules"}}}
                 """
             let name = JSONObject(["family": "Patient \(number)"])
             let bundle = JSONObject.transaction([

@@ -12,6 +12,7 @@ import Testing
 
     /// What names say beside the fields of all.
     private static let more: [[String]: Set<String>] = [
+        ["dispense"]: ["server_cpu_ms"],
         ["ledger"]: ["cpu_us", "half_p50_ms", "half_p99_ms"],
         ["ledger", "--prefill", "5000"]: [
             "cpu_us", "half_p50_ms", "half_p99_ms", "late_rate", "late_ratio", "disk_bytes",
@@ -52,7 +53,7 @@ import Testing
         ["load"], ["read"], ["vault-small"], ["program"], ["channels"],
         ["ledger", "--prefill", "5000"], ["catchup"], ["submit"], ["submit", "--single"],
         ["read", "--ledger"], ["vault-put"], ["vault-get"], ["vault-repair"], ["file"],
-        ["vault-share"], ["vault-erase"], ["receipts"], ["decision"], ["timing"],
+        ["vault-share"], ["vault-erase"], ["receipts"], ["decision"], ["timing"], ["dispense"],
     ]
 
     @Test(.soak, arguments: usual + (Soak.isOn ? soaked : []))
