@@ -15,6 +15,7 @@ import shutil
 import signal
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -29,6 +30,8 @@ CLIENTS = 16
 STORED = 200
 PAGE = 20
 FIRST_READ_ROUNDS = 24
+# Until the index has flushed what was stored, which would otherwise be counted for the reads.
+SETTLE_SECONDS = 11
 
 
 @dataclass
@@ -130,6 +133,7 @@ def measure(program: str, folder: Path, keep: Path | None) -> Iterator[tuple[str
     with cairn(program, folder / "data", under=callgrind(folder)) as node:
         try:
             all_work = workloads(node)
+            time.sleep(SETTLE_SECONDS)
             run("callgrind_control", "--instr=on", node.pid)
             for number, work in enumerate(all_work, 1):
                 headers = node.headers()
