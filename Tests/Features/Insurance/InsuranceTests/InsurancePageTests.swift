@@ -194,8 +194,21 @@ extension TestPerson {
                 pharmacist, drug + "/answer", ["text": "A generic" + Console.markup])
             try await officer.wait(drug, for: "answered.<p", "A generic")
             #expect(try await !officer.sees(drug, "Knee scan").contains(Console.markup))
+
+            // The payment is on the ledger, but only the insurer's node has its amount.
+            try await network.stop(network[2])
             try await console.submit(officer, drug + "/pay", ["reference": "T-2"])
-            try await pharmacist.sees("/home", "10.80 EUR paid")
+            try await network.stop(network[1])
+            try await network.start(network[2])
+            try await network.agree()
+            try await pharmacist.sees("/home", "Payment sent", "12.00 EUR billed")
+            try await pharmacist.sees(drug, "Amounts may be out of date")
+            let document = try await pharmacist.get("/api/v1" + drug)
+            #expect(document.text.contains(#""outdated":true"#))
+            #expect(try await pharmacist.get(drug + "/confirm").status == 503)
+            try await network.start(network[1])
+            try await pharmacist.wait("/home", for: "10.80 EUR paid")
+            try await pharmacist.sees(drug + "/confirm", "10.80 EUR", "T-2")
         }
     }
 }

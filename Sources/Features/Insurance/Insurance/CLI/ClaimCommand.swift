@@ -14,11 +14,15 @@ struct ClaimCommand: ParsableCommand {
         reasons?.map(\.rawValue).joined(separator: "  ")
     }
 
+    private static func warning(_ claim: ClaimDocument) -> String? {
+        claim.outdated == true ? "amounts may be out of date" : nil
+    }
+
     private static func line(_ claim: ClaimDocument) -> String {
         let amounts = claim.billed.map { "  \(claim.benefit ?? "") of \($0) " }
         return columns(
             claim.id, claim.status.rawValue, claim.patient, claim.provider, claim.insurer)
-            + (amounts ?? "") + columns(claim.currency, words(claim.reasons))
+            + (amounts ?? "") + columns(claim.currency, words(claim.reasons), warning(claim))
     }
 
     private static func lines(_ claim: ClaimDocument) -> [String] {
@@ -26,7 +30,7 @@ struct ClaimCommand: ParsableCommand {
         let facts: KeyValuePairs<String, String?> = [
             "patient": claim.patient, "provider": claim.provider, "insurer": claim.insurer,
             "policy": claim.policy, "plan": claim.plan, "paid": claim.paid, "due": claim.due,
-            "reasons": words(claim.reasons),
+            "reasons": words(claim.reasons), "warning": warning(claim),
         ]
         for case (let name, let value?) in facts { lines.append("\(name): \(value)") }
         for line in claim.lines ?? [] {

@@ -91,6 +91,9 @@ struct ClaimViewer: InsurancePart {
                 entry = try await self.ledger.entry(id)
             }
             found = try view(id, entry, claim: Data(claim.content), outcome: report?.outcome)
+            if report?.outcome?.commitment ?? Data() != entry.commitment {
+                found?.isOutdated = true
+            }
             if fetches {
                 found?.withheld = try await insurance.discloser.withheld(
                     claim, entry, report, reader)

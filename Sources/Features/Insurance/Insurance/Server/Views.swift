@@ -125,6 +125,9 @@ struct ClaimView: Codable, Sendable {
     /// insurer sets it only when the whole bill is withheld.
     var withheld: [WithheldRecord]?
     var actions: Set<ClaimAction> = []
+    /// Set at the provider while the ledger names a newer outcome than the one it has fetched. The
+    /// status is then current, but the amounts and events may not be.
+    var isOutdated: Bool?
 
     /// Whether the claim is not sent until the patient consents.
     var isHeld: Bool { withheld?.contains { $0.reason == .billNotPermitted } == true }

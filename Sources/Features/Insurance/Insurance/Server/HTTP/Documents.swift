@@ -33,7 +33,7 @@ struct ClaimDocument: Codable, Sendable {
     let use, patient, policy, plan, currency, billed, benefit, patientShare, paid, due: String?
     let summary, officer: String?
     let reasons: [AdjudicationReason]?
-    let automatic: Bool?
+    let automatic, outdated: Bool?
     let actions: [ClaimAction]?
     /// These five are absent in a list.
     var lines: [Line]?
@@ -66,6 +66,7 @@ extension ClaimDocument {
         reasons = result?.reasons.nonEmpty
         officer = view.officer
         automatic = result == nil ? nil : view.isAutomatic
+        outdated = view.isOutdated
         actions = ClaimAction.allCases.filter(view.actions.contains).nonEmpty
     }
 

@@ -139,8 +139,10 @@ extension ClaimView {
 
     /// The amount that matters in its state, and which one that is.
     fileprivate var amountWords: String? {
-        if isPayable { return "\(Local.number(money(due))) due" }
-        if [.paid, .settled].contains(status) { return "\(Local.number(money(paid))) paid" }
+        if isOutdated != true {
+            if isPayable { return "\(Local.number(money(due))) due" }
+            if [.paid, .settled].contains(status) { return "\(Local.number(money(paid))) paid" }
+        }
         let amount = adjudication.flatMap { $0.billed > 0 ? money($0.billed) : nil } ?? billed
         return amount.map { "\(Local.number($0)) billed" }
     }

@@ -49,6 +49,10 @@ extension ClaimView {
     }
 
     fileprivate func sentence(isForPatient: Bool) -> String {
+        if isOutdated == true {
+            return localized(
+                "\(insurer) has newer details, which have not arrived. Amounts may be out of date.")
+        }
         let refund =
             due < 0
             ? " "

@@ -98,6 +98,11 @@ extension InsuranceHandler {
 
     func confirmationForm() async throws -> Response {
         let claim = try await claim(for: .confirm, "confirmed")
+        guard claim.isOutdated != true else {
+            throw NodeError(
+                .unavailable, "the amount of this payment has not arrived from \(claim.insurer)",
+                hint: "try again when the insurer's node can be reached")
+        }
         let payment = claim.events.last { $0.kind == .paid }
         let reference = payment?.text.map { ", reference \($0)" } ?? ""
         let sentence =
