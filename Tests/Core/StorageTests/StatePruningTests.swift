@@ -19,10 +19,7 @@ import Testing
         let heights = UInt64(40)
         let floor = UInt64(29)
         for height in 0..<heights {
-            var commit = LedgerCommit(
-                height: height, head: [],
-                block: BlockPlace(
-                    position: ChainPosition(segment: 0, offset: 0, length: 1), firstLeaf: 0))
+            var commit = Self.commit(at: height)
             for place in places where Int.random(in: 0..<3, using: &random) == 0 {
                 let isGone =
                     Int.random(in: 0..<5, using: &random) == 0 && place != PageName.root
@@ -44,10 +41,13 @@ import Testing
         #expect(oldest < floor)
         let needed = written.filter { StatePruningTests.isNeeded($0.key, oldest, written) }
         #expect(needed.count < written.count / 2)
-        // RocksDB merges files by itself, with what processor time others leave; the last ones may
-        // wait for more.
+        // RocksDB prunes only when it has enough new files to compact, so the chain goes on.
         var left = try pages(of: store)
-        for _ in 0..<3_000 where left.count > needed.count + places.count * 4 {
+        for height in heights..<3_000 where left.count > needed.count + places.count * 4 {
+            var commit = Self.commit(at: height)
+            commit.nodes.append((PageName.root, [UInt8(heights - 1)]))
+            try store.commit(commit)
+            try store.flush()
             try await Task.sleep(for: .milliseconds(20))
             left = try pages(of: store)
         }
@@ -57,6 +57,12 @@ import Testing
         // What has no version stays whatever happens.
         #expect(try store.stateNode(PageName.root) == [UInt8(heights - 1)])
         #expect(try store.stateNode([0xff, 0, 0, 0, 0, 0, 0, 0, 9]) == [1])
+    }
+
+    private static func commit(at height: UInt64) -> LedgerCommit {
+        let position = ChainPosition(segment: 0, offset: 0, length: 1)
+        return LedgerCommit(
+            height: height, head: [], block: BlockPlace(position: position, firstLeaf: 0))
     }
 
     /// Whether a state at or above the floor reads the page.
