@@ -9,7 +9,7 @@
 # Without names it takes all entries, of which SOAK_PART=i/n takes those with number mod n = i - 1.
 # CAIRN_SEED=N begins libFuzzer's randomness; what it does depends on time, too.
 #
-# What ends a fuzzer (a crash, a sanitizer's finding, 10 s for one input, more than the memory below)
+# What ends a fuzzer (a crash, a sanitizer's finding, more time or memory than the limits below)
 # is left in .build/fuzz/findings, and its run is told how to repeat it. A fuzzer starts from the
 # corpus beside this file; what it finds new goes to .build/fuzz/corpus.
 set -euo pipefail
@@ -32,8 +32,9 @@ if [ $# -eq 0 ]; then
 fi
 [ ${#entries[@]} -gt 0 ] || exit 0
 
-# What one input may take: decoders allocate what they read, and no more.
-limits=(-max_len=65536 -timeout=10 -rss_limit_mb=1024 -malloc_limit_mb=64)
+# What one input may take: decoders allocate what they read, and no more. The timeout is by the wall
+# clock, and in the soak a fuzzer gets only what the tests and the other fuzzers leave of the cores.
+limits=(-max_len=65536 -timeout=120 -rss_limit_mb=1024 -malloc_limit_mb=64)
 seed=$((${CAIRN_SEED:-0} % 4294967296))
 
 ln -sfn ../../Sources .build-sources

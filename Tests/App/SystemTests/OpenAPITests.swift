@@ -6,6 +6,8 @@ import Testing
 /// Every route of a real node against the API's own description, by schemathesis.
 @Suite("The API as described")
 struct OpenAPITests {
+    private static let operationsInPart = 80
+
     @Test(
         .soak,
         .enabled("schemathesis needs python3 with venv, pip and a network", Schemathesis.isWanted))
@@ -18,19 +20,29 @@ struct OpenAPITests {
             #expect(try await bench.client.send("POST", "/fhir/Patient", body).status == 201)
         }
         // The long run outlasts a token, so each part gets its own.
-        let methods = ["GET", "POST", "PUT"]
-        let parts =
-            methods.map { ["--include-method", $0] } + [
-                methods.flatMap { ["--exclude-method", $0] }
-            ]
+        let names = try await operationNames(bench)
+        let parts = stride(from: 0, to: names.count, by: Self.operationsInPart).map {
+            names[$0...].prefix(Self.operationsInPart).flatMap { ["--include-name", $0] }
+        }
         for filter in Soak.isOn ? parts : [[]] {
             let token = try await bench.server.token()
             let result = try await Schemathesis.check(
                 [bench.server.url, token, String(seed), Soak.isOn ? "20" : "1"] + filter)
             #expect(result.exit == 0, "\(result)")
+            let wanted = filter.count { $0.contains(" /") && !$0.hasSuffix("/events") }
+            #expect(filter.isEmpty || result.stdout.contains(" \(wanted) selected"), "\(result)")
         }
         #expect(try await bench.server.client().get("/livez").status == 200)
         #expect(bench.server.isRunning)
+    }
+
+    /// Each operation of the document as schemathesis names it, such as `GET /livez`.
+    private func operationNames(_ bench: Bench) async throws -> [String] {
+        let document = try await bench.client.get("/api/v1/openapi.json").object
+        let paths = try #require(document["paths"] as? [String: [String: Any]])
+        return paths.sorted { $0.key < $1.key }.flatMap { path, operations in
+            operations.keys.sorted().map { "\($0.uppercased()) \(path)" }
+        }
     }
 }
 

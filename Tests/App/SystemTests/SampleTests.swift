@@ -86,6 +86,7 @@ struct SampleTests {
             }
         }
         #expect(stored == count)
+        try await bench.comesToRest()
         try await bench.unchanged {
             for folder in folders {
                 let again = try await bench.server.run(["load", folder])
