@@ -2,9 +2,9 @@
 """Measures what a node's work costs, and multiplies that by the workloads of the sizing section.
 
 The node is the second of two members on local ordering. A relay counts its peer traffic, with TLS
-and without TCP/IP headers. Disk is the growth of its files from one shutdown to the next, without
-log and cache. What an idle run costs is subtracted. Prints the tables of that section, which is in
-docs/operations/consortium.md.
+and without TCP/IP headers. Disk is the growth of its files from one compaction of the state to the
+next, without log and cache. What an idle run costs is subtracted. Prints the tables of that section,
+which is in docs/operations/consortium.md.
 """
 import argparse
 import json
@@ -29,6 +29,8 @@ from servers import Cairn, cairn, run
 
 IDLE_SECONDS = 11
 SETTLE_SECONDS = 1
+# Each restart flushes a file of the state, and RocksDB compacts ten (KeyValueOptions.newFilesMax).
+RESTARTS = 10
 DAY_SECONDS = 86_400
 # The assumed workloads.
 PRACTICE_WRITES, HOSPITAL_WRITES = 2_000, 100_000
@@ -96,13 +98,22 @@ class Site:
                     self.patient, self.founders_patient = register(node), register(founder)
             finally:
                 inviter.terminate()
+        self.disk_bytes = self.compacted_bytes()
 
-    def disk_bytes(self) -> int:
-        return int(run("du", "-sb", "--exclude=log", "--exclude=cache", self.data).split()[0])
+    def compacted_bytes(self) -> int:
+        """The least size over some restarts. Until a compaction, the state keeps superseded rows,
+        which in a small sample outweigh the data."""
+        sizes: list[int] = []
+        for _ in range(RESTARTS):
+            with cairn(self.program, self.data) as node:
+                register(node)
+                time.sleep(SETTLE_SECONDS)
+            usage = run("du", "-sb", "--exclude=log", "--exclude=cache", self.data)
+            sizes.append(int(usage.split()[0]))
+        return min(sizes)
 
     def observe(self, work: Callable[[Cairn], object]) -> tuple[Cost, float, str]:
         """Runs the node for this work: the total cost, the seconds and the peak memory."""
-        disk = self.disk_bytes()
         with cairn(self.program, self.data) as node:
             register(node)  # Returns once the node is connected.
             time.sleep(SETTLE_SECONDS)
@@ -112,10 +123,11 @@ class Site:
             cpu, traffic = node.cpu_seconds() - cpu, sum(self.relay.sizes) - traffic
             seconds = time.monotonic() - start
             peak = re.findall(r"VmHWM:\s+(\d+)", Path(f"/proc/{node.pid}/status").read_text())[0]
-        return Cost(cpu, self.disk_bytes() - disk, traffic), seconds, size(int(peak) * 1024)
+        before, self.disk_bytes = self.disk_bytes, self.compacted_bytes()
+        return Cost(cpu, self.disk_bytes - before, traffic), seconds, size(int(peak) * 1024)
 
     def measure_idle(self) -> Cost:
-        """CPU and traffic of an idle second, and the disk that a restart takes."""
+        """CPU and traffic of an idle second, and the disk that the restarts take."""
         total, seconds, peak = self.observe(lambda _: time.sleep(IDLE_SECONDS))
         idle = Cost(total.cpu_seconds / seconds, total.disk_bytes, total.peer_bytes / seconds)
         row("Idle seconds", f"{seconds:.0f}", rounded(idle.cpu_seconds * 1000), "",
@@ -231,7 +243,7 @@ def main() -> None:
     parser.add_argument("cairn", help="the program")
     parser.add_argument("synthea", type=Path, help="a folder of Synthea R4 transaction bundles")
     parser.add_argument("--package", type=Path, help="also time this result of `make package`")
-    parser.add_argument("--writes", type=int, default=400, help="single writes to measure (400)")
+    parser.add_argument("--writes", type=int, default=3000, help="single writes to measure (3000)")
     options = parser.parse_args()
     if options.writes < 1:
         parser.error("--writes must be at least 1")
