@@ -9,7 +9,7 @@ import Testing
 @Suite struct StatePruningTests {
     /// Commits page versions at a few places, with tombstones, and prunes on the way.
     @Test(arguments: StoreKind.allCases)
-    func pruningKeepsThePagesOfRetainedStates(kind: StoreKind) async throws {
+    func pruningKeepsThePagesOfRetainedStates(kind: StoreKind) throws {
         let folder = TestFolder()
         let store = try kind.make(folder)
         defer { store.close() }
@@ -41,17 +41,13 @@ import Testing
         #expect(oldest < floor)
         let needed = written.filter { StatePruningTests.isNeeded($0.key, oldest, written) }
         #expect(needed.count < written.count / 2)
-        // RocksDB prunes only when it has enough new files to compact, so the chain goes on.
-        var left = try pages(of: store)
-        for height in heights..<3_000 where left.count > needed.count + places.count * 4 {
-            var commit = Self.commit(at: height)
-            commit.nodes.append((PageName.root, [UInt8(heights - 1)]))
-            try store.commit(commit)
-            try store.flush()
-            try await Task.sleep(for: .milliseconds(20))
-            left = try pages(of: store)
-        }
-        #expect(left.count <= needed.count + places.count * 4)
+        // A page can outlive its tombstone, if that was compacted first.
+        let tombstones = written.filter { PageName.split($0.key)?.version ?? 0 > oldest }
+            .count { $0.value.isEmpty }
+        let leftMax = needed.count + tombstones + places.count
+        #expect(leftMax < written.count * 2 / 3)
+        let left = try pages(of: store, from: heights, whenAtMost: leftMax)
+        #expect(left.count <= leftMax)
         for (name, bytes) in left { #expect(written[name] == bytes) }
         for (name, bytes) in needed { #expect(left[name] == bytes, "\(name)") }
         // What has no version stays whatever happens.
@@ -77,11 +73,28 @@ import Testing
         }
     }
 
-    private func pages(of store: any LedgerStore) throws -> [[UInt8]: [UInt8]] {
+    /// Goes on with the chain until few enough of its earlier pages are left, and returns those.
+    ///
+    /// RocksDB prunes a file only when it compacts it with enough new files whose keys overlap its
+    /// own. So each commit writes on both sides of the pages, and a root, which is in the other
+    /// column family. A flush waits when compaction falls behind, so this holds under load.
+    private func pages(of store: any LedgerStore, from first: UInt64, whenAtMost count: Int) throws
+        -> [[UInt8]: [UInt8]]
+    {
         var found: [[UInt8]: [UInt8]] = [:]
-        try store.forEach(.node, from: []) { name, bytes in
-            if PageName.split(name) != nil { found[name] = bytes }
-            return .continue
+        for height in first..<first + 200 {
+            var commit = Self.commit(at: height)
+            for place in [[1, 0], [3, 0, 0], PageName.root] {
+                commit.nodes.append((PageName.versioned(place, height), [1]))
+            }
+            try store.commit(commit)
+            try store.flush()
+            found = [:]
+            try store.forEach(.node, from: []) { name, bytes in
+                if PageName.split(name)?.version ?? first < first { found[name] = bytes }
+                return .continue
+            }
+            if found.count <= count { break }
         }
         return found
     }
