@@ -1,4 +1,5 @@
 import Foundation
+import Glibc
 import LedgerCore
 import SQLite
 @testable import SearchIndex
@@ -94,6 +95,30 @@ import Testing
         try copy.close()
         let isUntouched = try folder.contents() == before
         #expect(isUntouched)
+    }
+
+    /// The disk grows in small steps, so that it fills up at each stage of the conversion.
+    @Test(.enabled(if: Mounting.isPermitted)) func aFullDiskLosesNothing() throws {
+        let before = try folder.contents()
+        let size = before.values.map(\.count).reduce(0, +)
+        try #require(mount("tmpfs", folder.path, "tmpfs", 0, "size=64m") == 0)
+        defer { umount2(folder.path, Int32(MNT_DETACH)) }
+        for (name, bytes) in before { try bytes.write(to: URL(filePath: "\(folder.path)/\(name)")) }
+        let starts = Mutex(0)
+        for limit in stride(from: size + 8_192, to: 8 * size, by: 8_192) {
+            try #require(mount("", folder.path, "", UInt(MS_REMOUNT), "size=\(limit)") == 0)
+            do {
+                let index = try Index.open(directory: folder.path, storageRootKey: Index.testKey) {
+                    if $0 == 0 { starts.withLock { $0 += 1 } }
+                }
+                try fixture.checkRows(of: index)
+                #expect(starts.withLock { $0 } > 1)
+                return try index.close()
+            } catch IndexError.full {
+                #expect(try folder.contents().keys.allSatisfy { !$0.contains(".new") })
+            }
+        }
+        Issue.record("the conversion never had enough room")
     }
 
     @Test func aFailureLeavesTheOldIndex() throws {
