@@ -22,6 +22,36 @@ import Testing
         }
     }
 
+    @Test func aRepeatedSubmissionSaysThatANewerDecisionHasNotArrived() async throws {
+        try await Stage.with { stage in
+            let network = stage.network
+            let insurer = network[1]
+            let provider = network[2]
+            _ = try await provider.enrolPatient("41", Stage.demographics)
+            let clerk = try await provider.enrol(.registrationClerk)
+            try await network.agree()
+            let claim = Stage.claim(Stage.line("A", "60"), visit: nil)
+            let key = ["Idempotency-Key": "1"]
+            let first = try await clerk.submit(claim, headers: key)
+            #expect(first.json.at("outcome") == "queued" && !first.disposition.contains("newer"))
+
+            try await network.stop(provider)
+            try await stage.officer.step(first.path + "/decision")
+            try await network.stop(insurer)
+            try await network.start(provider)
+            try await network.agree()
+            #expect(
+                try await clerk.submit(claim, headers: key).disposition
+                    == "Meridian has newer details, which have not arrived. Its earlier answer: "
+                    + first.disposition)
+
+            try await network.start(insurer)
+            try await clerk.wait("/fhir/ClaimResponse/\(first.id)", for: "complete")
+            let last = try await clerk.submit(claim, headers: key)
+            #expect(last.benefit == "60.00" && !last.disposition.contains("newer"))
+        }
+    }
+
     private func submitBundles(_ stage: Stage) async throws -> [String] {
         let pas =
             #""meta":{"profile":["http://hl7.org/fhir/us/davinci-pas/StructureDefinition/"#

@@ -46,6 +46,12 @@ extension ClaimView {
     /// read it.
     func claimResponse() throws -> JSONObject {
         var response = try plainResponse()
+        if isOutdated == true {
+            let warning = "\(insurer) has newer details, which have not arrived."
+            let former = adjudication == nil ? nil : response["disposition"]?.string
+            response["disposition"] = .string(
+                warning + (former.map { " Its earlier answer: \($0)" } ?? ""))
+        }
         guard let withheldWords else { return response }
         let before = isHeld ? "" : (response["disposition"]?.string ?? "") + " "
         response["disposition"] = .string(before + withheldWords)

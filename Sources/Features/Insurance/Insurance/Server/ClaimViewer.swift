@@ -11,6 +11,15 @@ struct ClaimViewer: InsurancePart {
     /// Claims on a policy in one answer to the patient's member.
     private static let policyClaimsMax = 200
 
+    /// The provider's view, from the last report that it has fetched.
+    func view(
+        _ id: Identifier, _ entry: WireInsuranceEntry, claim: StoredVersion, report: ClaimReport?
+    ) throws -> ClaimView {
+        var view = try view(id, entry, claim: Data(claim.content), outcome: report?.outcome)
+        if report?.outcome?.commitment ?? Data() != entry.commitment { view.isOutdated = true }
+        return view
+    }
+
     func view(_ id: Identifier, _ entry: WireInsuranceEntry, claim: Data, outcome: Data?) throws
         -> ClaimView
     {
@@ -90,10 +99,7 @@ struct ClaimViewer: InsurancePart {
                 }
                 entry = try await self.ledger.entry(id)
             }
-            found = try view(id, entry, claim: Data(claim.content), outcome: report?.outcome)
-            if report?.outcome?.commitment ?? Data() != entry.commitment {
-                found?.isOutdated = true
-            }
+            found = try view(id, entry, claim: claim, report: report)
             if fetches {
                 found?.withheld = try await insurance.discloser.withheld(
                     claim, entry, report, reader)

@@ -146,8 +146,7 @@ struct ClaimSubmitter: InsurancePart {
         isDone = report?.revision == newest.revision
         var view =
             if isDone, let recorded, recorded.status == ClaimStatus(newest) { recorded } else {
-                try insurance.viewer.view(
-                    id, newest, claim: Data(claim.content), outcome: report?.outcome)
+                try insurance.viewer.view(id, newest, claim: claim, report: report)
             }
         view.actions = insurance.viewer.staffActions(newest)
         view.withheld =
@@ -261,8 +260,7 @@ struct ClaimSubmitter: InsurancePart {
         report.revision = entry.revision
         report.sources = sources
         report.questions = questions
-        let view = try insurance.viewer.view(
-            id, entry, claim: Data(claim.content), outcome: report.outcome)
+        let view = try insurance.viewer.view(id, entry, claim: claim, report: report)
         var writes = [try store.file(name, report, keys: report.searchKeys)]
         func add(_ type: String, _ json: [UInt8]) {
             writes.append(.init(type: type, id: view.id, json: json, like: claim.sidecar))
