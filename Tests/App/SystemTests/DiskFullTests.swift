@@ -281,7 +281,11 @@ final class SmallDisk: Sendable {
         }
     }
 
-    func remove(_ name: String) throws { try FileManager.default.removeItem(at: url(name)) }
+    /// Empties the file first: it would keep its space while another test's child has it open.
+    func remove(_ name: String) throws {
+        truncate(url(name).path, 0)
+        try FileManager.default.removeItem(at: url(name))
+    }
 
     private func url(_ name: String) -> URL { URL(filePath: path).appending(path: name) }
 

@@ -84,7 +84,8 @@ private let mayMount = Mounting.isPermitted
         try Data(count: free - (10 << 20)).write(to: URL(filePath: filler))
         let refusal = #expect(throws: KeyValueError.self) { try store.compactAndPurge() }
         #expect(refusal?.code == .full)
-        try FileManager.default.removeItem(atPath: filler)
+        // A removed file keeps its space while a child process of another test has it open.
+        try #require(truncate(filler, 0) == 0)
         try store.compactAndPurge()
         #expect(try store.get([7]) == [UInt8](repeating: 7, count: 100_000))
     }
