@@ -42,6 +42,15 @@ struct ScrubTests {
         #expect(blamed == [records[1].fragments[5].provider])
         let again = try await scrubber.finish()
         #expect(again.fragments == 18 && again.found == 0, "\(again)")
+        // The second round has replaced the first in the state, but the log gets both.
+        let events = scrubber.takeEvents().map { event in
+            switch event {
+            case .found(let finding): finding.fragment
+            case .ended(let round): "mended \(round.tally.mended)"
+            }
+        }
+        #expect(events == findings.map(\.fragment) + ["mended 3", "mended 0"])
+        #expect(scrubber.takeEvents().isEmpty)
         vault.close()
         try await stage.expectWhole()
     }

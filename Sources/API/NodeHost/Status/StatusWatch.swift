@@ -62,6 +62,7 @@ struct StatusWatch {
             try? await Task.sleep(for: .milliseconds(500))
         }
         logOrphans(&collected, &problems)
+        scrub.logEvents(node)
     }
 
     private func logDiskSpace(_ waited: inout Bool) {

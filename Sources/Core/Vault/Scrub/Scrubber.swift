@@ -24,6 +24,12 @@ package final class Scrubber: Sendable {
         /// When a drain that is stuck is tried again.
         var drainsAt = ContinuousClock.now
         var keptAt = ContinuousClock.now
+        /// What `takeEvents` has not returned yet.
+        var events: [ScrubEvent] = []
+
+        mutating func record(_ new: [ScrubEvent]) {
+            events += new.prefix(Scrubber.eventsMax - events.count)
+        }
     }
 
     let vault: Vault
@@ -43,6 +49,8 @@ package final class Scrubber: Sendable {
     private static let keepSeconds = 2
     /// The bytes charged against the rate limit for each listed name.
     private static let nameBytes = 4_096
+    /// Bounds the memory for events in a program that never takes them.
+    private static let eventsMax = 10_000
 
     /// - Parameter clock: milliseconds since 1970.
     package init(
@@ -60,6 +68,9 @@ package final class Scrubber: Sendable {
 
     /// Why the scrubber is not progressing; `nil` if it is.
     package var problem: String? { shared.withLock { $0.failure ?? $0.problem } }
+
+    /// The events since the last call, oldest first. `state` may have moved past them by then.
+    package func takeEvents() -> [ScrubEvent] { shared.withLock { exchange(&$0.events, with: []) } }
 
     /// Starts an on-demand round unless one is running. Returns its start time in milliseconds
     /// since 1970.
@@ -263,13 +274,15 @@ extension Scrubber {
     ) throws {
         try update(isDue: !outcome.findings.isEmpty) { shared in
             shared.problem = outcome.problem
+            let room = ScrubState.findingsMax - (shared.state.round?.findings.count ?? 0)
+            let findings = outcome.findings.prefix(max(0, room))
+            shared.record(findings.map(ScrubEvent.found))
             // A new round may have been requested meanwhile.
             guard var now = shared.state.round, now.beganMs == round.beganMs,
                 now.isAsked == round.isAsked
             else { return }
             now.tally.add(outcome.tally)
-            let room = ScrubState.findingsMax - now.findings.count
-            now.findings += outcome.findings.prefix(max(0, room))
+            now.findings += findings
             now.cursor = pack.map { "\($0)" } ?? now.cursor
             shared.state.round = now
         }
@@ -283,6 +296,7 @@ extension Scrubber {
             else { return }
             ended.endedMs = max(nowMs, ended.beganMs)
             shared.state.last = ended
+            shared.record([.ended(ended)])
             shared.state.round = .init(beganMs: nowMs, isAsked: false)
         }
     }

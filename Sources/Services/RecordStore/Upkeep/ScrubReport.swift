@@ -50,6 +50,19 @@ package struct ScrubReport: Sendable {
         }
     }
 
+    /// A finding, or the end of a scrub.
+    package enum Event: Sendable {
+        case found(Finding)
+        case ended(Round)
+
+        init(_ event: ScrubEvent) {
+            switch event {
+            case .found(let finding): self = .found(Finding(finding))
+            case .ended(let round): self = .ended(Round(round))
+            }
+        }
+    }
+
     package let current: Round?
     /// The last completed scrub.
     package let last: Round?

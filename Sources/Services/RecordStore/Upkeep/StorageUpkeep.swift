@@ -63,6 +63,11 @@ package final class StorageUpkeep: Sendable {
             scrubber.state, problem: scrubber.problem, fileProblem: problem, fileChanges: changes)
     }
 
+    /// The scrubs' events since the last call, oldest first.
+    package func takeEvents() -> [ScrubReport.Event] {
+        scrubber.takeEvents().map(ScrubReport.Event.init)
+    }
+
     private func follow() async {
         while !Task.isCancelled {
             takeFile()
