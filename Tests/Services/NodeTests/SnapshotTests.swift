@@ -244,8 +244,9 @@ struct SnapshotTests {
         let node = try await TestNode(folder.path + "/busy")
         let genesis = node.node.identity.genesis.bytes
         let writing = Writing()
-        var begun: (bytes: [UInt8], manifest: SnapshotManifest)?
-        try await withThrowingTaskGroup(of: Void.self) { group in
+        let first = node.node.engine.head.tip.height
+        let bytes = try await withThrowingTaskGroup(of: Void.self) { group in
+            defer { writing.end() }
             for writer in 0..<8 {
                 group.addTask {
                     var number = 0
@@ -258,30 +259,28 @@ struct SnapshotTests {
                     }
                 }
             }
-            for _ in 0..<3 {
-                let bytes = try await SnapshotStage.export(node.node)
-                let manifest = try SnapshotVerifier(trust: .genesis(genesis), contracts: .standard)
-                    .verify(read: SnapshotParts.reader(bytes)).summary.manifest
-                begun = (bytes, manifest)
+            try await TwoNodes.eventually("the writes have begun") {
+                node.node.engine.head.tip.height > first + 2
             }
+            let bytes = try await SnapshotStage.export(node.node)
             writing.end()
             try await group.waitForAll()
+            return bytes
         }
-        let (bytes, manifest) = try #require(begun)
-        let copy = DataDirectory(folder.path + "/from-snapshot")
-        try copy.create()
-        for (from, to) in [
-            (node.directory.nodeKeys, copy.nodeKeys), (node.directory.genesis, copy.genesis),
-        ] { try FileManager.default.copyItem(atPath: from, toPath: to) }
-        try Data(bytes).write(to: URL(filePath: copy.snapshot))
+        let manifest = try SnapshotVerifier(trust: .genesis(genesis), contracts: .standard)
+            .verify(read: SnapshotParts.reader(bytes)).summary.manifest
+        #expect(manifest.stateHeight > first)
+        let newest = try #require(try node.node.reader.block(manifest.height))
+        try await node.stop()
+        // The copy keeps the vault, since it indexes the node's own records.
+        let copy = try SnapshotStage.copy(
+            of: node.directory, beginningWith: bytes, at: folder.path + "/from-snapshot")
         let other = try await CairnNode.open(
             NodeConfiguration(directory: copy), clock: { TestNode.clock() })
         #expect(other.recoveredBlocks == Int(manifest.height - manifest.stateHeight))
         let tip = other.engine.head.tip
-        #expect(tip.height == manifest.height)
-        #expect(try node.node.reader.block(manifest.height)?.hash == tip.hash)
+        #expect(tip.height == manifest.height && tip.hash == newest.hash)
         try other.close()
-        try await node.stop()
     }
 
     /// The root arrives in a later block. A node that starts from the snapshot reaches that root
