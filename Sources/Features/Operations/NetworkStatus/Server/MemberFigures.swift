@@ -16,9 +16,7 @@ package struct MemberFigures: Codable, Sendable {
 
     /// It blocks on the disk.
     package init(of member: Identifier, at node: CairnNode) throws {
-        let table = node.statuses.table
-        let newest = try node.statuses.nodesInService().filter { $0.member == member }
-            .compactMap { table.entries[$0.id] }.max { $0.heard < $1.heard }
+        let newest = try Self.newestStatus(of: member, at: node)
         let age = newest.map { ContinuousClock.now - $0.heard }
         let live = age.flatMap { $0 > StatusTable.silence ? nil : newest?.status }
         ageSeconds = age.map { UInt64(clamping: $0.components.seconds) }
@@ -33,5 +31,20 @@ package struct MemberFigures: Codable, Sendable {
             .reduce(into: Usage()) { $0.add($1) }
         transactions = tally.next > head ? sum.transactions : nil
         recordBytes = tally.next > head ? sum.recordBytes : nil
+    }
+
+    /// When the newest status of any of the member's nodes came; `nil` if none has since startup.
+    package static func lastHeard(of member: Identifier, at node: CairnNode) throws
+        -> ContinuousClock.Instant?
+    {
+        try newestStatus(of: member, at: node)?.heard
+    }
+
+    private static func newestStatus(of member: Identifier, at node: CairnNode) throws
+        -> StatusTable.Entry?
+    {
+        let table = node.statuses.table
+        return try node.statuses.nodesInService().filter { $0.member == member }
+            .compactMap { table.entries[$0.id] }.max { $0.heard < $1.heard }
     }
 }

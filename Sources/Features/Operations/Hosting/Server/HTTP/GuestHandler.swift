@@ -7,6 +7,9 @@ import NetworkStatus
 struct GuestHandler: RouteHandler {
     let context: RouteContext
 
+    /// How much older a status may be than its arrival shows.
+    private static let transitTime = Duration.seconds(2)
+
     private var supervisor: GuestSupervisor { node.services[GuestSupervisor.self] }
     private var guest: Guest {
         get throws { try .named(call.argument(0), of: node.configuration.directory) }
@@ -111,7 +114,7 @@ struct GuestHandler: RouteHandler {
             entry.usage = try await withTaskExecutorPreference(SerialThread("cairn.usage")) {
                 try MemberFigures(of: member, at: node)
             }
-            (entry.state, entry.note) = try state(guest, member, entry.usage?.ageSeconds)
+            (entry.state, entry.note) = try state(guest, member)
             entry.url = Guest.url(try guest.settings())
         } catch {
             entry.note = error.nodeMessage
@@ -119,12 +122,18 @@ struct GuestHandler: RouteHandler {
         return entry
     }
 
-    private func state(_ guest: Guest, _ member: Identifier, _ ageSeconds: UInt64?) throws
+    /// Whether a status has come that the member's node sent after that time.
+    private func hasReported(_ member: Identifier, afterMs: UInt64) throws -> Bool {
+        guard let heard = try MemberFigures.lastHeard(of: member, at: node) else { return false }
+        let elapsed = Duration.milliseconds(Int64(clamping: clock()) - Int64(clamping: afterMs))
+        return heard.duration(to: .now) + Self.transitTime < elapsed
+    }
+
+    private func state(_ guest: Guest, _ member: Identifier) throws
         -> (GuestReport.State, note: String?)
     {
         if let endMs = try guest.handedOverMs() {
-            // Ages are rounded down, and leave out the time in transit.
-            guard let ageSeconds, endMs < clock() - (ageSeconds + 2) * 1_000 else {
+            guard try hasReported(member, afterMs: endMs) else {
                 return (.handedOver, "The member's own node has not reported yet.")
             }
             return (.moved, "To delete this copy, run: cairn guest remove \(guest.name)")
