@@ -45,14 +45,15 @@ package final class ContractRegistry: Sendable {
     ///
     /// - members: 2 activates and pauses versions and binds passkeys to a site, 3 replaces node
     ///   keys, 4 adds roles and makes the other contracts stricter, 5 adds etcd and the quorum,
-    ///   6 lets nodes submit activations with a relative height.
+    ///   6 lets nodes submit activations with a relative height, 7 adds the kinds of members,
+    ///   validators, and replacing the ordering node.
     /// - people: 2 adds attributes and binds passkeys to a site, 3 adds leaving and key recovery, 4
     ///   records who vouches for attributes, 5 lets staff enrol patients and restore access.
     /// - records: 2 adds hand-overs and commitments by element, 3 lets insurer and supply chain
     ///   officers and administrators write, 4 lets nodes write and erase records of their own,
     ///   and adds deferred writes.
     private static let builtIn: [Contracts.Name: ClosedRange<UInt32>] = [
-        .members: 1...6, .people: 1...5, .records: 1...4, .approvals: 1...1,
+        .members: 1...7, .people: 1...5, .records: 1...4, .approvals: 1...1,
     ]
 
     private let byName: [Contracts.Name: any LedgerContract.Type]
