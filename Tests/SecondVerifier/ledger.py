@@ -21,6 +21,7 @@ from trees import NOTHING, domain, root_from, state_root, tagged, u32
 from versions import Versions
 
 ETCD_KEY = b"z\x07membersetcd"
+KINDS = ("hospital", "practice", "pharmacy", "laboratory", "insurer", "manufacturer", "research")
 
 
 class Ledger:
@@ -79,6 +80,7 @@ class Ledger:
         demand(sizes and 1 <= len(member.authority) <= 16_384, "member")
         valid_key(new("PublicKey", scheme=keys.ED25519, bytes=member.checkpoint_key))
         demand(re.fullmatch(r"([A-Z]{2})?", member.jurisdiction) is not None, "jurisdiction")
+        demand(member.kind in ("", "unspecified", *KINDS), "kind")
         demand(member.id not in self.members and nodes, "member")
         demand(all(one.member == member.id for one in nodes + people), "member")
         state = new("MemberState", description=member)
@@ -301,6 +303,9 @@ class Ledger:
             node.retired = 1
         elif command.strike is not None:
             self.members[command.strike.member].until = self.height
+        elif command.set_kind is not None:
+            demand(self.takes_part(command.set_kind.member), "member")
+            demand(command.set_kind.kind in KINDS, "kind")
         elif command.role is not None:
             self.change_role(command.role)
         elif command.use_etcd is not None:

@@ -42,7 +42,7 @@ SCHEMAS = {
     "OwnRole": "1 name text, 2 like text",
     "Channel": "1 name text, 2 ordering enum, 3 members repeated bytes, 4 endpoints repeated text",
     "Member": "1 id bytes, 2 name text, 3 authority bytes, 4 checkpoint_key bytes,"
-    "5 jurisdiction text",
+    "5 jurisdiction text, 6 kind text",
     "Node": "1 id bytes, 2 member bytes, 3 stamp_key PublicKey, 4 transport_key PublicKey,"
     "5 sealing_key bytes",
     "Person": "1 id bytes, 2 member bytes, 3 keys repeated PublicKey, 4 roles repeated text",
@@ -72,7 +72,8 @@ SCHEMAS = {
     "MembersCommand": "1 admit Admit, 2 add_node AddNode, 3 retire_node RetireNode,"
     "4 activate Activate, 5 cancel_activation CancelActivation, 6 pause NamedContract,"
     "7 resume NamedContract, 8 replace_key KeyChange, 9 end_key KeyChange, 10 strike Strike,"
-    "11 role OwnRole, 12 use_etcd UseEtcd, 13 set_quorum SetQuorum",
+    "11 role OwnRole, 12 use_etcd UseEtcd, 13 set_quorum SetQuorum, 20 set_kind SetKind",
+    "SetKind": "1 member bytes, 2 kind text",
     "UseEtcd": "1 endpoints repeated text",
     "SetQuorum": "1 quorum enum",
     "Strike": "1 member bytes",

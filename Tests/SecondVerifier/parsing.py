@@ -124,11 +124,14 @@ def read_command(intent):
 def is_for_all(command):
     """Commands about contract versions, roles, ordering and the quorum: they take the majority."""
     wide = ("activate", "cancel_activation", "pause", "resume", "role", "use_etcd", "set_quorum")
-    return any(getattr(command, name, None) is not None for name in wide)
+    return any(getattr(command, name, None) is not None for name in (*wide, "set_kind"))
 
 
 def first_version(command):
     """The first version of members and people that knows a command."""
+    admit = getattr(command, "admit", None)
+    if getattr(command, "set_kind", None) is not None or admit and embedded(admit, "member").kind:
+        return 7
     if getattr(command, "authorities", None) is not None:
         return 4
     newest = ("leave", "plan", "recover")

@@ -39,7 +39,8 @@ package enum Directory {
         guard let id = Identifier(description.id),
             (1...memberNameBytesMax).contains(description.name.utf8.count),
             isAuthority(description.authority), isCheckpointKey(description.checkpointKey),
-            isJurisdiction(description.jurisdiction)
+            isJurisdiction(description.jurisdiction),
+            description.kind.isEmpty || MemberKind(rawValue: description.kind) != nil
         else { throw Refusal(.malformed) }
         guard try state.value(.member(id)) == nil else { throw Refusal(.alreadyExists) }
         guard !nodes.isEmpty, nodes.allSatisfy({ $0.member == description.id }),
@@ -47,6 +48,10 @@ package enum Directory {
         else { throw Refusal(.malformed) }
         var member = WireMemberState()
         member.description_p = description
+        // Otherwise it would get the rights of the members from before kinds.
+        if description.kind.isEmpty, since > 0, try MemberKind.areInUse(state) {
+            member.description_p.kind = MemberKind.unspecified.rawValue
+        }
         member.since = since
         state.set(.member(id), member)
         try VoterSet.add(id, &state)

@@ -30,7 +30,11 @@ package enum ActWords {
         case .pause(let pause): return "pause the contract \(pause.contract)"
         case .resume(let resume): return "resume the contract \(resume.contract)"
         case .admit(let admit):
-            return "admit \(admit.member.name), member \(Hex.encode(admit.member.id))"
+            let kind = MemberKind(rawValue: admit.member.kind).map { " as \($0.phrase)" } ?? ""
+            return "admit \(admit.member.name)\(kind), member \(Hex.encode(admit.member.id))"
+        case .setKind(let set):
+            let kind = MemberKind(rawValue: set.kind)?.phrase ?? "an unknown kind of member"
+            return "list \(Hex.encode(set.member)) as \(kind)"
         case .addNode(let add): return "add node \(Hex.encode(add.node.id))"
         case .retireNode(let retire): return "retire node \(Hex.encode(retire.node))"
         case .strike(let strike): return "remove member \(Hex.encode(strike.member))"

@@ -1,3 +1,4 @@
+package import Contracts
 import FHIR
 package import LedgerCore
 
@@ -11,12 +12,30 @@ package struct JoinRequest: Sendable {
     package let invitation: String
     /// The command of the members contract that admits it.
     package let command: [UInt8]
+    /// What its invitation said it is.
+    package let kind: MemberKind?
+
+    /// The first version of the members contract that takes the command from a majority.
+    package var version: UInt32 { kind == nil ? 2 : MemberKind.membersVersion }
+}
+
+extension Act {
+    /// Gives a member another kind. Requires `members` version 7.
+    package static func setKind(_ kind: MemberKind, of member: Identifier) -> [UInt8] {
+        var command = WireMembersCommand()
+        command.setKind.member = member.bytes.field
+        command.setKind.kind = kind.rawValue
+        return Wire.encode(command)
+    }
 }
 
 extension CairnHTTPClient {
     /// Asks the node for an invitation.
-    package func invite() async throws -> (url: String, invitation: Invitation, expiresMs: Int) {
-        let answer = try await send(ClientRequest(.post, "/api/v1/network/invitations"))
+    package func invite(_ kind: MemberKind? = nil) async throws
+        -> (url: String, invitation: Invitation, expiresMs: Int)
+    {
+        let query = kind.map { "?kind=\($0.rawValue)" } ?? ""
+        let answer = try await send(ClientRequest(.post, "/api/v1/network/invitations" + query))
         guard let root = answer.json,
             let url = root["url"]?.string,
             let invitation = root["invitation"]?.string.flatMap({ Invitation(text: $0) })
@@ -42,7 +61,8 @@ extension CairnHTTPClient {
             return JoinRequest(
                 member: member, name: decoded.member.name,
                 authorityFingerprint: Digest.sha256([UInt8](decoded.member.authority)).description,
-                invitation: entry["invitation"]?.string ?? "", command: Wire.encode(command))
+                invitation: entry["invitation"]?.string ?? "", command: Wire.encode(command),
+                kind: MemberKind(rawValue: decoded.member.kind))
         }
     }
 }

@@ -493,6 +493,14 @@ package nonisolated struct WireMembersCommand: Sendable {
     set {command = .setQuorum(newValue)}
   }
 
+  package var setKind: WireSetKind {
+    get {
+      if case .setKind(let v)? = command {return v}
+      return WireSetKind()
+    }
+    set {command = .setKind(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Command: Equatable, Sendable {
@@ -510,6 +518,7 @@ package nonisolated struct WireMembersCommand: Sendable {
     case role(WireOwnRole)
     case useEtcd(WireUseEtcd)
     case setQuorum(WireSetQuorum)
+    case setKind(WireSetKind)
 
   }
 
@@ -2029,7 +2038,7 @@ nonisolated extension WireSetQuorum: SwiftProtobuf.Message, SwiftProtobuf._Messa
 
 nonisolated extension WireMembersCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MembersCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}admit\0\u{3}add_node\0\u{3}retire_node\0\u{1}activate\0\u{3}cancel_activation\0\u{1}pause\0\u{1}resume\0\u{3}replace_key\0\u{3}end_key\0\u{1}strike\0\u{1}role\0\u{3}use_etcd\0\u{3}set_quorum\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}admit\0\u{3}add_node\0\u{3}retire_node\0\u{1}activate\0\u{3}cancel_activation\0\u{1}pause\0\u{1}resume\0\u{3}replace_key\0\u{3}end_key\0\u{1}strike\0\u{1}role\0\u{3}use_etcd\0\u{3}set_quorum\0\u{4}\u{7}set_kind\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2206,6 +2215,19 @@ nonisolated extension WireMembersCommand: SwiftProtobuf.Message, SwiftProtobuf._
           self.command = .setQuorum(v)
         }
       }()
+      case 20: try {
+        var v: WireSetKind?
+        var hadOneofValue = false
+        if let current = self.command {
+          hadOneofValue = true
+          if case .setKind(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.command = .setKind(v)
+        }
+      }()
       default: break
       }
     }
@@ -2268,6 +2290,10 @@ nonisolated extension WireMembersCommand: SwiftProtobuf.Message, SwiftProtobuf._
     case .setQuorum?: try {
       guard case .setQuorum(let v)? = self.command else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+    }()
+    case .setKind?: try {
+      guard case .setKind(let v)? = self.command else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 20)
     }()
     case nil: break
     }

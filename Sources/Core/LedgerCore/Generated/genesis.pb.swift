@@ -174,6 +174,25 @@ package nonisolated struct WireMemberDescription: Sendable {
   /// ISO 3166-1 alpha-2, or empty
   package var jurisdiction: String = String()
 
+  /// from version 7 of members on: hospital, insurer and so on; or empty
+  package var kind: String = String()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// A command of members, from version 7 on; decided by the majority.
+package nonisolated struct WireSetKind: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// 16 bytes
+  package var member: Data = Data()
+
+  package var kind: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -515,7 +534,7 @@ nonisolated extension WireNodeDescription: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension WireMemberDescription: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MemberDescription"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}name\0\u{1}authority\0\u{3}checkpoint_key\0\u{1}jurisdiction\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}name\0\u{1}authority\0\u{3}checkpoint_key\0\u{1}jurisdiction\0\u{1}kind\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -528,6 +547,7 @@ nonisolated extension WireMemberDescription: SwiftProtobuf.Message, SwiftProtobu
       case 3: try { try decoder.decodeSingularBytesField(value: &self.authority) }()
       case 4: try { try decoder.decodeSingularBytesField(value: &self.checkpointKey) }()
       case 5: try { try decoder.decodeSingularStringField(value: &self.jurisdiction) }()
+      case 6: try { try decoder.decodeSingularStringField(value: &self.kind) }()
       default: break
       }
     }
@@ -549,6 +569,9 @@ nonisolated extension WireMemberDescription: SwiftProtobuf.Message, SwiftProtobu
     if !self.jurisdiction.isEmpty {
       try visitor.visitSingularStringField(value: self.jurisdiction, fieldNumber: 5)
     }
+    if !self.kind.isEmpty {
+      try visitor.visitSingularStringField(value: self.kind, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -558,6 +581,42 @@ nonisolated extension WireMemberDescription: SwiftProtobuf.Message, SwiftProtobu
     if lhs.authority != rhs.authority {return false}
     if lhs.checkpointKey != rhs.checkpointKey {return false}
     if lhs.jurisdiction != rhs.jurisdiction {return false}
+    if lhs.kind != rhs.kind {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireSetKind: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".SetKind"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}member\0\u{1}kind\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.member) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.kind) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.member.isEmpty {
+      try visitor.visitSingularBytesField(value: self.member, fieldNumber: 1)
+    }
+    if !self.kind.isEmpty {
+      try visitor.visitSingularStringField(value: self.kind, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireSetKind, rhs: WireSetKind) -> Bool {
+    if lhs.member != rhs.member {return false}
+    if lhs.kind != rhs.kind {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

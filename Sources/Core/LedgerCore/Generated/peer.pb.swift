@@ -315,6 +315,9 @@ package nonisolated struct WireInvitationEntry: Sendable {
   /// Clears the value of `admit`. Subsequent reads from it will return its default value.
   package mutating func clearAdmit() {self._admit = nil}
 
+  /// of the member that it invites; or empty
+  package var kind: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -870,7 +873,7 @@ nonisolated extension WireDirectoryNews: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension WireInvitationEntry: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".InvitationEntry"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}secret_digest\0\u{3}expires_ms\0\u{1}admit\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}secret_digest\0\u{3}expires_ms\0\u{1}admit\0\u{1}kind\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -881,6 +884,7 @@ nonisolated extension WireInvitationEntry: SwiftProtobuf.Message, SwiftProtobuf.
       case 1: try { try decoder.decodeSingularBytesField(value: &self.secretDigest) }()
       case 2: try { try decoder.decodeSingularUInt64Field(value: &self.expiresMs) }()
       case 3: try { try decoder.decodeSingularMessageField(value: &self._admit) }()
+      case 4: try { try decoder.decodeSingularStringField(value: &self.kind) }()
       default: break
       }
     }
@@ -900,6 +904,9 @@ nonisolated extension WireInvitationEntry: SwiftProtobuf.Message, SwiftProtobuf.
     try { if let v = self._admit {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
     } }()
+    if !self.kind.isEmpty {
+      try visitor.visitSingularStringField(value: self.kind, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -907,6 +914,7 @@ nonisolated extension WireInvitationEntry: SwiftProtobuf.Message, SwiftProtobuf.
     if lhs.secretDigest != rhs.secretDigest {return false}
     if lhs.expiresMs != rhs.expiresMs {return false}
     if lhs._admit != rhs._admit {return false}
+    if lhs.kind != rhs.kind {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -11,6 +11,8 @@ package struct FoundingPlan: Sendable {
     package var member: String
     package var passphrase: String?
     package var sample: Bool
+    /// The founder's kind; `nil` for none, as before `members` 7.
+    package var kind: MemberKind?
     /// The member's jurisdiction: ISO 3166-1 alpha-2, or empty.
     package var jurisdiction = ""
     /// How long a node serves shared copies without hearing from a majority; `nil` for an hour.
@@ -53,6 +55,7 @@ package enum Founding {
         try directory.create()
         let founder = try NewMember(
             name: plan.member, jurisdiction: plan.jurisdiction, nowMs: nowMs)
+        let admit = plan.kind.map(founder.admit.with) ?? founder.admit
         var random = SystemRandomNumberGenerator()
         var body = WireGenesisBody()
         body.version = Genesis.version
@@ -60,10 +63,10 @@ package enum Founding {
         body.createdMs = nowMs
         body.salt = (Identifier(using: &random).bytes + Identifier(using: &random).bytes).field
         body.parameters = parameters(plan)
-        body.channels = [channel(founder.admit.member, etcd: plan.etcd)]
-        body.members = [founder.admit.member]
-        body.nodes = founder.admit.nodes
-        body.people = founder.admit.people
+        body.channels = [channel(admit.member, etcd: plan.etcd)]
+        body.members = [admit.member]
+        body.nodes = admit.nodes
+        body.people = admit.people
         body.contracts = contracts.versions.map { newest in
             var row = newest
             row.version = plan.earlierVersions[.init(rawValue: row.contract)] ?? row.version

@@ -27,7 +27,7 @@ package struct NewMember {
         admit.member.authority = authority.certificate.der.field
         admit.member.checkpointKey = [UInt8](keys.checkpoint.publicKey.rawRepresentation).field
         admit.nodes = [try Founding.describe(.random(), of: member, keys)]
-        // The first administrator also starts with the practitioner role.
+        // A member's kind, if it gets one, replaces the practitioner role with its own.
         var administrator = WirePersonDescription()
         administrator.id = person.bytes.field
         administrator.member = member.bytes.field

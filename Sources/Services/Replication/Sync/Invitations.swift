@@ -1,4 +1,5 @@
 import CivilTime
+package import Contracts
 package import LedgerCore
 package import LedgerRuntime
 import NodeSupport
@@ -52,7 +53,15 @@ package final class Invitations: Sendable {
     }
 
     /// Makes an invitation, durable before it is given out.
-    package func make() throws -> Invitation {
+    ///
+    /// - Parameter kind: what the invited member is to be admitted as.
+    package func make(_ kind: MemberKind? = nil) throws -> Invitation {
+        let version = MemberKind.membersVersion
+        guard try kind == nil || ContractVersions.isActive("members", version, state.overlay) else {
+            throw NodeError(
+                .conflict, "kinds of member need version \(version) of the members contract",
+                hint: "upgrade every member's node, then run cairn network activate")
+        }
         var random = SystemRandomNumberGenerator()
         let bytes = Identifier(using: &random).bytes + Identifier(using: &random).bytes
         guard let secret = Digest(bytes) else {
@@ -70,6 +79,7 @@ package final class Invitations: Sendable {
             var entry = WireInvitationEntry()
             entry.secretDigest = invitation.secretDigest.bytes.field
             entry.expiresMs = now + Invitations.lifetimeMs
+            entry.kind = kind?.rawValue ?? ""
             changed.entries.append(entry)
             try save(changed)
             list = changed
@@ -99,22 +109,28 @@ package final class Invitations: Sendable {
         package let authorityFingerprint: Digest
         /// Digest of the secret of the invitation that it came with.
         package let invitation: Digest
-        /// Exact bytes of `AdmitMember`.
+        /// Exact bytes of `AdmitMember`, with the kind and roles that the invitation gives.
         package let admit: [UInt8]
+        package let kind: MemberKind?
     }
 
-    /// Join requests that are not yet admitted, in the order of their invitations.
+    /// Join requests that are not yet admitted, in the order of their invitations. Of one
+    /// applicant's, the newest counts, so another invitation corrects a wrong kind.
     package func requests() throws -> [Request] {
-        try list.withLock(\.entries).compactMap { entry in
-            guard entry.hasAdmit, let member = Identifier(entry.admit.member.id),
-                try state.member(member) == nil
-            else { return nil }
-            return Request(
-                member: member, name: entry.admit.member.name,
-                authorityFingerprint: Digest.sha256([UInt8](entry.admit.member.authority)),
-                invitation: try Digest(field: entry.secretDigest, of: "invitations"),
-                admit: Wire.encode(entry.admit))
+        var requests: [Request] = []
+        for entry in list.withLock(\.entries) where entry.hasAdmit {
+            guard let member = Identifier(entry.admit.member.id), try state.member(member) == nil
+            else { continue }
+            let kind = MemberKind(rawValue: entry.kind)
+            requests.removeAll { $0.member == member }
+            requests.append(
+                Request(
+                    member: member, name: entry.admit.member.name,
+                    authorityFingerprint: Digest.sha256([UInt8](entry.admit.member.authority)),
+                    invitation: try Digest(field: entry.secretDigest, of: "invitations"),
+                    admit: Wire.encode(kind.map(entry.admit.with) ?? entry.admit), kind: kind))
         }
+        return requests
     }
 
     /// Handles a join request.

@@ -60,6 +60,9 @@ package struct JoinRequest: Sendable {
                 .knockInvalid,
                 "a join request must have exactly one node and one administrator's key")
         }
+        guard admit.member.kind.isEmpty else {
+            throw PeerRefusal(.knockInvalid, "a member's kind comes from its invitation")
+        }
         guard let authority = try? MemberCertificate(der: [UInt8](admit.member.authority)),
             authority.publicKey != nil, let transport = try? PublicKey(node.transportKey),
             transport.id == transportKey.id
