@@ -14,6 +14,7 @@ struct OptionSetting: Sendable {
     static let all: [OptionSetting] = [
         OptionSetting("data", \.dataFolder),
         OptionSetting("member", \.member),
+        OptionSetting("kind", \.kind),
         OptionSetting("join", \.join),
         OptionSetting("snapshot", \.snapshot),
         OptionSetting("sample", \.sample),

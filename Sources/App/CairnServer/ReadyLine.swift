@@ -13,6 +13,8 @@ struct ReadyLine: Service {
     private let ports = AsyncStream.makeStream(of: Int.self)
     /// Those of the gateway, which is made after this.
     var handlers: Handlers?
+    /// Whether the member was admitted during this start.
+    var hasJoined = false
 
     init(node: CairnNode, address: ListenAddress, scheme: String, publicURL: String?) {
         self.node = node
@@ -33,7 +35,9 @@ struct ReadyLine: Service {
                 guard !Task.isCancelled else { return }
                 Output.line("ready \(scheme)://\(address.urlHost):\(port)")
                 if node.isNew { welcome(port) }
-                if node.isNew || node.engine.head.tip.height == 0 { offerChecklist(port) }
+                if node.isNew || hasJoined || node.engine.head.tip.height == 0 {
+                    offerChecklist(port)
+                }
             }
         }
     }
@@ -51,8 +55,8 @@ struct ReadyLine: Service {
         // Browsers create no passkey for an IP address.
         let host = ["127.0.0.1", "::1"].contains(address.host) ? "localhost" : address.localHost
         let server = publicURL ?? "\(scheme)://\(host):\(port)"
+        let command = SetupFeature.linkCommand(server, node.configuration.directory)
         guard isatty(STDERR_FILENO) == 1 else {
-            let command = SetupFeature.linkCommand(server, node.configuration.directory)
             return Output.error(
                 "To set up your organisation, run this for a login link:\n\n\(command)\n\n")
         }
@@ -68,6 +72,8 @@ struct ReadyLine: Service {
 
 
             """)
+        // The vote may have taken days, and nobody need be watching when it ends.
+        if hasJoined { Output.error("After that, this prints a new one:\n\n\(command)\n\n") }
     }
 
     private func welcome(_ port: Int) {

@@ -43,6 +43,9 @@ package struct ServeCommand: AsyncParsableCommand {
     @Option(help: "At the first start: the member's name.")
     var member: String?
 
+    @Option(help: "When founding a network: the kind of organisation that this member is.")
+    var kind: MemberKind?
+
     @Option(help: "At the first start: URL#INVITATION of the network to join.")
     var join: String?
 
@@ -98,6 +101,9 @@ package struct ServeCommand: AsyncParsableCommand {
         guard !sample || join == nil else {
             throw ValidationError("--sample cannot be used with --join")
         }
+        guard kind == nil || join == nil else {
+            throw ValidationError("--kind cannot be used with --join; the invitation has the kind")
+        }
         guard snapshot == nil || join != nil || config != nil else {
             throw ValidationError("--snapshot requires --join")
         }
@@ -151,10 +157,11 @@ package struct ServeCommand: AsyncParsableCommand {
         try await ServeCommand.requireFree(peers.listen, option: "--peer-listen")
         try await mllp.requireFree(files.hl7, settings.file)
         try await ServeCommand.requireFree(files.dicom?.address, option: "--dicom-listen")
+        let hasJoined: Bool
         do {
             let joining = joinRun(peers, directory)
             if let leader { try joining.move(to: leader) }
-            try await joining.run(link)
+            hasJoined = try await joining.run(link)
         } catch let error as NodeError {
             throw ServeCommand.failure(error)
         }
@@ -188,6 +195,7 @@ package struct ServeCommand: AsyncParsableCommand {
             logger: logger, clock: WallClock.nowMs,
             onReady: { [ready] in ready.port($0) })
         ready.handlers = gateway.handlers
+        ready.hasJoined = hasJoined
         let peerServer = try peers.server(node, logger)
         let service = try NodeService(
             node, listening: peers, partners: urls, outside: outside, logger: logger)
@@ -318,6 +326,7 @@ package struct ServeCommand: AsyncParsableCommand {
         var plan = base.founding
         plan.network = settings.network ?? plan.network
         plan.member = member ?? plan.member
+        plan.kind = kind ?? .unspecified
         plan.sample = sample
         plan.jurisdiction = try hosting.country()
         plan.sharing = settings.sharing ?? plan.sharing

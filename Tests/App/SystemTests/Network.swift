@@ -44,7 +44,8 @@ final class Network {
         try await prepare(folder.path + "/hospital")
         hospital = try await RunningServer.start(
             folder.path + "/hospital",
-            arguments: ["--member", "Hospital"] + Network.peers(peerPort, relay) + arguments,
+            arguments: ["--member", "Hospital", "--kind", "hospital"]
+                + Network.peers(peerPort, relay) + arguments,
             environment: environment)
     }
 

@@ -10,8 +10,9 @@ struct NetworkAuthoritiesCommand: AsyncParsableCommand {
         discussion: """
             An administrator of any of these members can then grant the attribute to people of any \
             member with `cairn person grant`. Grants by other members no longer count. Attributes \
-            without authorities are attested by a person's own member. Only the authorities of \
-            care-provider may break the glass for other members' records.
+            without authorities are attested by a person's own member. The authorities of \
+            care-provider may break the glass for other members' records, as hospitals and \
+            practices may. Insurers, manufacturers and research institutes never may.
             """, examples: "", "specialty 'Medical Board' Hospital", "specialty --none")
 
     @Argument(help: "The attribute's name, for example specialty. (default: list all)")

@@ -13,7 +13,7 @@ struct NetworkCommand: ParsableCommand {
         abstract: "Manage the network's members and their joint decisions.",
         discussion: PolicyOption.words + "\n\n",
         examples: """
-              cairn network invite --wait
+              cairn network invite --kind pharmacy --wait
               cairn network requests
               cairn network admit 5d0c…
               cairn network strike Clinic
@@ -33,15 +33,16 @@ struct NetworkCommand: ParsableCommand {
             NetworkRefuseCommand.self, NetworkStampCommand.self, NetworkSubmitCommand.self,
             NetworkKeysCommand.self, NetworkAuthoritiesCommand.self, NetworkStrikeCommand.self,
             NetworkRoleCommand.self, NetworkOrderingCommand.self, NetworkQuorumCommand.self,
-            NetworkAddNodeCommand.self, NetworkRetireNodeCommand.self,
+            NetworkAddNodeCommand.self, NetworkRetireNodeCommand.self, NetworkKindCommand.self,
         ])
 }
 
 struct NetworkInviteCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network invite", "Print a URL#INVITATION link that lets one member join within a day.",
-        examples: "", "--wait")
+        examples: "--kind practice", "--kind insurer --wait")
 
+    @OptionGroup var invited: InvitedKind
     @Flag(help: "Wait for a join request with this invitation, then ask whether to admit it.")
     var wait = false
     @Flag(help: "With --wait: admit without asking.") var yes = false
@@ -56,7 +57,7 @@ struct NetworkInviteCommand: AsyncParsableCommand {
 
     func run() async throws {
         try await acting.server.withClient { client, wallet in
-            let (url, invitation, expiresMs) = try await client.invite()
+            let (url, invitation, expiresMs) = try await invited.invite(client)
             if acting.output.json {
                 Output.report(["link": "\(url)#\(invitation.text)", "expiresMs": expiresMs])
             } else {
@@ -93,7 +94,7 @@ struct NetworkRequestsCommand: AsyncParsableCommand {
                 list: requests.map {
                     JSONObject.report([
                         "member": "\($0.member)", "name": $0.name,
-                        "authorityFingerprint": $0.authorityFingerprint,
+                        "authorityFingerprint": $0.authorityFingerprint, "kind": $0.kind?.rawValue,
                     ])
                 })
         }
@@ -135,10 +136,12 @@ enum Admission {
         "\(request.member)  \(request.name)  authority \(request.authorityFingerprint)"
     }
 
-    /// Before it admits its first member, the founder names itself the only care provider.
+    /// On a ledger without kinds, the founder names itself the only care provider before it admits
+    /// its first member.
     private static func reserveBreakGlass(
         _ status: ContractsStatus, _ acting: Acting, _ client: CairnHTTPClient, _ wallet: Wallet
     ) async throws {
+        guard !status.runs("members", MemberKind.membersVersion) else { return }
         let command = PeopleCommand.nameAuthorities(
             attribute: CareProviders.attribute, members: status.roll.map(\.id))
         if !status.authorities.contains(where: { $0.attribute == CareProviders.attribute }) {
@@ -150,7 +153,7 @@ enum Admission {
         guard !acting.output.json else { return }
         Output.error(
             "note: a member that treats patients needs a further vote for break-glass "
-                + "access: under Votes, or `cairn network authorities care-provider "
+                + "access: `cairn network authorities care-provider "
                 + "ALL-PROVIDERS…`\n"
         )
     }
@@ -164,6 +167,7 @@ enum Admission {
             Output.error(
                 TerminalText.escaped(
                     "\(request.name) wants to join as member \(request.member).") + "\n"
+                    + (request.kind.map { "It was invited as \($0.phrase).\n" } ?? "")
                     + "Compare this CA fingerprint with the one that the joining node shows:\n"
                     + "  \(request.authorityFingerprint)\nAdmit it? [y/N] ")
             guard ["y", "yes"].contains(readLine()?.lowercased() ?? "") else {
@@ -181,7 +185,8 @@ enum Admission {
         try await reserveBreakGlass(status, acting, client, wallet)
         guard !status.runs("members", 2) else {
             return try await acting.act(
-                request.command, status, client, wallet, what, about: about)
+                request.command, of: ("members", request.version), status, client, wallet, what,
+                about: about)
         }
         // Version 1 of the members contract takes exactly one administrator's signature.
         guard acting.out == nil, acting.policy == nil else {

@@ -1,3 +1,4 @@
+import Contracts
 import FeatureKit
 import HTTPKit
 import HTTPTypes
@@ -33,8 +34,13 @@ struct AdmissionHandler: RouteHandler {
             Route<NoBody, Invitation>(.post, "/api/v1/network/invitations"), name: "invite",
             permission: .rolesByOwnKey([.administrator]),
             summary: "Invites a member; requires a request signed with the caller's key.",
+            query: [
+                .init(
+                    name: "kind", summary: "The kind of organisation, such as pharmacy.",
+                    schema: APISchema.string)
+            ],
             status: .created,
-            problems: [409, 429]
+            problems: [400, 409, 429]
         ) { try await Self($0).invite() },
         .json(
             Route<NoBody, JoinRequests>(.get, "/api/v1/network/requests"), name: "joinRequests",
@@ -50,13 +56,22 @@ struct AdmissionHandler: RouteHandler {
                 .conflict, "this node was retired, or its member removed, so it cannot invite",
                 hint: "ask a current member for an invitation")
         }
+        let kind = try call.parameters().first { $0.name == "kind" }.map { parameter in
+            guard let kind = MemberKind(rawValue: parameter.value) else {
+                throw NodeError(
+                    .badRequest, "\(parameter.value) is not a kind of member",
+                    hint: "use one of: "
+                        + MemberKind.choices.map(\.rawValue).joined(separator: ", "))
+            }
+            return kind
+        }
         guard let url = await handlers.configuration.peerURL() else {
             throw NodeError(
                 .conflict, "this node does not listen for other members",
                 hint: "start the node with --peer-listen HOST:PORT")
         }
         return Invitation(
-            url: url, invitation: try node.invitations.make().text,
+            url: url, invitation: try node.invitations.make(kind).text,
             expiresMs: clock() + Invitations.lifetimeMs)
     }
 

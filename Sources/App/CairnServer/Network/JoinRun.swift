@@ -19,17 +19,18 @@ struct JoinRun {
     /// Returns once the data directory belongs to a node of an admitted member.
     ///
     /// - Parameter link: `nil` resumes a join that an earlier start began.
-    func run(_ link: JoinLink?) async throws {
+    /// - Returns: whether the member was admitted during this start.
+    func run(_ link: JoinLink?) async throws -> Bool {
         let isWaiting =
             FileSystem.exists(directory.membership) && !FileSystem.exists(directory.genesis)
-        guard link != nil || isWaiting else { return }
+        guard link != nil || isWaiting else { return false }
         let lock = try directory.lock()
         defer { lock.release() }
         if FileSystem.exists(directory.genesis) {
             // The original link is accepted too, since a service passes the same options at each
             // start.
             if let link { try await rejoin(link) }
-            return
+            return false
         }
         let joining: Joining
         switch (try Joining.pending(directory), link) {
@@ -41,9 +42,10 @@ struct JoinRun {
                 directory, url: "\(link.server)", invitation: link.invitation, member: member,
                 jurisdiction: try jurisdiction(), passphrase: try passphrase(),
                 nowMs: WallClock.nowMs())
-        case (nil, nil): return
+        case (nil, nil): return false
         }
         try await wait(joining)
+        return true
     }
 
     /// Stores a new address for the ordering node. The node is still authenticated by its key.
@@ -177,7 +179,8 @@ struct JoinRun {
                 if let answer, answer.state == .admitted { return (bytes, answer) }
                 tell(
                     "waiting to be admitted: \(joining.name), member \(member)\n"
-                        + "authority \(joining.authorityFingerprint)")
+                        + "authority \(joining.authorityFingerprint)\n"
+                        + "Read this fingerprint to the administrator who invited you.")
             } catch {
                 try Self.giveUp(error, server: client.server)
                 tell("\(error.message); trying again")

@@ -21,10 +21,12 @@ struct InsuranceParties: InsurancePart {
         return byMember
     }
 
-    /// The members that have an insurer officer, by name.
+    /// The members that have an insurer officer, by name, unless a vote gave them another kind.
     func insurers() throws -> [InsurerView] {
         try officersByMember().keys.compactMap { id in
             guard let found = try state.member(id), !found.isStruck else { return nil }
+            let kind = try state.overlay.kind(of: id) ?? .unspecified
+            guard kind == .insurer || kind == .unspecified else { return nil }
             return InsurerView(id: id, name: found.description_p.name)
         }.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
     }
@@ -43,7 +45,7 @@ struct InsuranceParties: InsurancePart {
         guard !all.isEmpty else {
             throw NodeError(
                 .unprocessable, "no member of this network is an insurer",
-                hint: "an insurer enrols a person with the role insurer-officer")
+                hint: "invite one under Members; it needs a person with the role insurer-officer")
         }
         throw NodeError(
             .unprocessable,

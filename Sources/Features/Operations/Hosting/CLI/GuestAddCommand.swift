@@ -19,6 +19,7 @@ struct GuestAddCommand: AsyncParsableCommand {
     var publicURL: String?
     @Option(help: "A file with more of the guest's settings, as for `cairn serve`. It is copied.")
     var config: String?
+    @OptionGroup var invited: InvitedKind
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
 
@@ -42,7 +43,7 @@ struct GuestAddCommand: AsyncParsableCommand {
         let settings = try CommandFailure.telling { try self.settings(host) }
         try await server.withClient { client, _ in
             try await check(settings, at: client)
-            let (url, invitation, _) = try await client.invite()
+            let (url, invitation, _) = try await invited.invite(client)
             let guest = try CommandFailure.telling { try create(host, settings, url, invitation) }
             let entry = try await joinRequest(of: guest, client)
             guard !output.json else {
