@@ -24,6 +24,8 @@ extension Question {
         "peopleList", "personPage", "enrolPerson", "enrolPersonSubmit", "namePerson",
         "namePersonSubmit", "grantRole", "changePerson", "introduceOneself", "requestKey",
         "invitationPage", "answerInvitation", "voteList", "vote", "propose", "proposeSubmit",
+        "memberList", "inviteMember", "inviteMemberSubmit", "admitMember", "admitMemberSubmit",
+        "declineMember", "ownKind", "ownKindSubmit",
         // Reviews of accesses, which no nurse reaches.
         "emergencyList", "emergencyReview", "emergencyReviewSubmit", "keepReviewNote",
         "insiderPage",

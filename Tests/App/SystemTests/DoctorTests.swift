@@ -181,7 +181,7 @@ import Testing
         try await CairnHTTPClient.with(server: address, credentials: .wallet(wallet)) {
             _ = try await $0.submit(command, to: "settings", wallet, channel: "main")
         }
-        #expect(try await step("members", server).contains("cairn network invite"))
+        #expect(try await step("members", server).contains("Invite a member"))
         let clinic = try await network.partner("Clinic").server
         #expect(try await step("members", clinic).contains("Other members: Riverside."))
         #expect(try await server.client().get("/setup/name").status == 409)

@@ -1,7 +1,7 @@
 import CairnKit
 import Terminology
 
-/// The steps from a new node to a working clinic.
+/// The steps from a new node to a working member. Which there are depends on the member's kind.
 struct Checklist: RouteHandler {
     struct Step {
         let title: String
@@ -18,9 +18,8 @@ struct Checklist: RouteHandler {
     /// A passkey is bound to the HTTPS host name, and signs the name and the invitations.
     func steps() async throws -> [Step] {
         let doctor = Doctor(context: context)
+        let kind = try records.state.overlay.kind(of: node.identity.member) ?? .unspecified
         let canRename = try MemberName.canChange(records.state.overlay)
-        let canRegister = try [.practitioner, .nurse, .registrationClerk].contains(
-            where: caller.holds)
         let backup = await withTaskExecutorPreference(SerialThread("cairn.doctor")) {
             await Check.run("backup", doctor.backup)
         }
@@ -38,7 +37,7 @@ struct Checklist: RouteHandler {
                 link: named.status == .failed ? ("Add your name", "/setup/introduction") : nil),
             Step(title: "Protect the keys", check: .run("keys", doctor.keys)),
             Step(
-                title: "Invite staff", check: .run("staff", staff),
+                title: "Invite staff", check: .run("staff") { try staff(kind) },
                 link: ("Invite a colleague", "/people/new")),
             Step(
                 title: "Prepare for lost passkeys", check: .run("restoration", restoration),
@@ -46,22 +45,67 @@ struct Checklist: RouteHandler {
             Step(
                 title: "Require passkeys for staff", check: .run("sign-in", signIn),
                 link: ("Choose", "/setup/sign-in"), isOptional: true),
-            Step(
-                title: "Decide who sees sensitive records", check: .run("sensitive", sensitive),
-                link: ("Choose", "/setup/sensitive")),
-            Step(
-                title: "Load terminology", check: .run("terminology", terminology),
-                isOptional: true),
         ]
-        return try await first + clinic(hasDeskRole: canRegister) + [
-            Step(
-                title: "Register or import patients", check: .run("patients", patients),
-                link: canRegister ? ("Register a patient", "/care/register") : nil),
+        let canInvite = await handlers.configuration.peerURL() != nil
+        return try await first + work(of: kind) + [
             Step(title: "Set up a backup", check: backup),
             Step(
-                title: "Join or invite a member", check: .run("members", members),
-                isOptional: true),
+                title: "Join or invite a member", check: .run("members") { try members(canInvite) },
+                link: canInvite ? ("Invite a member", "/members/invite") : nil, isOptional: true),
         ]
+    }
+
+    /// The steps that lead to a kind's own work.
+    private func work(of kind: MemberKind) async throws -> [Step] {
+        var steps: [Step] = []
+        if kind.hasPatients {
+            steps = await [
+                Step(
+                    title: "Decide who sees sensitive records", check: .run("sensitive", sensitive),
+                    link: ("Choose", "/setup/sensitive")),
+                Step(
+                    title: "Load terminology", check: .run("terminology", terminology),
+                    isOptional: true),
+            ]
+        }
+        guard let start = Self.start(of: kind) else {
+            let canRegister = try [.practitioner, .nurse, .registrationClerk].contains(
+                where: caller.holds)
+            return try await steps + clinic(hasDeskRole: canRegister) + [
+                Step(
+                    title: "Register or import patients", check: .run("patients", patients),
+                    link: canRegister ? ("Register a patient", "/care/register") : nil)
+            ]
+        }
+        let check = await Check.run("work") { try isStaffed(kind.staffRole, start.advice) }
+        let link = try caller.holds(kind.staffRole) ? start.link : ("People", "/people")
+        return steps + [Step(title: "Start the work", check: check, link: link)]
+    }
+
+    /// Where the work of a member that runs no clinic begins.
+    private static func start(of kind: MemberKind) -> (advice: String, link: (String, String))? {
+        switch kind {
+        case .hospital, .practice, .unspecified: nil
+        case .pharmacy:
+            ("Scan any member's prescription to fill it.", ("Dispense", "/pharmacy"))
+        case .laboratory:
+            ("Members' orders arrive on the worklist.", ("Worklist", "/worklist"))
+        case .insurer:
+            ("The plan “standard” covers everything; add your own.", ("Plans", "/plans"))
+        case .manufacturer:
+            ("Register a product, and commission its packs.", ("Stock", "/packs/stock"))
+        case .research:
+            ("Propose a study to the members that have patients.", ("Studies", "/studies"))
+        }
+    }
+
+    private func isStaffed(_ role: Role, _ advice: String) throws -> Check {
+        let isHeld = try node.people.staff(and: []).contains {
+            $0.member == node.identity.member && $0.knownRoles.contains(role)
+        }
+        return isHeld
+            ? Check(.passed, advice)
+            : Check(.failed, "Nobody has the role \(role.rawValue.replacing("-", with: " ")).")
     }
 
     /// The steps of the feature that runs the clinic's day, if the node has it.
@@ -148,14 +192,16 @@ struct Checklist: RouteHandler {
         return Check(.passed, "You have a passkey.")
     }
 
-    /// Passes once the caller has a Practitioner, which only clinical staff can write.
+    /// Passes once the caller has a Practitioner, which clinical staff write themselves.
     func introduction() throws -> Check {
         guard try records.resources("Practitioner", ofPerson: caller.person).isEmpty else {
             return Check(.passed, "Patients see your name in their access log.")
         }
-        return try caller.holds(.practitioner)
+        let kind = try records.state.overlay.kind(of: node.identity.member)
+        return try caller.roles.contains(where: Permissions.authors.contains)
+            || kind?.hasPatients == false
             ? Check(.failed, "Orders and patients' access logs show only your roles.")
-            : Check(.skipped, "You are not a practitioner.")
+            : Check(.skipped, "You write no patient records.")
     }
 
     private func name(_ canRename: Bool) throws -> Check {
@@ -171,16 +217,18 @@ struct Checklist: RouteHandler {
             command: commands.signed("network activate"))
     }
 
-    private func staff() throws -> Check {
+    private func staff(_ kind: MemberKind) throws -> Check {
         let caller = try caller
         let count = try node.people.staff(and: []).count { person in
             person.member == caller.member && person.id != caller.person && !person.roles.isEmpty
         }
         guard count > 0 else {
+            let advice =
+                "Entering test results needs the laboratory technician role, which a doctor or "
+                + "nurse can also hold."
             return Check(
                 .failed, "You are the only member of staff.",
-                remedy: "Entering test results needs the laboratory technician role, which a "
-                    + "doctor or nurse can also hold.")
+                remedy: kind.staffRole == .practitioner ? advice : nil)
         }
         return Check(.passed, "You have \(Counted.text(count, "colleague")).")
     }
@@ -258,7 +306,7 @@ struct Checklist: RouteHandler {
             command: commands.signed("load FILE"))
     }
 
-    private func members() async throws -> Check {
+    private func members(_ canInvite: Bool) throws -> Check {
         let others = try otherMembers()
         guard others.isEmpty else {
             return Check(.passed, "Other members: \(others.joined(separator: ", ")).")
@@ -266,7 +314,7 @@ struct Checklist: RouteHandler {
         let finding =
             "A clinic can work alone. Members of one network can share records, and can no longer "
             + "change their names."
-        guard await handlers.configuration.peerURL() != nil else {
+        guard canInvite else {
             return Check(
                 .failed, finding,
                 remedy: "To invite one, restart the node with a port for other members, "
@@ -274,8 +322,7 @@ struct Checklist: RouteHandler {
                 command: commands.local("serve --peer-listen HOST:9443"))
         }
         return Check(
-            .failed, finding, remedy: "Create an invitation, and send it to their administrator.",
-            command: commands.signed("network invite --wait"))
+            .failed, finding, remedy: "Create an invitation, and send it to their administrator.")
     }
 
     private func otherMembers() throws -> [String] {

@@ -2,7 +2,7 @@ package import CairnKit
 
 extension GovernanceFeature: EndpointProvider {
     package static let endpoints = [
-        orderingEndpoints, peopleEndpoints, keyEndpoints, voteEndpoints,
+        orderingEndpoints, peopleEndpoints, keyEndpoints, voteEndpoints, memberEndpoints,
     ].flatMap { $0 }
 
     /// Who follows votes in the console. The ledger decides whose vote counts.
@@ -63,6 +63,31 @@ extension GovernanceFeature: EndpointProvider {
             "/votes/new/{motion}", name: "propose", permission: administrators, traits: [],
             summary: "Prepares a proposal for signing."
         ) { try await VoteHandler($0).propose() }
+
+    private static let memberEndpoints: [Endpoint] =
+        [
+            .page(
+                "/members", name: "memberList", permission: administrators, traits: [],
+                summary: "Lists the members with their kinds, and the join requests.",
+                problems: [404]
+            ) { try await MemberHandler($0).memberList() },
+            .post(
+                "/members/requests/{id}/decline", name: "declineMember",
+                permission: administrators, traits: [], summary: "Declines a join request."
+            ) { try MemberHandler($0).decline() },
+        ]
+        + Endpoint.form(
+            "/members/invite", name: "inviteMember", permission: administrators, traits: [],
+            summary: "Invites an organisation of a kind."
+        ) { try await MemberHandler($0).invite() }
+        + Endpoint.form(
+            "/members/requests/{id}", name: "admitMember", permission: administrators, traits: [],
+            summary: "Prepares the proposal to admit a member for signing."
+        ) { try await MemberHandler($0).admit() }
+        + Endpoint.form(
+            "/members/kind", name: "ownKind", permission: administrators, traits: [],
+            summary: "Prepares the kind of a network's only member for signing."
+        ) { try await MemberHandler($0).ownKind() }
 
     private static func keyRequest(_ summary: String) -> APIOperation {
         APIOperation(

@@ -6,7 +6,11 @@ extension GovernanceFeature: PageContributor {
     ]
 
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
-        (caller.holds(.administrator) ? [PageLink("People", "/people", .administration)] : [])
+        let managed = [
+            PageLink("People", "/people", .administration),
+            PageLink("Members", "/members", .network),
+        ]
+        return (caller.holds(.administrator) ? managed : [])
             + (caller.holds(.administrator) || caller.holds(.auditor)
                 ? [PageLink("Votes", "/votes", .network)] : [])
     }
@@ -22,6 +26,7 @@ extension GovernanceFeature: PageContributor {
         let votes = try VoteHandler(context)
         let sections = try await [
             people.introduction(of: caller), votes.awaitedVotes(of: caller),
+            MemberHandler(context).applicants(caller),
             people.awaitedKeys(caller), votes.ledgerSummary(caller),
         ].compactMap { $0 }
         return sections.isEmpty ? nil : { html in for section in sections { section(&html) } }
@@ -54,6 +59,14 @@ extension PeopleHandler {
                 }
             }
         }
+    }
+}
+
+extension MemberHandler {
+    fileprivate func applicants(_ caller: Caller) async throws -> PageSection? {
+        let requests = caller.holds(.administrator) ? try await joinRequests() : []
+        guard !requests.isEmpty else { return nil }
+        return { $0.section("Asking to join", id: "join-requests", listing: requests) }
     }
 }
 

@@ -32,29 +32,35 @@ extension VoteHandler {
             motion.title, action: call.path, fields: motion.fields, button: "Continue",
             cancel: "/votes")
         return try await answer(form: form) { values in
-            var random = SystemRandomNumberGenerator()
-            let nowMs = ledgerTimeMs
-            let intent = Intent(
-                network: node.identity.genesis.digest, channel: CairnNode.channel,
-                author: try caller.person,
-                notBeforeMs: nowMs - Self.proposalLeadMs,
-                notAfterMs: nowMs + Duration.days(Self.proposalDays).ms,
-                nonce: Identifier(using: &random), contract: motion.contract,
-                contractVersion: try node.version(of: motion.contract, least: motion.version),
-                command: try motion.command(values))
-            let isAlone = try node.peers.members().count { $0.until == nil } == 1
-            let act = try await named(ActWords.text(intent, contracts: node.engine.state.registry))
-            let request = SignatureRequest(
-                title: motion.title,
-                sentence: "Propose to \(act).",
-                detail: isAlone
-                    ? "Yours is the only member, so this takes effect at once."
-                    : "It takes effect once administrators of more than half of the members have "
-                        + "approved, within \(Self.proposalDays) days. Sign within five "
-                        + "minutes.",
-                commands: [.init("approvals", Act.propose(intent.bytes))], next: "/votes")
-            return try await signaturePage(request)
+            try await proposalPage(
+                motion.title, try motion.command(values), of: motion.contract,
+                version: motion.version, next: "/votes")
         }
+    }
+
+    /// The page on which the caller signs the proposal of a command.
+    func proposalPage(
+        _ title: String, _ command: [UInt8], of contract: String = "members", version: UInt32,
+        next: String
+    ) async throws -> Response {
+        var random = SystemRandomNumberGenerator()
+        let nowMs = ledgerTimeMs
+        let intent = Intent(
+            network: node.identity.genesis.digest, channel: CairnNode.channel,
+            author: try caller.person, notBeforeMs: nowMs - Self.proposalLeadMs,
+            notAfterMs: nowMs + Duration.days(Self.proposalDays).ms,
+            nonce: Identifier(using: &random), contract: contract,
+            contractVersion: try node.version(of: contract, least: version), command: command)
+        let isAlone = try node.peers.members().count { $0.until == nil } == 1
+        let act = try await named(ActWords.text(intent, contracts: node.engine.state.registry))
+        let request = SignatureRequest(
+            title: title, sentence: "Propose to \(act).",
+            detail: isAlone
+                ? "Yours is the only member, so this takes effect at once."
+                : "It takes effect once administrators of more than half of the members have "
+                    + "approved, within \(Self.proposalDays) days. Sign within five minutes.",
+            commands: [.init("approvals", Act.propose(intent.bytes))], next: next)
+        return try await signaturePage(request)
     }
 
     /// The changes that are possible in the ledger's present state.
@@ -71,7 +77,8 @@ extension VoteHandler {
         // `approvals` cannot be paused, since the vote to resume it would need that contract.
         let running = contracts.filter { !$0.paused && $0.name != "approvals" }
         let choices: [Motion?] = [
-            try others.isEmpty ? nil : careProviders(), newRole(beside: parameters.roles),
+            try others.isEmpty ? nil : memberKind(), try others.isEmpty ? nil : careProviders(),
+            newRole(beside: parameters.roles),
             choice("retire-role", "Retire a role", 4, "Role", own.map { ($0, $0) }) {
                 Act.role($0, like: nil)
             },
@@ -109,19 +116,49 @@ extension VoteHandler {
         }
     }
 
-    private func careProviders() throws -> Motion {
+    private func memberKind() throws -> Motion {
         let members = try node.peers.members().filter { $0.until == nil }
-        let named = try CareProviders.all(node.engine.state.overlay) ?? []
+        let fields = [
+            Field(
+                "member", "Member", .select(members.map { ("\($0.id)", $0.name) }), isRequired: true
+            ),
+            Field(
+                "kind", "Kind", .radio(MemberKind.options), isRequired: true,
+                hint: "Its people keep their roles."),
+        ]
+        return Motion(
+            name: "kind", title: "Set a member's kind", version: MemberKind.membersVersion,
+            fields: fields
+        ) { values in
+            let kind = try MemberHandler.kind(in: values)
+            guard let member = values["member"].flatMap({ Identifier(hex: $0) }),
+                try node.engine.state.overlay.kind(of: member) != kind
+            else { throw FormError("kind", "This is its kind already.") }
+            return Act.setKind(kind, of: member)
+        }
+    }
+
+    /// About the members whose kind does not settle it; `nil` if there are none.
+    private func careProviders() throws -> Motion? {
+        let state = node.engine.state.overlay
+        let members = try node.peers.members().filter { member in
+            let kind = try state.kind(of: member.id) ?? .unspecified
+            return member.until == nil && kind.hasPatients && !kind.treatsPatients
+        }
+        guard !members.isEmpty else { return nil }
+        let named = try CareProviders.named(state) ?? []
+        // Without a list, a member from before kinds would count.
+        let least = try members.contains { try state.kind(of: $0.id) == nil } ? 1 : 0
         let fields = members.map {
             Field("member-\($0.id)", $0.name, .checkbox, initial: named.contains($0.id) ? "on" : "")
         }
         return Motion(
-            name: "care-providers", title: "Name the care providers", contract: "people",
+            name: "care-providers", title: "Name further care providers", contract: "people",
             version: 4, fields: fields
         ) { values in
             let chosen = members.map(\.id).filter { values["member-\($0)"] != nil }.sorted()
-            guard 1...SignaturePolicy.Limit.parts ~= chosen.count else {
-                throw FormError(nil, "Choose 1 to \(SignaturePolicy.Limit.parts) members.")
+            guard least...SignaturePolicy.Limit.parts ~= chosen.count else {
+                throw FormError(nil, "Choose \(least) to \(SignaturePolicy.Limit.parts) members.")
             }
             return PeopleCommand.nameAuthorities(
                 attribute: CareProviders.attribute, members: chosen

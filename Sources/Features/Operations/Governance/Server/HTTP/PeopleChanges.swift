@@ -30,12 +30,40 @@ extension PeopleHandler {
         try requireNoQuery()
         let listed = try await listed()
         let form = Form(
-            "Change name", action: call.path, fields: [nameField(listed.entry.name ?? "")],
+            "Change name", action: call.path,
+            fields: [
+                nameField(await name(of: listed.person.id, isOwn: false) ?? listed.entry.name ?? "")
+            ],
             cancel: listed.path)
         return try await answer(form: form) { values in
             try roster.change(listed.person.id) { $0.name = values["name"] }
+            if try publishesNames { try await publish(values, of: listed.person.id) }
             return .saved(next: listed.path)
         }
+    }
+
+    /// Whether administrators write their staff's Practitioners. At a member without patients,
+    /// nobody has a role that could, and access logs would name no officer.
+    var publishesNames: Bool {
+        get throws {
+            try records.state.overlay.kind(of: node.identity.member)?.hasPatients == false
+        }
+    }
+
+    private func publish(_ values: FormValues, of person: Identifier) async throws {
+        let known = try await records.introduction("Practitioner", of: person)
+        var members =
+            try known.map {
+                JSONObject(
+                    copying: try $0.parsed(), without: ["id", "meta", "name", "resourceType"])
+            }
+            ?? JSONObject([
+                "identifier": [JSONObject.identifier(Records.personSystem, "\(person)")],
+                "active": true,
+            ])
+        members.add("name", [JSONObject(["text": values["name"]])])
+        try await save(
+            [.putting("Practitioner", id: known?.row.fhirID ?? "\(person)", members)], values)
     }
 
     private func nameField(_ initial: String) -> Field {

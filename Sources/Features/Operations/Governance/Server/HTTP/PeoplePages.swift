@@ -69,7 +69,7 @@ package struct PeopleHandler: RouteHandler {
         let grant = Form(
             "Grant a role", action: "\(listed.path)/grant", fields: [try roleField(for: person)],
             button: "Grant role")
-        let hasRecord = await name(of: person.id, isOwn: false) != nil
+        let isNamedHere = try await name(of: person.id, isOwn: false) == nil || publishesNames
         return await page(title: listed.name) { html in
             html.element("p", [("class", "lead quiet")]) { html in
                 html.text(listed.status.map { ConsolePage.sentence($0) + " " } ?? "")
@@ -85,10 +85,10 @@ package struct PeopleHandler: RouteHandler {
                 grant.write(&html)
             }
             html.section("Keys", id: "keys") { keys(&$0, listed) }
-            guard !isSelf || !hasRecord else { return }
+            guard !isSelf || isNamedHere else { return }
             html.section("Account", id: "account") { html in
                 html.element("div", [("class", "buttons")]) { html in
-                    if !hasRecord, !isPatient(person) {
+                    if isNamedHere, !isPatient(person) {
                         html.linkButton("Change name", "\(listed.path)/name")
                     }
                     if !listed.formerRoles.isEmpty {

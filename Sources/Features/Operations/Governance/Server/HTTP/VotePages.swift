@@ -14,12 +14,17 @@ struct OpenProposal {
     let needsCheck: Bool
     /// Whose access it restores. That is approved on their page, with the code from their device.
     let restored: Identifier?
+    /// The member that it admits.
+    var admitted: Identifier?
+    /// What a voter should know beyond the act.
+    var consequences: String?
 
     var sentence: String { "\(proposer) proposes to \(act)." }
 
     func write(to html: inout HTML) {
         html.element("div", [("class", "part"), ("data-proposal", "\(id)")]) { html in
             html.element("strong", sentence)
+            if let consequences { html.element("p", consequences) }
             html.paragraph(progress, style: "quiet")
             if isAwaited, needsCheck {
                 html.element("p") { html in
@@ -127,6 +132,10 @@ struct VoteHandler: RouteHandler {
             let intent = try Intent(bytes: [UInt8](proposal.intent))
             let command: WireMembersCommand? = try? Contracts.command(intent.command)
             let isEtcd = if case .useEtcd = command?.command { true } else { false }
+            let admitted: WireMemberDescription? =
+                if intent.contract == "members", case .admit(let admit) = command?.command {
+                    admit.member
+                } else { nil }
             open.append(
                 OpenProposal(
                     id: id, act: try await named(ActWords.text(intent, contracts: state.registry)),
@@ -135,9 +144,17 @@ struct VoteHandler: RouteHandler {
                     isAwaited: try state.awaits(caller.person, proposal, atMs: nowMs),
                     isOwn: Identifier(proposal.proposer) == caller.person,
                     needsCheck: intent.contract == "members" && isEtcd,
-                    restored: try restored(by: intent)))
+                    restored: try restored(by: intent),
+                    admitted: admitted.flatMap { Identifier($0.id) },
+                    consequences: admitted.map(Self.consequences)))
         }
         return open
+    }
+
+    private static func consequences(ofAdmitting member: WireMemberDescription) -> String {
+        let rights = MemberKind(rawValue: member.kind).map { "It \($0.rights). " } ?? ""
+        let fingerprint = Digest.sha256([UInt8](member.authority))
+        return rights + "It gets a vote. Its fingerprint begins with \(fingerprint.code)."
     }
 
     private func restored(by intent: Intent) throws -> Identifier? {

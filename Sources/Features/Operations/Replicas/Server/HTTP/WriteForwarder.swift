@@ -21,7 +21,7 @@ final class WriteForwarder: RequestForwarder, ClosableService {
     private static let localPaths = [
         "/oauth/", "/console/", "/api/v1/tokens", "/api/v1/people/", "/api/v1/witness/",
         "/api/v1/network/invitations", "/fhir/_export", "/api/v1/guests",
-        "/guests",
+        "/guests", "/members",
     ]
     /// Reads of what only the primary knows.
     private static let primaryPaths = [

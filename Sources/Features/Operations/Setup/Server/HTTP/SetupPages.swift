@@ -31,6 +31,7 @@ struct SetupPages: RouteHandler {
                 html.linkButton("Check this node", "/setup/checks")
                 // The navigation has these once there is another member.
                 guard isAlone else { return }
+                html.linkButton("Members", "/members")
                 html.linkButton("Network", "/network")
                 html.linkButton("Votes", "/votes")
                 html.linkButton("Private channels", "/ledgers")
@@ -78,7 +79,7 @@ struct SetupPages: RouteHandler {
             fields: [Field("name", "Name", isRequired: true)], cancel: "/setup")
         return try await answer(form: form) { values in
             guard try Checklist(context).introduction().status == .failed else {
-                throw FormError(nil, "Only a practitioner without a name can add one here.")
+                throw FormError(nil, "You have a name already, or no role that shows one.")
             }
             let identifier = JSONObject.identifier(Records.personSystem, "\(try caller.person)")
             let name = JSONObject(["text": values["name"]])
