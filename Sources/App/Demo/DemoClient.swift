@@ -48,6 +48,15 @@ struct DemoClient: Sendable {
                 body: .bytes(Array(body), digest: nil)))
     }
 
+    /// Posts a form of the console.
+    func submit(form path: String, _ values: KeyValuePairs<String, String>) async throws {
+        let body = values.map { "\($0)=\(SearchLinks.encoded($1))" }.joined(separator: "&")
+        let request = ClientRequest(
+            .post, path, headers: [("content-type", "application/x-www-form-urlencoded")],
+            body: .bytes(Array(body.utf8), digest: nil))
+        _ = try await with { try await $0.send(request) }
+    }
+
     /// Signs a command of a contract, and waits until it is in a block.
     func submit(_ command: [UInt8], to contract: String) async throws {
         _ = try await with {

@@ -119,10 +119,9 @@ package struct DemoCommand: AsyncParsableCommand {
         let research = layout.isBasic ? nil : try DemoResearch(layout: layout)
         try progress.show(.people)
         if let research {
-            try await layout.step("contracts-3", DemoGovernance(layout: layout).activateContracts)
+            try await DemoGovernance(layout: layout).activateContracts()
             try await research.defineRole()
         }
-        try await layout.step("care-providers", DemoGovernance(layout: layout).nameCareProviders)
         try await concurrently(layout.users, people.enrol)
         // The other users' logins need what the next step prepares, such as the patient's second
         // account.

@@ -2,10 +2,8 @@ import CairnKit
 import Contracts
 import FoundationEssentials
 
-/// Makes the decisions that need a majority of the members.
-///
-/// The demo holds every administrator's wallet, so each decision is one transaction with all their
-/// signatures, as `cairn network stamp` collects them, and waits for no other member's node.
+/// Makes the decisions that need a majority of the members, as their administrators would: the
+/// founder's proposes, and others approve at their own nodes.
 struct DemoGovernance {
     let layout: DemoLayout
 
@@ -15,9 +13,9 @@ struct DemoGovernance {
     /// A `URL#INVITATION` link for one member.
     ///
     /// - Parameter relay: The address that leads it to the hospital, if not the hospital's own.
-    func invite(through relay: String?) async throws -> String {
+    func invite(_ member: DemoMember, through relay: String?) async throws -> String {
         let (url, invitation, _) = try await layout.client(layout.founder).with {
-            try await $0.invite()
+            try await $0.invite(member.admittedAs)
         }
         return (relay.map { "https://\($0)" } ?? "\(url)") + "#\(invitation.text)"
     }
@@ -32,7 +30,7 @@ struct DemoGovernance {
             if status.roll.contains(where: { $0.id == id }) { return true }
             guard let request = try await client.joinRequests().first(where: { $0.member == id })
             else { return false }
-            try await decide(request.command, status, client)
+            try await decide(request.command, version: request.version, status, client)
             return true
         }
     }
@@ -54,7 +52,7 @@ struct DemoGovernance {
                         missing.map { ($0, $1) }, height: status.height + blocks,
                         release: Installation.release)
                     do {
-                        try await decide(command, status, client)
+                        try await stamp(command, status, client)
                     } catch ClientError.refused(_, let error) where error.code == "height-passed" {
                         // Members that have just restarted write many blocks.
                         blocks *= 2
@@ -73,21 +71,6 @@ struct DemoGovernance {
         }
     }
 
-    /// Leaves break-glass access to the members that treat patients.
-    func nameCareProviders() async throws {
-        try await layout.client(layout.founder).with { client in
-            let status = try await client.contracts(channel: DemoClient.channel)
-            let others = DemoMember.further.map(\.name)
-            let members = status.roll.filter { !others.contains($0.name) }.map(\.id).sorted()
-            let command = PeopleCommand.nameAuthorities(
-                attribute: CareProviders.attribute, members: members)
-            guard status.runs("people", command.version),
-                !status.authorities.contains(where: { $0.attribute == CareProviders.attribute })
-            else { return }
-            try await decide(command.bytes, of: "people", version: command.version, status, client)
-        }
-    }
-
     func vote(onBridge command: [UInt8]) async throws {
         try await layout.client(layout.founder).with { client in
             let status = try await client.contracts(channel: DemoClient.channel)
@@ -95,26 +78,58 @@ struct DemoGovernance {
         }
     }
 
+    /// Proposes a command, and has members approve it until it is carried out.
     private func decide(
-        _ command: [UInt8], of contract: String = "members", version: UInt32 = 2,
-        _ status: ContractsStatus,
-        _ client: CairnHTTPClient
+        _ command: [UInt8], of contract: String = "members", version: UInt32,
+        _ status: ContractsStatus, _ client: CairnHTTPClient
     ) async throws {
+        let founder = try layout.client(layout.founder)
+        let intent = StampedIntent.intent(
+            contract: contract, version: version, command: command, channel: DemoClient.channel,
+            wallet: founder.wallet, nowMs: await client.stampClock(DemoClient.channel)(),
+            nonce: Fresh.identifier())
+        let id = Intent.id(of: intent.bytes)
+        try await founder.submit(Act.propose(intent.bytes), to: "approvals")
+        for member in try voters(status).prefix(status.members / 2) {
+            let voter = try layout.client(member)
+            // A node that has just been admitted does not answer at once.
+            try await waitUntil("\(member.name) does not see a proposal", log: layout.log(member)) {
+                let known = try? await voter.with {
+                    try await $0.proposal(id, channel: DemoClient.channel)
+                }
+                return known != nil
+            }
+            try await voter.submit(Act.approve(id), to: "approvals")
+        }
+        try await waitUntil("a vote is not carried out", log: layout.log(layout.founder)) {
+            try await client.proposal(id, channel: DemoClient.channel).standing == "carried-out"
+        }
+    }
+
+    /// Collects the signatures in one transaction, as `cairn network stamp` does. A ledger from an
+    /// earlier release may have no proposals.
+    private func stamp(_ command: [UInt8], _ status: ContractsStatus, _ client: CairnHTTPClient)
+        async throws
+    {
         let founder = try layout.client(layout.founder).wallet
-        // Version 1 understands one signature only.
-        let needsMajority = status.runs("members", 2)
         var act = CollectedAct(
             StampedIntent.intent(
-                contract: contract, version: needsMajority ? version : 1, command: command,
-                channel: DemoClient.channel, wallet: founder,
-                nowMs: await client.stampClock(DemoClient.channel)(), nonce: Fresh.identifier()))
+                contract: "members", version: 2, command: command, channel: DemoClient.channel,
+                wallet: founder, nowMs: await client.stampClock(DemoClient.channel)(),
+                nonce: Fresh.identifier()))
         try act.stamp(with: founder)
-        for member in layout.members.dropFirst() where needsMajority {
-            guard let wallet = try? layout.client(member).wallet,
-                status.roll.contains(where: { $0.id == wallet.member })
-            else { continue }
-            try act.stamp(with: wallet)
-        }
+        for member in try voters(status) { try act.stamp(with: try layout.client(member).wallet) }
         _ = try await client.submit([StampedIntent(act)], channel: DemoClient.channel)
+    }
+
+    /// The members beside the founder that have a vote, the oldest first.
+    private func voters(_ status: ContractsStatus) throws -> [DemoMember] {
+        try layout.members.dropFirst().filter { member in
+            guard FileManager.default.fileExists(atPath: layout.wallet(member)) else {
+                return false
+            }
+            let id = try layout.client(member).wallet.member
+            return status.roll.contains { $0.id == id }
+        }
     }
 }

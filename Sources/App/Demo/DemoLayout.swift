@@ -18,6 +18,9 @@ struct DemoMember: Hashable, Sendable {
 
     init(_ member: SampleMember) { self.init(member.rawValue, member.name) }
 
+    /// The kind that it is founded or invited as.
+    var admittedAs: MemberKind { MemberKind(rawValue: kind) ?? .practice }
+
     static let hospital = DemoMember(SampleMember.hospital)
     static let clinic = DemoMember(SampleMember.clinic)
     /// The third member on etcd, so that any two are a majority. It starts without patients.

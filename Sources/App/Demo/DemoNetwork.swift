@@ -65,15 +65,23 @@ final class DemoNetwork {
         try await waitUntilReady(try launch(layout.founder, arguments(layout.founder)))
         try founderIsReady()
         let governance = DemoGovernance(layout: layout)
+        let others = layout.members.dropFirst()
+        let newcomers = others.filter {
+            !FileManager.default.fileExists(atPath: layout.genesis($0))
+        }
+        for member in others where !newcomers.contains(member) {
+            try launch(member, arguments(member))
+        }
+        if !newcomers.isEmpty {
+            for node in nodes { try await waitUntilReady(node.process) }
+            // A network from an earlier release has no kinds to invite them as.
+            try await governance.activateContracts()
+        }
         var applicants: [(member: DemoMember, node: DemoProcess)] = []
-        for member in layout.members.dropFirst() {
-            if FileManager.default.fileExists(atPath: layout.genesis(member)) {
-                try launch(member, arguments(member))
-            } else {
-                let link = try await governance.invite(
-                    through: clinicLink?.address(of: layout.founder, from: member))
-                applicants.append((member, try launch(member, arguments(member, joining: link))))
-            }
+        for member in newcomers {
+            let link = try await governance.invite(
+                member, through: clinicLink?.address(of: layout.founder, from: member))
+            applicants.append((member, try launch(member, arguments(member, joining: link))))
         }
         for (member, node) in applicants { try await admit(member, node, governance) }
         for node in nodes { try await waitUntilReady(node.process) }
@@ -111,7 +119,8 @@ final class DemoNetwork {
         }
         if member == layout.founder {
             arguments += ["--backup-to", layout.data(member) + "-backup"]
-            return arguments + ["--sample"] + (etcd?.serveArguments ?? [])
+            return arguments + ["--kind", member.admittedAs.rawValue, "--sample"]
+                + (etcd?.serveArguments ?? [])
         }
         if let link { arguments += ["--join", link] }
         if let etcd {

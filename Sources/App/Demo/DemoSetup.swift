@@ -21,6 +21,10 @@ extension DemoLayout {
 
 extension DemoSetup {
     func recordName(of user: DemoUser) async throws {
+        guard user.member.admittedAs.hasPatients else {
+            return try await layout.client(user.member).submit(
+                form: "/people/\(user.person)/name", ["name": user.name])
+        }
         let words = user.name.split(separator: " ").map(String.init)
         let practitioner = JSONObject([
             "identifier": [user.identifier], "active": true,

@@ -180,11 +180,7 @@ extension DemoCommerce {
     /// The officer asks why a claim cites no visit. The question waits for the hospital.
     private func question(_ id: String, by officer: DemoUser) async throws {
         let text = "The claim cites no visit. Who ordered the scan, and where was it done?"
-        let request = ClientRequest(
-            .post, "/claims/\(id)/ask",
-            headers: [("content-type", "application/x-www-form-urlencoded")],
-            body: .bytes(Array("text=\(SearchLinks.encoded(text))".utf8), digest: nil))
-        _ = try await layout.client(officer).with { try await $0.send(request) }
+        try await layout.client(officer).submit(form: "/claims/\(id)/ask", ["text": text])
     }
 
     private func status(of claim: String, at client: DemoClient) async throws -> String? {

@@ -20,19 +20,12 @@ struct DemoCommerce: DemoSetup {
     func setUp() async throws {
         try await concurrently(DemoUser.commercial) { user in
             try await catchUp(user.member, with: .hospital)
-            try await layout.step("staff-\(user.label)") { try await appoint(user) }
+            try await layout.step("staff-\(user.label)") { try await recordName(of: user) }
         }
         async let insurance: Void = setUpInsurance()
         try await setUpSupplyChain()
         try await setUpPrescriptions()
         try await insurance
-    }
-
-    /// Records a person's name. A new member's administrator gets their role too, so that the
-    /// member's wallet can do the member's work.
-    private func appoint(_ user: DemoUser) async throws {
-        try await recordName(of: user)
-        if user.member != .hospital { try await layout.client(user.member).takeRole(user.role) }
     }
 }
 

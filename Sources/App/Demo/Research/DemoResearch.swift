@@ -33,6 +33,10 @@ struct DemoResearch: DemoSetup {
     }
 
     func setUpStudy() async throws {
+        // The institute keeps a registry of volunteers, and only clinical staff write records.
+        try await layout.step("registrar") {
+            try await layout.client(.institute).takeRole("practitioner")
+        }
         async let isLoaded: Void = layout.step("registry", loadRegistry)
         for user in DemoUser.scientific {
             try await layout.step("staff-\(user.label)") { try await recordName(of: user) }
