@@ -54,6 +54,7 @@ enum Members {
         case .role(let role): try OwnRoles.change(role, &state)
         case .useEtcd(let use): try Consensus.useEtcd(use.endpoints, context.height + 1, &state)
         case .setQuorum(let set): try Consensus.setQuorum(set.quorum, context, &state)
+        case .setKind(let set): try MemberKind.set(set, &state)
         case nil:
             throw Refusal(.malformed)
         }
@@ -68,6 +69,8 @@ enum Members {
         case .replaceKey, .endKey, .strike: version >= keysVersion
         case .role: version >= ContractVersions.strictVersion
         case .useEtcd, .setQuorum: version >= Consensus.membersVersion
+        case .setKind: version >= MemberKind.membersVersion
+        case .admit(let admit): admit.member.kind.isEmpty || version >= MemberKind.membersVersion
         default: true
         }
     }
@@ -94,6 +97,7 @@ enum Members {
     private static func isForAll(_ command: WireMembersCommand) -> Bool {
         switch command.command {
         case .activate, .cancelActivation, .pause, .resume, .role, .useEtcd, .setQuorum: true
+        case .setKind: true
         case .admit, .addNode, .retireNode, .replaceKey, .endKey, .strike, nil: false
         }
     }
@@ -108,7 +112,7 @@ enum Members {
             keys = admit.people.flatMap(\.keys)
         case .addNode(let add): nodes = [add.node]
         case .retireNode, .activate, .cancelActivation, .pause, .resume, .replaceKey, .endKey,
-            .strike, .role, .useEtcd, .setQuorum, nil:
+            .strike, .role, .useEtcd, .setQuorum, .setKind, nil:
             break
         }
         keys += nodes.flatMap { [$0.stampKey, $0.transportKey] }
