@@ -21,6 +21,7 @@ import struct LedgerCore.Digest
 final class TestMember: Sendable {
     let name: String
     let clock: HandClock
+    private let listens: Bool
     private let process: Mutex<Process>
     /// `--offline-writes`, from its next start on.
     let takesOfflineWrites = Mutex(false)
@@ -43,7 +44,18 @@ final class TestMember: Sendable {
     init(_ name: String, _ configuration: NodeConfiguration, _ clock: HandClock) async throws {
         self.name = name
         self.clock = clock
-        process = Mutex(try await TestMember.run(configuration, clock))
+        listens = !TestNetwork.behindRouters.contains(name)
+        process = Mutex(try await TestMember.run(configuration, clock, listens: listens))
+    }
+
+    /// Whether this node knows the way to another's current process, or needs none.
+    func hasFound(_ other: TestMember) -> Bool {
+        let peers = node.consortium.peers
+        let id = other.node.identity.node
+        guard other !== self, peers.isInService(id), peers.isInService(node.identity.node) else {
+            return true
+        }
+        return peers.address(of: id)?.url == other.peerURL
     }
 
     /// The node with its first administrator, for what needs no HTTP.
@@ -134,7 +146,8 @@ final class TestMember: Sendable {
 
     func start() async throws {
         let started = try await TestMember.run(
-            node.configuration, clock, offlineWrites: takesOfflineWrites.withLock { $0 },
+            node.configuration, clock, listens: listens,
+            offlineWrites: takesOfflineWrites.withLock { $0 },
             slowLink: hasSlowLink.withLock { $0 })
         process.withLock { $0 = started }
     }
@@ -157,7 +170,8 @@ final class TestMember: Sendable {
     }
 
     private static func run(
-        _ configuration: NodeConfiguration, _ clock: HandClock, offlineWrites: Bool = false,
+        _ configuration: NodeConfiguration, _ clock: HandClock, listens: Bool,
+        offlineWrites: Bool = false,
         slowLink: Bool = false
     ) async throws
         -> Process
@@ -167,7 +181,7 @@ final class TestMember: Sendable {
         node.consortium.peers.isLinkSlow = slowLink
         var logger = Logger(label: "test")
         logger.logLevel = .error
-        let listening = try PeerListening(listen: "127.0.0.1:0", url: nil)
+        let listening = try PeerListening(listen: listens ? "127.0.0.1:0" : nil, url: nil)
         let outside = OutsideClient(notices: NoticeClient(inside: noticeHosts.withLock { $0 }))
         let service = try NodeService(node, listening: listening, outside: outside, logger: logger)
         let (ports, found) = AsyncStream<Int>.makeStream()
@@ -177,7 +191,7 @@ final class TestMember: Sendable {
                 port: 0, version: "0", peerURL: { await listening.address() },
                 outside: OutsideTransport(outside)),
             logger: logger, clock: { clock.now() }, onReady: { found.yield($0) })
-        let listener = try required(try listening.server(node, logger))
+        let listener = try listening.server(node, logger)
         let services = ServiceGroup(
             configuration: .init(services: [service, listener, gateway], logger: logger))
         let work = Task {
@@ -196,7 +210,8 @@ final class TestMember: Sendable {
             roles: [.administrator, .practitioner], tier: .ownKey, key: nil, evidence: .zero)
         return Process(
             party: try SharingParty(node, caller), port: port,
-            peerURL: try await TestNetwork.value("it listens") { await listening.address() },
+            peerURL: listens
+                ? try await TestNetwork.value("it listens") { await listening.address() } : "",
             services: services, work: work)
     }
 }

@@ -20,8 +20,8 @@ struct TestNetwork: Sendable {
     /// Long enough for a machine that runs all other tests meanwhile.
     static let patience = Duration.seconds(60)
 
-    /// Whether followers get each other's addresses, as with `--partner`.
-    @TaskLocal static var connectsFollowers = true
+    /// The members whose nodes run without `--peer-listen`, by name.
+    @TaskLocal static var behindRouters = Set<String>()
 
     /// Runs `body` against a network of members with these names.
     ///
@@ -74,12 +74,13 @@ struct TestNetwork: Sendable {
         members.append(try await TestMember(name, configuration, clock))
     }
 
-    /// Tells each node where the others listen, and waits until all can write and read copies.
+    /// Waits until the nodes have found each other, and all can write and read copies.
     private func connect() async throws {
-        let addresses = members.map { (node: $0.node.identity.node, url: $0.peerURL) }
-        if self[0].isRunning { try await agree() }
-        for member in running where Self.connectsFollowers {
-            member.node.consortium.peers.learn(addresses)
+        if self[0].isRunning {
+            try await agree()
+            try await eventually("the nodes have found each other") {
+                running.allSatisfy { member in running.allSatisfy(member.hasFound) }
+            }
         }
         try await settle(heardSinceMs: 0)
     }

@@ -9,7 +9,7 @@ import NodeSupport
 import Ordering
 import RecordStore
 import Replication
-import Sharing
+@testable import Sharing
 import Synchronization
 
 /// A founding node and one of a member that joined, in one process; between them, in place of a
@@ -268,34 +268,31 @@ final class TwoNodes: Sendable {
             person: wallet.person, member: node.identity.member,
             roles: [.administrator, .practitioner], tier: .ownKey, key: nil, evidence: .zero)
         let transport = TwoNodes.transport(link, node.identity.node)
-        let partner = TwoNodes.partner(link, node.identity.node)
+        let dialer = TwoNodes.dialer(link, node.identity.node)
         return Running(
             node: node, caller: caller,
-            work: Task { try await node.run(transport, partners: [partner]) })
+            work: Task { try await node.run(transport, dialer: dialer) })
     }
 
-    /// The first node, as one with whom records are shared.
-    static func partner(_ link: Link, _ node: Identifier) -> SharingTransport {
-        @Sendable func leader() throws -> (node: CairnNode, peer: PeerDirectory.Node) {
-            guard link.isUp, let leader = link.leader else { throw Link.Broken() }
-            return (leader, try required(leader.peers.nodes().first { $0.id == node }))
-        }
-        return SharingTransport(
-            peer: {
-                let leader = try leader().node
-                return try required(
-                    leader.peers.nodes().first { $0.id == leader.identity.node })
-            },
-            fetch: {
-                try await link.answer()
-                let (leader, peer) = try leader()
-                return try await leader.share($0, with: peer)
-            },
-            hand: {
-                let (leader, peer) = try leader()
-                return try await leader.takeShared($0, from: peer)
-            },
-            list: { try await leader().node.access.listings.answer($0) })
+    /// Carries the second node's shares and listings to and from the first.
+    static func dialer(_ link: Link, _ node: Identifier) -> PeerDialer {
+        PeerDialer(
+            ownURL: { nil },
+            post: { _, path, body, _ in
+                if ["/peer/v1/shares", "/peer/v1/share-parts"].contains(path) {
+                    try await link.answer()
+                }
+                guard link.isUp, let leader = link.leader else { throw Link.Broken() }
+                let peer = try required(leader.peers.node(node))
+                switch path {
+                case "/peer/v1/shares": return try await leader.share(body, with: peer)
+                case "/peer/v1/share-parts": return try await leader.sharePart(body, with: peer)
+                case "/peer/v1/copies": return try await leader.takeShared(body, from: peer)
+                case "/peer/v1/copy-parts": return try await leader.takePart(body, from: peer)
+                case "/peer/v1/directory": return try await leader.access.listings.answer(body)
+                default: throw Link.Broken()
+                }
+            }, stream: { _, _, _, _ in throw Link.Broken() }, submit: { _, _ in .unreachable })
     }
 
     static func transport(_ link: Link, _ node: Identifier) -> PeerTransport {

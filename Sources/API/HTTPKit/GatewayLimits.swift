@@ -12,10 +12,10 @@ package enum GatewayLimits {
     /// Open connections beyond which the one that has been idle longest is closed for a new one, so
     /// that silent ones never fill the places.
     package static let connectionsComfortable = 896
-    /// Connections of other members' nodes: each keeps a few, and networks have some hundred nodes.
-    package static let peerConnectionsMax = 512
+    /// Connections of other members' nodes: each keeps a few, and a relayed tunnel takes two.
+    package static let peerConnectionsMax = 1_024
     /// Like `connectionsComfortable`, for peer connections.
-    package static let peerConnectionsComfortable = 448
+    package static let peerConnectionsComfortable = 960
     /// Idle time after which a connection is closed, also one that trickles its headers.
     package static let idleTimeout = TimeAmount.seconds(60)
     /// How long the rest of a body is read and thrown away after an early answer, so that the

@@ -81,7 +81,7 @@ extension LedgerHandler {
         if status.isClockSkewed {
             lines.append("this clock and etcd's differ by \(abs(status.clockOffsetMs) / 1_000) s")
         }
-        if !node.consortium.isListening {
+        if !node.consortium.isListening, node.consortium.peers.routes.relays.isEmpty {
             lines.append("other members cannot call this node: start it with --peer-listen")
         }
         for member in node.consortium.forkedMembers {

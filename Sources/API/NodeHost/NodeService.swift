@@ -8,9 +8,9 @@ package struct NodeService: Service {
     package let logger: Logger
     /// Connections to the ordering node; `nil` if this node orders.
     private let client: LeaderClients?
-    /// Connections to the nodes that `--partner` names.
-    private let partners: PartnerClients
-    /// Connections to all nodes whose addresses are known.
+    /// The addresses that `--partner` names.
+    private let partners: [HTTPURL]
+    /// Connections to all other nodes.
     private let peers: PeerClients
     /// Reaches witnesses, timestamp authorities, receivers and the mail server.
     private let outside: OutsideClient
@@ -23,7 +23,7 @@ package struct NodeService: Service {
         self.node = node
         self.logger = logger
         client = try LeaderClients(node, hosts: listening.hosts)
-        self.partners = try PartnerClients(node, urls: partners, hosts: listening.hosts)
+        self.partners = partners
         peers = try PeerClients(node, listening: listening)
         self.outside = outside
     }
@@ -50,8 +50,11 @@ package struct NodeService: Service {
                 "--etcd has no effect until the members vote for it",
                 metadata: ["hint": "cairn network ordering etcd --endpoints URL,…"])
         }
+        let dialer = peers.dialer
+        node.consortium.connect(dialer)
         do {
             try await withThrowingTaskGroup(of: Void.self) { group in
+                group.addTask { await peers.run(partners: partners) }
                 group.addTask { await Memory.releaseRegularly() }
                 group.addTask { await StatusWatch(node: node, logger: logger).run() }
                 group.addTask { await node.awaitUnknownMembers() }
@@ -61,7 +64,7 @@ package struct NodeService: Service {
                 try await withTaskCancellationOrGracefulShutdownHandler {
                     try await node.run(
                         client.map(PeerWiring.transport), outside: OutsideTransport(outside),
-                        partners: partners.transports, dialer: peers.dialer)
+                        dialer: dialer)
                 } onCancelOrGracefulShutdown: {
                     node.stop()
                 }
@@ -75,7 +78,6 @@ package struct NodeService: Service {
     }
 
     private func shutdown() async {
-        await partners.shutdown()
         await client?.shutdown()
         await peers.shutdown()
         await outside.shutdown()

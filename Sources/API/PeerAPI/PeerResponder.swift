@@ -20,6 +20,7 @@ package struct PeerResponder: Sendable {
     package let node: CairnNode
     let closing: PeerClosing
     let connections: OpenConnections
+    let relay: PeerRelay
     package let logger: Logger
     let clock: @Sendable () -> UInt64
     /// Per-member memory for hosted fragments.
@@ -36,11 +37,16 @@ package struct PeerResponder: Sendable {
         node.features.all((any PeerEndpointProvider.Type).self)
     }
 
+    private enum RelayRoute {
+        case notices(address: String?), open(to: Identifier), accept(Identifier)
+    }
+
     /// The built-in peer routes.
     private enum Route {
         case genesis, knock, joining(Identifier)
         case blocks(BlockRequest), submission, checkpoint, cosignature, lost, fragments
         case head, cosign(isSlow: Bool), part(SubmissionPart), lostBlocks
+        case relay(RelayRoute)
 
         /// - Parameter parts: of the path, without `channels/NAME`.
         init?(_ method: HTTPRequest.Method, _ parts: [String], _ query: PeerQuery) {
@@ -66,6 +72,13 @@ package struct PeerResponder: Sendable {
             case (.post, "fragments", 3): self = .fragments
             case (.post, "head", 3): self = .head
             case (.post, "cosign", 3): self = .cosign(isSlow: query["link"] == "slow")
+            case (.get, "relay", 3): self = .relay(.notices(address: query["address"]))
+            case (.post, "tunnels", 3):
+                guard let node = query["to"].flatMap({ Identifier(hex: $0) }) else { return nil }
+                self = .relay(.open(to: node))
+            case (.post, "tunnels", 4):
+                guard let tunnel = Identifier(hex: parts[3]) else { return nil }
+                self = .relay(.accept(tunnel))
             default: return nil
             }
         }
@@ -121,6 +134,9 @@ package struct PeerResponder: Sendable {
         if case .fragments = route, name == nil {
             return try await fragments(request, of: peer, on: channel)
         }
+        if case .relay(let route) = route, name == nil {
+            return try await answer(route, call, from: peer.id)
+        }
         let ledger = try name.map { try self.channel($0, for: peer) } ?? node.main
         return try await answer(route, request, from: peer, on: ledger)
     }
@@ -172,8 +188,22 @@ package struct PeerResponder: Sendable {
                 try await ledger.take(lostBlocks: body(request, limitBytes: BlockMessage.bytesMax))
             }
             return Response.empty(.accepted)
-        case .genesis, .knock, .joining, .fragments:
+        case .genesis, .knock, .joining, .fragments, .relay:
             throw NodeError(.notFound, "no peer endpoint exists at this path")
+        }
+    }
+
+    private func answer(_ route: RelayRoute, _ call: PeerCall, from peer: Identifier) async throws
+        -> Response
+    {
+        switch route {
+        case .notices(let address):
+            guard !closing.isClosing else { throw NodeError(.unavailable, "this node is stopping") }
+            return try relay.notices(for: peer, address: address, on: call.channel)
+        case .open(let callee):
+            return try await relay.open(from: peer, to: callee, call.request, on: call.channel)
+        case .accept(let tunnel):
+            return try relay.accept(tunnel, by: peer, call.request, on: call.channel)
         }
     }
 

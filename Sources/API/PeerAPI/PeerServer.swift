@@ -46,8 +46,10 @@ package struct PeerServer: Service {
     package func run() async throws {
         let closing = PeerClosing()
         let connections = OpenConnections(comfortable: GatewayLimits.peerConnectionsComfortable)
+        let relay = PeerRelay(node, startMs: clock())
         let responder = PeerResponder(
-            node: node, closing: closing, connections: connections, logger: logger, clock: clock)
+            node: node, closing: closing, connections: connections, relay: relay, logger: logger,
+            clock: clock)
         let context = try NIOSSLContext(configuration: tlsConfiguration())
         let server = HTTPServer(
             connections,
@@ -64,12 +66,10 @@ package struct PeerServer: Service {
                 try await server.run(
                     host: host, port: port, backlog: GatewayLimits.peerConnectionsMax,
                     connectionsMax: GatewayLimits.peerConnectionsMax, logger: logger
-                ) { port in
-                    logger.info("listening for peers", metadata: ["port": "\(port)"])
-                    await onReady(port)
-                }
+                ) { await onReady($0) }
             } onCancelOrGracefulShutdown: {
                 closing.close()
+                relay.close()
                 for ledger in node.ledgers.opened + [node.main] { ledger.engine.heads.close() }
                 connections.endSoon()
             }

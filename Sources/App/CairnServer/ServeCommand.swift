@@ -206,14 +206,14 @@ package struct ServeCommand: AsyncParsableCommand {
     }
 
     private func serve(
-        _ service: NodeService, _ gateway: [any Service], _ listener: PeerServer?
+        _ service: NodeService, _ gateway: [any Service], _ listener: PeerServer
     ) async throws {
         let node = service.node
         let logger = service.logger
         var quiet = logger
         quiet.logLevel = .error
         // Stopped in reverse: the gateway first, so that the node has answered everything by then.
-        var services: [any Service] = [service] + (listener.map { [$0] } ?? []) + gateway
+        var services: [any Service] = [service, listener] + gateway
         let restart = node.role.map(ProcessRestart.init)
         if let restart { services.append(restart) }
         let group = ServiceGroup(

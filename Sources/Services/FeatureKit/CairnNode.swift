@@ -203,17 +203,13 @@ package final class CairnNode: Sendable {
     /// - Parameters:
     ///   - transport: how the node that orders is reached, where another one does.
     ///   - outside: how witnesses and timestamp authorities are reached, where some are named.
-    ///   - partners: nodes of members with whom records are shared, as far as this node reaches
-    ///     them by itself.
     ///   - dialer: how any other node is reached.
     package func run(
         _ transport: PeerTransport? = nil, outside: OutsideTransport? = nil,
-        partners: [SharingTransport] = [], dialer: PeerDialer? = nil
+        dialer: PeerDialer? = nil
     ) async throws {
         consortium.connect(dialer)
-        let environment = WorkerEnvironment(
-            outside: outside, partners: partners, consortium: consortium
-        ) {
+        let environment = WorkerEnvironment(outside: outside, consortium: consortium) {
             self.sealedRecords == nil
         }
         let workers = services.all((any BackgroundWorker).self)

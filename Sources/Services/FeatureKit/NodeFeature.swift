@@ -43,14 +43,12 @@ extension BackgroundWorker {
 package struct WorkerEnvironment: Sendable {
     /// Witnesses, mail servers and receivers of notifications; `nil` if nothing goes out.
     package let outside: OutsideTransport?
-    /// Nodes of the members with whom records are shared.
-    package let partners: [SharingTransport]
     /// Ordering on etcd, where the ledger says so.
     package let consortium: Consortium
     /// Whether records may be served: a restored node has to catch up first.
     package let servesRecords: @Sendable () -> Bool
 
-    /// The other nodes whose addresses are known.
+    /// The other nodes.
     package var peers: PeerNetwork { consortium.peers }
 }
 

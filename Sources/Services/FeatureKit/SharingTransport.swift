@@ -16,18 +16,20 @@ package struct SharingTransport: Sendable {
     package var hand: @Sendable (_ batch: [UInt8]) async throws -> [UInt8]
     /// Exchanges the members' staff listings with the peer.
     package var list: @Sendable (_ news: [UInt8]) async throws -> [UInt8]
-    /// Posts to any other peer route; `nil` where the peer network reaches that node.
-    package var post: (@Sendable (_ path: String, _ body: [UInt8]) async throws -> [UInt8])?
+    /// Posts to any other peer route.
+    package var post: @Sendable (_ path: String, _ body: [UInt8]) async throws -> [UInt8]
 
     package init(
         peer: @escaping @Sendable () async throws -> PeerDirectory.Node,
         fetch: @escaping @Sendable ([UInt8]) async throws -> [UInt8],
         hand: @escaping @Sendable ([UInt8]) async throws -> [UInt8],
-        list: @escaping @Sendable ([UInt8]) async throws -> [UInt8]
+        list: @escaping @Sendable ([UInt8]) async throws -> [UInt8],
+        post: @escaping @Sendable (String, [UInt8]) async throws -> [UInt8]
     ) {
         self.peer = peer
         self.fetch = fetch
         self.hand = hand
         self.list = list
+        self.post = post
     }
 }

@@ -32,10 +32,12 @@ enum CallMessage {
     static let bodyBytesMax = 4 << 20
 
     struct Request: Codable, Sendable {
-        /// Random; pairs a polled request with its reply.
+        /// Random; the reply repeats it.
         let id: String
         let name: String
         let body: Data
+        /// Whether the reply is padded, so that a relay does not learn its length.
+        var isPadded: Bool?
     }
 
     struct Reply: Codable, Sendable {
@@ -59,13 +61,6 @@ enum CallMessage {
             let known = NodeError.Code(rawValue: code).map { $0 == .unauthorized ? .forbidden : $0 }
             return NodeError(known ?? .unavailable, message, hint: hint)
         }
-    }
-
-    /// The response to a poll.
-    struct Batch: Codable, Sendable {
-        var requests: [Request] = []
-        /// Whether the polled node calls the other itself, so that polling is needless.
-        var dials = false
     }
 
     static func encode(_ message: some Encodable) throws -> [UInt8] {

@@ -1,8 +1,8 @@
 import Contracts
-import FeatureKit
+package import FeatureKit
 import FoundationEssentials
 package import LedgerCore
-package import LedgerRuntime
+import LedgerRuntime
 import NodeSupport
 import Ordering
 import RecordStore
@@ -11,206 +11,95 @@ import Synchronization
 
 /// Asks other members' nodes, and answers them.
 ///
-/// A node whose address is known is called directly. Any other one polls this node for its
-/// requests (`CallPoller`). Nothing is stored, and no third member sees a call.
+/// A call goes over mutual TLS between the two nodes, also through a relay, so no third member can
+/// read it. Nothing is stored.
 package final class MemberCalls: Sendable {
-    typealias Post = @Sendable (_ path: String, _ body: [UInt8]) async throws -> [UInt8]
-
-    /// The requests for one member that polls.
-    private struct Mailbox {
-        var queued: [CallMessage.Request] = []
-        /// By request; `nil` until the reply is there.
-        var replies: [String: CallMessage.Reply?] = [:]
-        /// Counts polls. Only the newest gets requests: an older one's connection may be dead.
-        var poll = 0
-        /// `nil` once a request has timed out, so that the next ones do not wait as well.
-        var polledAt: ContinuousClock.Instant?
-    }
-
     private let state: LedgerState
-    private let own: Identifier
     private unowned let services: FeatureServices
-    private let mailboxes = Watched<[Identifier: Mailbox]>([:])
     private let environment = Mutex<WorkerEnvironment?>(nil)
-    /// The members behind `WorkerEnvironment.partners`, by position, once they have answered.
-    private let partners = Mutex<[Int: Identifier]>([:])
 
     /// Somebody waits for a page meanwhile.
     private static let timeout = Duration.seconds(5)
-    /// How long a poll is held open, well within the timeouts of idle connections.
-    private static let pollTime = Duration.seconds(10)
-    /// Requests that wait for one member.
-    private static let waitingMax = 256
-    /// Requests in one poll, which the other node answers side by side.
-    static let batchMax = 16
     /// The largest body in base64, and its envelope.
     package static let messageBytesMax = 6 << 20
+    /// Replies are padded to a multiple of this, which hides the length of all but long lists.
+    private static let paddingBytes = 64 << 10
 
     init(_ context: NodeContext) {
         state = context.records.state
-        own = context.identity.member
         services = context.services
     }
 
-    func connect(_ environment: WorkerEnvironment?) {
-        self.environment.withLock { $0 = environment }
-    }
+    private var peers: PeerNetwork? { environment.withLock { $0?.peers } }
 
-    func note(partner position: Int, of member: Identifier) {
-        partners.withLock { $0[position] = member }
-    }
-
-    /// A node's member; `nil` for this one, and for a node that is out of service.
-    func otherMember(of node: Identifier) throws -> Identifier? {
-        guard let found = try PeerDirectory(state: state).node(node), !found.isRetired,
-            found.member != own, try state.member(found.member)?.isStruck == false
-        else { return nil }
-        return found.member
-    }
-
-    /// Whether there is a way to a member: an address, or a recent poll.
+    /// Whether there is a way to a member: an address, or a relay that it is connected to.
     package func isReachable(_ member: Identifier) -> Bool {
-        if isPolling(member) { return true }
-        let found = FailureLog.attempt("listing a member's nodes") { try routes(to: member) }
+        let found = FailureLog.attempt("listing a member's nodes") { try nodes(of: member) }
         return found?.isEmpty == false
     }
 
     /// Asks a member's primary.
     ///
-    /// - Throws: the other member's `NodeError`, or `unavailable` if it does not answer in time.
+    /// - Parameter hidesLength: has the answer padded if it passes a relay, whose member may be a
+    ///   competitor.
+    /// - Throws: the other member's `NodeError`; `unavailable` if it does not answer in time, and
+    ///   `conflict` if it has left the network.
     package func ask<Answer: Decodable>(
-        _ member: Identifier, _ name: String, _ question: some Encodable
+        _ member: Identifier, _ name: String, _ question: some Encodable, hidesLength: Bool = false
     ) async throws -> Answer {
-        var random = SystemRandomNumberGenerator()
-        let request = CallMessage.Request(
-            id: "\(Identifier(using: &random))", name: name, body: try CallMessage.body(question))
         let known = try state.member(member)
-        let reply = known?.isStruck == false ? try await deliver(request, to: member) : nil
-        if let failure = reply?.failure { throw failure.error }
-        guard let body = reply?.body else {
-            throw NodeError(
-                .unavailable, "\(known?.description_p.name ?? "the member") cannot be reached",
-                hint: "try again later")
+        let memberName = known?.description_p.name ?? "the member"
+        guard known?.isStruck != true else {
+            throw NodeError(.conflict, "\(memberName) has left the network")
         }
-        return try CallMessage.decode(body)
-    }
-
-    private func deliver(_ request: CallMessage.Request, to member: Identifier) async throws
-        -> CallMessage.Reply?
-    {
-        for post in try routes(to: member) {
+        var random = SystemRandomNumberGenerator()
+        var request = CallMessage.Request(
+            id: "\(Identifier(using: &random))", name: name, body: try CallMessage.body(question))
+        if let peers {
             // A replica refuses, and so leads to the next node.
-            let answer = try? await withTimeout(MemberCalls.timeout) {
-                try await MemberCalls.send(request, to: "/peer/v1/call", post)
+            for node in try nodes(of: member) {
+                request.isPadded = hidesLength && peers.mayRelay(to: node)
+                guard let reply = try? await Self.send(request, to: node, peers) else { continue }
+                if let failure = reply.failure { throw failure.error }
+                return try CallMessage.decode(reply.body ?? Data())
             }
-            if let answer { return try? CallMessage.decode(answer) as CallMessage.Reply }
         }
-        return isPolling(member) ? await enqueue(request, for: member) : nil
+        throw NodeError(.unavailable, "\(memberName) cannot be reached", hint: "try again later")
     }
 
     /// Tries twice: the other side may just have closed an idle connection.
-    static func send(_ message: some Encodable, to path: String, _ post: Post) async throws
-        -> [UInt8]
-    {
-        let bytes = try CallMessage.encode(message)
-        do { return try await post(path, bytes) } catch is NodeError where !Task.isCancelled {
-            return try await post(path, bytes)
+    private static func send(
+        _ request: CallMessage.Request, to node: Identifier, _ peers: PeerNetwork
+    ) async throws -> CallMessage.Reply {
+        let bytes = try CallMessage.encode(request)
+        @Sendable func post() async throws -> [UInt8] {
+            try await peers.post(node, "/peer/v1/call", bytes, answerBytesMax: messageBytesMax)
         }
-    }
-
-    private func routes(to member: Identifier) throws -> [Post] {
-        guard let environment = environment.withLock({ $0 }) else { return [] }
-        let peers = environment.peers
-        let nodes = try peers.nodes().filter { try otherMember(of: $0) == member }
-        let named = partners.withLock { $0 }.filter { $0.value == member }.keys.sorted()
-        return nodes.map { MemberCalls.route(to: $0, peers) }
-            + named.compactMap { environment.partners[$0].post }
-    }
-
-    static func route(to node: Identifier, _ peers: PeerNetwork) -> Post {
-        { try await peers.post(node, $0, $1, answerBytesMax: MemberCalls.messageBytesMax) }
-    }
-
-    // MARK: Members that poll
-
-    private func isPolling(_ member: Identifier) -> Bool {
-        let last = mailboxes.withLock { $0[member]?.polledAt }
-        return last.map { .now < $0 + MemberCalls.pollTime + MemberCalls.timeout } ?? false
-    }
-
-    private func enqueue(_ request: CallMessage.Request, for member: Identifier) async
-        -> CallMessage.Reply?
-    {
-        let id = request.id
-        let start = ContinuousClock.now
-        let isQueued = mailboxes.change { all in
-            guard all[member]?.replies.count ?? .max < MemberCalls.waitingMax else { return false }
-            all[member]?.queued.append(request)
-            all[member]?.replies.updateValue(nil, forKey: id)
-            return true
-        }
-        guard isQueued else { return nil }
-        await mailboxes.wait(atMost: MemberCalls.timeout) {
-            $0[member]?.replies[id].flatMap { $0 } == nil
-        }
-        return mailboxes.withLock { all in
-            all[member]?.queued.removeAll { $0.id == id }
-            let reply = all[member]?.replies.removeValue(forKey: id).flatMap { $0 }
-            if reply == nil, !Task.isCancelled, all[member]?.polledAt ?? start <= start {
-                all[member]?.polledAt = nil
+        let answer = try await withTimeout(timeout) {
+            do { return try await post() } catch is NodeError where !Task.isCancelled {
+                return try await post()
             }
-            return reply
+        }
+        return try CallMessage.decode(answer)
+    }
+
+    private func nodes(of member: Identifier) throws -> [Identifier] {
+        try (peers?.reachableNodes() ?? []).filter { node in
+            try state.node(node).flatMap { Identifier($0.description_p.member) } == member
         }
     }
 
-    /// Holds a poll open until there are requests for the node's member.
-    package func answerPoll(of peer: PeerDirectory.Node) async throws -> [UInt8] {
-        try CallMessage.encode(await requests(for: peer))
-    }
-
-    private func requests(for peer: PeerDirectory.Node) async -> CallMessage.Batch {
-        if environment.withLock({ $0 })?.peers.address(of: peer.id) != nil {
-            return CallMessage.Batch(dials: true)
-        }
-        let member = peer.member
-        let poll = mailboxes.change { all in
-            var mailbox = all[member] ?? Mailbox()
-            mailbox.poll += 1
-            mailbox.polledAt = .now
-            all[member] = mailbox
-            return mailbox.poll
-        }
-        await mailboxes.wait(atMost: MemberCalls.pollTime) {
-            $0[member].map { $0.poll == poll && $0.queued.isEmpty } ?? false
-        }
-        return mailboxes.withLock { all in
-            guard let mailbox = all[member], mailbox.poll == poll else { return .init() }
-            var room = CallMessage.bodyBytesMax
-            let taken = mailbox.queued.prefix(MemberCalls.batchMax).prefix { request in
-                room -= request.body.count
-                return room >= 0
-            }
-            all[member]?.queued.removeFirst(taken.count)
-            return CallMessage.Batch(requests: Array(taken))
-        }
-    }
-
-    /// Takes the reply to a polled request; one that nobody waits for is dropped.
-    package func takeReply(_ message: [UInt8], from member: Identifier) throws {
-        let reply: CallMessage.Reply = try CallMessage.decode(message)
-        mailboxes.change { all in
-            if all[member]?.replies[reply.id] != nil { all[member]?.replies[reply.id] = reply }
-        }
-    }
-
-    // MARK: Answering
-
-    /// Answers a request that another member's node sent directly.
+    /// Answers another member's request.
     package func answerCall(_ message: [UInt8], from member: Identifier) async throws -> [UInt8] {
-        try CallMessage.encode(await reply(to: CallMessage.decode(message), from: member))
+        let request: CallMessage.Request = try CallMessage.decode(message)
+        let bytes = try CallMessage.encode(await reply(to: request, from: member))
+        guard request.isPadded == true else { return bytes }
+        let missing = Self.paddingBytes - bytes.count % Self.paddingBytes
+        return bytes + repeatElement(UInt8(ascii: " "), count: missing)
     }
 
-    func reply(to request: CallMessage.Request, from member: Identifier) async -> CallMessage.Reply
+    private func reply(to request: CallMessage.Request, from member: Identifier) async
+        -> CallMessage.Reply
     {
         let call = MemberCall(name: request.name, member: member, body: request.body)
         var failure = NodeError(
@@ -233,7 +122,14 @@ package final class MemberCalls: Sendable {
     }
 }
 
-extension MemberCalls: ClosableService {
+/// It only needs the environment, and has no work of its own.
+extension MemberCalls: BackgroundWorker, ClosableService {
+    package func prepare(_ environment: WorkerEnvironment) {
+        self.environment.withLock { $0 = environment }
+    }
+
+    package func run(_ environment: WorkerEnvironment) {}
+
     /// The environment refers to the node, which owns this service.
-    package func close() { connect(nil) }
+    package func close() { environment.withLock { $0 = nil } }
 }

@@ -202,6 +202,8 @@ final class ConnectionHandler: ChannelDuplexHandler {
             }
             context.write(Self.wrapOutboundOut(.head(head)), promise: promise)
         case .body(let bytes):
+            // A tunnel's request never ends, and may be silent while its response flows.
+            lastActive = .now()
             context.write(Self.wrapOutboundOut(.body(.byteBuffer(bytes))), promise: promise)
         case .end(let trailers):
             context.writeAndFlush(

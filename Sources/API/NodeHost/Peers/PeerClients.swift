@@ -1,25 +1,21 @@
 import CairnKit
-import FoundationEssentials
 
-/// Connections to other nodes, made when they are first needed.
+/// Sends requests to other nodes: to a node's address if it answers there, or else by relay.
 final class PeerClients: Sendable {
-    private let peers: PeerDirectory
-    private let certificates: NodeCertificates
+    private let peers: PeerNetwork
+    private let connections: PeerConnections
+    private let tunnels: Tunnels
+    private let relays: RelayLinks
     private let listening: PeerListening
-    /// The clients by target. A client is replaced when its node's address changes.
-    private let clients = Mutex<[Target: (address: PeerAddress, client: PeerClient)]>([:])
     /// By channel.
     private let links = Mutex<[String: LedgerLink]>([:])
     /// On a slow link, the ordering service in which this node's writes are queued.
     private let writes: (any OrderingService)?
 
-    /// Channels have their own connections, so that a busy one does not delay the others.
-    private struct Target: Hashable {
-        /// `nil` for `PeerNetwork.contact`.
-        let node: Identifier?
-        let channel: String
-    }
-
+    /// A firewall drops packets silently, and the relay must get the rest of a caller's patience.
+    private var probeTime: Duration { .milliseconds(peers.isLinkSlow ? 4_000 : 1_500) }
+    /// The pause before a partner that has not answered is tried again.
+    private static let partnerPause = Duration.seconds(1)
     /// How long an upload of shared copies waits for writes at most, so that steady writing does
     /// not stop sharing.
     private static let yieldTime = Duration.seconds(60)
@@ -27,10 +23,32 @@ final class PeerClients: Sendable {
     private static let quietTime = Duration.seconds(1)
 
     init(_ node: CairnNode, listening: PeerListening) throws {
-        peers = node.peers
-        certificates = try PeerWiring.certificates(node.identity, hosts: listening.hosts)
+        peers = node.consortium.peers
+        connections = try PeerConnections(node, hosts: listening.hosts)
+        tunnels = Tunnels(node, connections, listening)
+        relays = RelayLinks(node, connections, tunnels)
         self.listening = listening
         writes = node.consortium.peers.isLinkSlow ? node.engine.ordering : nil
+    }
+
+    /// Keeps the routes open until it is cancelled.
+    ///
+    /// - Parameter partners: addresses that override what the nodes there announce.
+    func run(partners: [HTTPURL]) async {
+        await withDiscardingTaskGroup { group in
+            group.addTask { await self.tunnels.run() }
+            group.addTask { await self.relays.run() }
+            for url in partners { group.addTask { try? await self.identify(partner: url) } }
+        }
+    }
+
+    private func identify(partner url: HTTPURL) async throws {
+        while true {
+            if let node = try await connections.identify(url) {
+                return peers.override(node, url: "\(url)")
+            }
+            try await Task.sleep(for: Self.partnerPause)
+        }
     }
 
     private func link(_ address: PeerAddress) -> LedgerLink {
@@ -49,28 +67,30 @@ final class PeerClients: Sendable {
                 if ["/peer/v1/copies", "/peer/v1/copy-parts"].contains(path) {
                     try await self.yieldToWrites(body.count)
                 }
-                let client = try await self.client(address)
+                let route = try await self.route(to: address)
+                let client = try await self.connections.client(route.address, for: route.use)
                 let path = PeerAddress.path(path, on: address.channel)
                 do throws(PeerError) {
                     return try await client.post(path, body, answerBytesMax: answerBytesMax)
                 } catch {
-                    throw PeerClients.words(error)
+                    throw self.failure(error, on: route)
                 }
             },
             stream: { address, height, isProxied, take in
-                let client = try self.connect(address, silence: PeerClient.streamSilenceSeconds)
-                var failure: (any Error)?
+                let route = try await self.route(to: address)
                 do {
-                    try await self.link(address).follow(
-                        client, from: height, isProxied: isProxied, take)
-                } catch {
-                    failure = (error as? PeerError).map(PeerClients.words) ?? error
+                    try await self.connections.streaming(from: route.address) {
+                        try await self.link(address).follow(
+                            $0, from: height, isProxied: isProxied, take)
+                    }
+                } catch let error as PeerError {
+                    throw self.failure(error, on: route)
                 }
-                await client.shutdown()
-                if let failure { throw failure }
             },
             submit: { address, bytes in
-                guard let client = try? await self.client(address) else { return .unreachable }
+                guard let route = try? await self.route(to: address),
+                    let client = try? await self.connections.client(route.address, for: route.use)
+                else { return .unreachable }
                 return await self.link(address).submit(bytes, to: client)
             })
     }
@@ -88,49 +108,42 @@ final class PeerClients: Sendable {
         }
     }
 
-    private func client(_ address: PeerAddress) async throws -> PeerClient {
-        let target = Target(node: address.node, channel: address.channel)
-        let (client, replaced): (PeerClient, PeerClient?) = try clients.withLock { clients in
-            let known = clients[target]
-            if let known, known.address == address { return (known.client, nil) }
-            let client = try connect(address, silence: nil)
-            clients[target] = (address, client)
-            return (client, known?.client)
-        }
-        await replaced?.shutdown()
-        return client
+    private typealias Route = (address: PeerAddress, use: PeerConnections.Use)
+
+    private func route(to address: PeerAddress) async throws -> Route {
+        guard let node = address.node, peers.routes.relay(to: node) != nil,
+            try await !answers(node, at: address.url)
+        else { return (address, .requests) }
+        var entrance = address
+        entrance.url = try await tunnels.entrance(to: node)
+        return (entrance, .relayedRequests)
     }
 
-    private func connect(_ address: PeerAddress, silence: Int64?) throws -> PeerClient {
-        guard let server = HTTPURL(base: address.url), server.isSecure else {
-            throw NodeError(.unavailable, "a peer's address is not a valid https URL")
+    private func answers(_ node: Identifier, at url: String) async throws -> Bool {
+        guard !url.isEmpty else { return false }
+        if let known = peers.routes.answers(node, at: url) { return known }
+        let head = try? await withTimeout(probeTime) { [connections] in
+            try await connections.client(PeerAddress(url: url, node: node), for: .requests)
+                .post("/peer/v1/head", [])
         }
-        return try PeerClient(
-            server: server, silenceSeconds: silence,
-            certificate: { [certificates] in certificates.current }
-        ) { [peers] der in
-            if try PeerDirectory.keyID(certificate: der) == address.key { return }
-            let found = try await peers.peer(certificate: der, at: Date()).id
-            guard found == address.node ?? found else {
-                throw PeerRefusal(.unknownKey, "another node answers at that node's address")
+        try Task.checkCancellation()
+        peers.routes.note(node, at: url, didAnswer: head != nil)
+        return head != nil
+    }
+
+    /// The error for the caller. If the node did not answer, its route is chosen anew next time.
+    private func failure(_ error: PeerError, on route: Route) -> any Error {
+        if case .refused(_, let answer) = error {
+            guard let code = PeerRefusal.Code(rawValue: answer.code) else {
+                return PeerWiring.words(error)
             }
-        }
-    }
-
-    private static func words(_ error: PeerError) -> any Error {
-        if case .refused(_, let answer) = error, let code = PeerRefusal.Code(rawValue: answer.code)
-        {
             return PeerRefusal(code, answer.message, hint: answer.hint)
         }
-        return PeerWiring.words(error)
+        if let node = route.address.node { peers.routes.forget(node) }
+        guard route.use == .relayedRequests else { return PeerWiring.words(error) }
+        return NodeError(.unavailable, "the node does not answer through its relay")
     }
 
     /// Closes all connections.
-    func shutdown() async {
-        await withDiscardingTaskGroup { group in
-            for (_, client) in clients.withLock({ Array($0.values) }) {
-                group.addTask { await client.shutdown() }
-            }
-        }
-    }
+    func shutdown() async { await connections.shutdown() }
 }

@@ -2,14 +2,16 @@ package import CairnKit
 import FoundationEssentials
 
 /// The listener for other nodes, as `--peer-listen` and `--peer-url` describe it.
+///
+/// Without them it takes a free port on loopback, to which only the node's own tunnels lead.
 package final class PeerListening: Sendable {
     /// Where it listens; `nil` where it does not.
     package let listen: ListenAddress?
     private let url: HTTPURL?
-    private let port = Mutex<Int?>(nil)
+    private let port = Watched<Int?>(nil)
 
     /// How long an invitation waits for the listener at the start.
-    private static let waitMs = 5_000
+    private static let startTime = Duration.seconds(5)
 
     /// - Throws: `CommandFailure` with status 2.
     package init(listen: String?, url: String?) throws {
@@ -44,26 +46,29 @@ package final class PeerListening: Sendable {
         return hosts
     }
 
-    /// The listener; `nil` where none was asked for.
-    package func server(_ node: CairnNode, _ logger: Logger) throws -> PeerServer? {
-        guard let listen else { return nil }
+    /// The listener.
+    package func server(_ node: CairnNode, _ logger: Logger) throws -> PeerServer {
         let certificates = try PeerWiring.certificates(node.identity, hosts: hosts)
         return PeerServer(
-            node: node, host: listen.host, port: listen.port, certificates: certificates,
-            logger: logger, clock: WallClock.nowMs,
-            onReady: { [self] port in self.port.withLock { $0 = port } })
+            node: node, host: listen?.host ?? Tunnels.loopback, port: listen?.port ?? 0,
+            certificates: certificates, logger: logger, clock: WallClock.nowMs
+        ) { [self] port in
+            if listen != nil { logger.info("listening for peers", metadata: ["port": "\(port)"]) }
+            self.port.change { $0 = port }
+        }
     }
 
     /// Where other members' nodes reach this one; `nil` where they do not.
     package func address() async -> String? {
-        guard let listen else { return nil }
-        let end = ContinuousClock.now + .milliseconds(PeerListening.waitMs)
-        while ContinuousClock.now < end, !Task.isCancelled {
-            if let port = port.withLock({ $0 }) {
-                return url?.description ?? "https://\(listen.localHost):\(port)"
-            }
-            try? await Task.sleep(for: .milliseconds(10))
+        guard listen != nil, let local = await localAddress() else { return nil }
+        return url?.description ?? "\(local)"
+    }
+
+    /// Where this node reaches its own listener.
+    func localAddress() async -> HTTPURL? {
+        await port.wait(atMost: Self.startTime) { $0 == nil }
+        return port.withLock { $0 }.flatMap {
+            HTTPURL(base: "https://\(listen?.localHost ?? Tunnels.loopback):\($0)")
         }
-        return nil
     }
 }

@@ -5,8 +5,8 @@ package struct PartnerOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            The https URL of another member's node to share records with. Repeatable. Needed only \
-            on local ordering, if neither node is the ordering node.
+            The https URL at which this node calls another member's node, in place of the address \
+            that the other announces. Repeatable.
             """, valueName: "url"))
     var partner: [String] = []
 

@@ -14,7 +14,7 @@ package enum SupplyChainFeature: NodeFeature, ContractProvider {
     package static let contract: any LedgerContract.Type = Packs.self
 
     package static let requiredServices: [any Sendable.Type] = [
-        EventRepository.self, ForwardedCalls.self,
+        EventRepository.self, MemberCalls.self,
     ]
 
     /// The roles that register products, commission packs and recall lots.

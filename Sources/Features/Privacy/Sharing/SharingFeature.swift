@@ -56,9 +56,7 @@ private struct ShareWakeUp: BlockObserver {
 extension ShareExchange: PrimaryWorker {
     package func run(_ environment: WorkerEnvironment) async {
         await withTaskExecutorPreference(SerialThread("cairn.share")) {
-            await run(
-                environment.peers, partners: environment.partners,
-                mayGive: environment.servesRecords)
+            await run(environment.peers, mayGive: environment.servesRecords)
         }
     }
 }

@@ -7,7 +7,8 @@ import Synchronization
 
 /// Where another node listens, and by what it is recognised there.
 package struct PeerAddress: Sendable, Hashable {
-    package let url: String
+    /// Empty for a node that only a relay reaches.
+    package var url: String
     /// The node that must answer; `nil` for any node on the ledger.
     package var node: Identifier?
     /// The id of a transport key that is accepted although the ledger here does not know it yet:
@@ -15,6 +16,16 @@ package struct PeerAddress: Sendable, Hashable {
     package var key: Digest?
     /// The ledger that requests are about.
     package var channel = NodeIdentity.channel
+
+    package init(
+        url: String, node: Identifier? = nil, key: Digest? = nil,
+        channel: String = NodeIdentity.channel
+    ) {
+        self.url = url
+        self.node = node
+        self.key = key
+        self.channel = channel
+    }
 
     /// Converts the path of a peer route on `main` to the same route's path on a channel.
     package static func path(_ path: String, on channel: String) -> String {
@@ -55,34 +66,30 @@ package struct PeerDialer: Sendable {
     }
 }
 
-/// The other nodes whose addresses this one knows, kept in `DIR/peer/addresses`.
+/// How this node reaches the others: at their addresses, or through a relay.
 ///
 /// An address is only a hint: whoever answers there must hold the node's key on the ledger.
 package final class PeerNetwork: Sendable {
     let engine: LedgerEngine
-    private let folder: String
-    private let urls: Mutex<[Identifier: String]>
+    let addresses: AddressBook
+    package let routes: PeerRoutes
+    private let directory: DataDirectory
+    /// The addresses that the operator has given with `--partner`.
+    private let overrides = Mutex<[Identifier: String]>([:])
+    /// The founder's new address, if it has moved since this node started.
+    private let movedContact = Mutex<String?>(nil)
     private let dialers = Mutex<PeerDialer?>(nil)
     private let isSlow = Atomic(false)
     /// Of a private channel, which has the addresses and connections of `main`.
     let parent: ChannelParent?
 
-    /// A host name of 253 bytes with scheme, port and a path.
-    private static let urlBytesMax = 512
-    /// Some thousand nodes.
-    private static let fileBytesMax = 4 << 20
-
     init(_ engine: LedgerEngine, _ directory: DataDirectory, _ parent: ChannelParent?) {
         self.engine = engine
+        self.directory = directory
         self.parent = parent
-        folder = directory.peer
-        let bytes = try? FileSystem.read(folder + "/addresses", limitBytes: Self.fileBytesMax)
-        var known = [Identifier: String]()
-        for line in String(decoding: bytes ?? [], as: UTF8.self).split(separator: "\n") {
-            let parts = line.split(separator: " ").map(String.init)
-            if parts.count == 2, let node = Identifier(hex: parts[0]) { known[node] = parts[1] }
-        }
-        urls = Mutex(known)
+        addresses = AddressBook(directory)
+        routes =
+            parent?.peers.routes ?? PeerRoutes(own: engine.node) { engine.reconfigurations.step() }
     }
 
     /// Whether the operator has declared this node's link slow. Set it before the node runs.
@@ -96,24 +103,55 @@ package final class PeerNetwork: Sendable {
         set { dialers.withLock { $0 = newValue } }
     }
 
-    /// Other nodes in service that can be called. While one node orders, that is the only one.
+    /// Other nodes in service that have an address.
     package func nodes() -> [Identifier] {
         if let parent { return parent.peers.nodes().filter(isInService) }
         guard dialer != nil else { return [] }
-        var known = Set(urls.withLock { $0.keys })
+        var known = Set(addresses.nodes + overrides.withLock { Array($0.keys) })
         if let leader = leader?.node { known.insert(leader) }
         return known.filter { $0 != engine.node && isInService($0) }.sorted()
     }
 
-    /// Where a node listens; `nil` if that is not known.
+    /// Those, and after them the ones that a relay reaches at the moment.
+    package func reachableNodes() -> [Identifier] {
+        let direct = nodes()
+        return direct
+            + Set(routes.relayedNodes).subtracting(direct + [engine.node]).filter(isInService)
+            .sorted()
+    }
+
+    /// The few nodes that all others are in touch with, for news that is passed on. Asking only
+    /// them keeps a node's idle work the same in a large network.
+    package func hubs() -> [Identifier] {
+        let relays = routes.relays
+        return relays.isEmpty ? nodes() : relays.sorted()
+    }
+
+    /// How a node is called; `nil` if it has no address and no relay reaches it.
     package func address(of node: Identifier) -> PeerAddress? {
         if let parent {
             return parent.peers.address(of: node).map {
                 PeerAddress(url: $0.url, node: node, channel: engine.channel)
             }
         }
-        return urls.withLock { $0[node] }.map { PeerAddress(url: $0, node: node) }
-            ?? leader.flatMap { $0.node == node ? $0 : nil }
+        // What an operator has given comes first: it may lead through a proxy.
+        let url =
+            overrides.withLock { $0[node] }
+            ?? (node == engine.keys.identity.leader ? leader?.url : nil)
+            ?? addresses.entry(of: node)?.url ?? routes.relay(to: node).map { _ in "" }
+        return url.map { PeerAddress(url: $0, node: node) }
+    }
+
+    /// Whether the next request to a node may pass a relay.
+    package func mayRelay(to node: Identifier) -> Bool {
+        routes.relay(to: node) != nil
+            && routes.answers(node, at: address(of: node)?.url ?? "") != true
+    }
+
+    /// Calls a node at this address from now on, whatever it announces.
+    package func override(_ node: Identifier, url: String) {
+        overrides.withLock { $0[node] = url }
+        engine.reconfigurations.step()
     }
 
     /// Where others reach this node; `nil` if it does not listen.
@@ -127,8 +165,8 @@ package final class PeerNetwork: Sendable {
     ) async throws -> [UInt8] {
         guard let dialer, let address = address(of: node) else {
             throw NodeError(
-                .unavailable, "the address of node \(node) is not known",
-                hint: "its operator can start it with --peer-listen HOST:PORT")
+                .unavailable, "the node has no address, and is not connected to a relay",
+                hint: "its operator must start it, or restore its internet connection")
         }
         return try await dialer.post(address, path, body, answerBytesMax)
     }
@@ -136,7 +174,10 @@ package final class PeerNetwork: Sendable {
     /// The node through which this member joined, or the one named by `--leader` since.
     var contact: PeerAddress? {
         guard parent == nil else { return nil }
-        return engine.keys.identity.membership.map { PeerAddress(url: $0.url, key: $0.leaderKey) }
+        return engine.keys.identity.membership.map { membership in
+            PeerAddress(
+                url: movedContact.withLock { $0 } ?? membership.url, key: membership.leaderKey)
+        }
     }
 
     private var leader: PeerAddress? {
@@ -149,7 +190,7 @@ package final class PeerNetwork: Sendable {
     }
 
     /// Whether the ledger lists a node, not retired, of a member that takes part.
-    func isInService(_ node: Identifier) -> Bool {
+    package func isInService(_ node: Identifier) -> Bool {
         let state = (parent?.peers ?? self).engine.state
         do {
             guard let found = try state.node(node), !found.retired,
@@ -161,21 +202,25 @@ package final class PeerNetwork: Sendable {
     }
 
     /// Takes the addresses that nodes have published.
-    func learn(_ published: [(node: Identifier, url: String)]) {
+    func learn(_ published: [(node: Identifier, url: String)], atMs timeMs: UInt64 = 0) {
         let news = published.filter { node, url in
-            urls.withLock { $0[node] != url } && url.hasPrefix("https://")
-                && url.utf8.count <= Self.urlBytesMax
-                && url.utf8.allSatisfy { (0x21...0x7e).contains($0) } && isInService(node)
+            addresses.entry(of: node)?.url != url && AddressBook.accepts(url) && isInService(node)
         }
         guard !news.isEmpty else { return }
-        let lines = urls.withLock { urls in
-            for (node, url) in news { urls[node] = url }
-            return urls.map { "\($0) \($1)\n" }.sorted()
+        for (node, url) in news where node == leader?.node && addresses.entry(of: node) != nil {
+            moveContact(to: url)
         }
+        addresses.add(news, atMs: timeMs)
         engine.reconfigurations.step()
-        // Without the file, a restart finds its peers once etcd answers.
-        FailureLog.attempt("saving peers' addresses") {
-            try FileSystem.writePrivate(Array(lines.joined().utf8), to: folder + "/addresses")
+    }
+
+    /// Does what `--leader` does, once the founder announces another address than before.
+    private func moveContact(to url: String) {
+        movedContact.withLock { $0 = url }
+        FailureLog.attempt("saving the founder's address") {
+            var membership = try Membership.read(directory)
+            membership.url = url
+            try membership.write(directory)
         }
     }
 }

@@ -21,9 +21,8 @@ struct ResumedShareTests {
             func cutLink(from: TestMember, to: TestMember) throws -> Relay {
                 let relay = try Relay(to: try #require(URL(string: to.peerURL)?.port))
                 relay.cut()
-                from.node.consortium.peers.learn([
-                    (to.node.identity.node, "https://127.0.0.1:\(relay.port)")
-                ])
+                from.node.consortium.peers.override(
+                    to.node.identity.node, url: "https://127.0.0.1:\(relay.port)")
                 return relay
             }
             let links = try [

@@ -18,11 +18,11 @@ import Testing
 /// A maker and a pharmacy trade on a channel, over HTTP, beside a rival who is not in it.
 @Suite(.features) struct PrivateTradeTests {
     @Test func packsAreTradedPrivatelyAndSurviveAnExit() async throws {
-        try await TestNetwork.$connectsFollowers.withValue(false) {
+        try await TestNetwork.$behindRouters.withValue([Self.names[2]]) {
             try await TestNetwork.with(Self.names) { net in
                 let trade = try await Trade(net)
                 try await trade.sellThePrivateLot()
-                try await trade.refuseForgedCalls()
+                try await trade.hideLengthsFromTheRelay()
                 try await trade.keepDuplicatesApart()
                 let counter = try await trade.fillAPrescription()
                 try await trade.distrustAnOldCopy()

@@ -8,6 +8,7 @@ import LedgerRuntime
 import NodeSupport
 @testable import NodeTestSupport
 import RecordStore
+import Replication
 import SearchIndex
 import SupplyChainContract
 import SwiftProtobuf
@@ -41,25 +42,20 @@ extension Trade {
         }
     }
 
-    /// The rival forwards the others' calls.
-    func refuseForgedCalls() async throws {
-        #expect(!net[2].node.memberCalls.isReachable(net[1].id))
-        func envelope(of member: Int) throws -> ForwardedCalls.Envelope {
-            try net[member].node.services[ForwardedCalls.self].encrypt(
-                "packs.lots", ["\(PackToken.lot(PackLedger.gtin, "Q"))"],
-                to: net[1].node.identity.node
-            ).0
+    /// The rival relays the maker's calls to the pharmacy, which has no address.
+    func hideLengthsFromTheRelay() async throws {
+        #expect(net[1].node.consortium.peers.mayRelay(to: net[2].node.identity.node))
+        let lots = ["\(PackToken.lot(PackLedger.gtin, "Q"))"]
+        var lengths = Set<Int>()
+        for asked in [lots, []] {
+            let request = CallMessage.Request(
+                id: "", name: "packs.lots", body: try CallMessage.body(asked), isPadded: true)
+            let reply = try await net[1].node.memberCalls.answerCall(
+                CallMessage.encode(request), from: net[2].id)
+            #expect((try CallMessage.decode(reply) as CallMessage.Reply).failure == nil)
+            lengths.insert(reply.count)
         }
-        func forward(_ envelope: ForwardedCalls.Envelope) async throws -> Data {
-            try await net[0].node.memberCalls.ask(net[1].id, ForwardedCalls.name, envelope)
-        }
-        var forged = try envelope(of: 0)
-        let full = try await forward(envelope(of: 2))
-        let empty = try await forward(forged)
-        #expect(full.count == empty.count)
-        forged.sender = "\(net[2].id)"
-        let error = await #expect(throws: NodeError.self) { try await forward(forged) }
-        #expect(error?.code == .forbidden)
+        #expect(lengths.count == 1)
     }
 
     func keepDuplicatesApart() async throws {

@@ -101,8 +101,8 @@ package final class Catalogue: Sendable {
         if let own: Manifest = try await read(shipment) { return own }
         guard let sender, sender != member else { return nil }
         if let manifest = known.withLock({ $0[shipment] }) as? Manifest { return manifest }
-        let found: [Manifest] = try await services[ForwardedCalls.self]
-            .ask(sender, "packs.manifests", ["\(shipment)"])
+        let found: [Manifest] = try await services[MemberCalls.self]
+            .ask(sender, "packs.manifests", ["\(shipment)"], hidesLength: true)
         guard let manifest = found.first(where: { $0.id == shipment }) else { return nil }
         remember(manifest)
         return manifest
@@ -134,8 +134,8 @@ package final class Catalogue: Sendable {
         var found: [Entry] = []
         for start in stride(from: 0, to: ids.count, by: Catalogue.askedMax) {
             let asked = Set(ids[start...].prefix(Catalogue.askedMax))
-            let answer: [Entry] = try await services[ForwardedCalls.self]
-                .ask(owner, name, asked.map(\.description))
+            let answer: [Entry] = try await services[MemberCalls.self]
+                .ask(owner, name, asked.map(\.description), hidesLength: true)
             for entry in answer.prefix(asked.count) where asked.contains(entry.id) {
                 // Without the file, the owner is asked again after a restart.
                 FailureLog.attempt("storing a copy of a product or lot") {

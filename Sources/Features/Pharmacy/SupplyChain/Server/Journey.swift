@@ -80,7 +80,8 @@ extension SupplyChain {
             let events: [JourneyEvent]? =
                 next == member
                 ? try await journeyEvents(question, for: member)
-                : try? await services[ForwardedCalls.self].ask(next, JourneyQuestion.name, question)
+                : try? await services[MemberCalls.self].ask(
+                    next, JourneyQuestion.name, question, hidesLength: true)
             if events == nil { silent.append(next) }
             answers[next] = events
             containers.formUnion(

@@ -30,7 +30,6 @@ package final class ShareExchange: Sendable {
     private enum Job: Hashable, Comparable {
         case settling
         case member(Identifier)
-        case partner(Int)
         case orders, labels, relationships, disclosures
     }
 
@@ -45,9 +44,6 @@ package final class ShareExchange: Sendable {
     private static let restMs = 15_000
     /// The pause after a failure.
     private static let retryMs = 1_000
-    /// Members asked for directory listings in a second, at most. Listings are passed on, so a
-    /// large network need not ask each member often.
-    private static let listingsPerSecond = 8
 
     init(_ context: NodeContext) throws {
         let records = context.records
@@ -84,14 +80,9 @@ package final class ShareExchange: Sendable {
     /// Works in the background until it is cancelled. A node that answers slowly, or never, delays
     /// neither other nodes nor the clean-up of ended shares.
     ///
-    /// - Parameters:
-    ///   - partners: nodes that the operator named, beside those that `peers` knows.
-    ///   - mayGive: whether this node knows what it may send; after a restore it has to catch up
-    ///     first.
-    func run(
-        _ peers: PeerNetwork, partners: [SharingTransport],
-        mayGive: @escaping @Sendable () -> Bool
-    ) async {
+    /// - Parameter mayGive: whether this node knows what it may send; after a restore it has to
+    ///   catch up first.
+    func run(_ peers: PeerNetwork, mayGive: @escaping @Sendable () -> Bool) async {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { [self] in await repeating(.settling) { try await settle() } }
             group.addTask { [self] in
@@ -107,46 +98,25 @@ package final class ShareExchange: Sendable {
             group.addTask { [self] in
                 await repeating(.disclosures) { if mayGive() { try await disclosures.review() } }
             }
-            for (index, partner) in partners.enumerated() {
-                // Each partner gets its own thread, so that slow work for one member delays no
-                // other.
-                group.addTask(executorPreference: SerialThread("cairn.partner")) { [self] in
-                    let link = ShareLink(receiver, isSlow: peers.isLinkSlow)
-                    await repeating(.partner(index), isCalled: true) {
-                        try await exchange(with: partner, link, mayGive: mayGive)
-                    }
-                }
-                group.addTask { [self] in
-                    await repeatListings { try await access.listings.exchange(with: partner) }
-                }
-            }
-            let routes = MemberRoutes(peers, sender.state, own: sender.identity.member)
+            let routes = MemberRoutes(peers, sender.engine, own: sender.identity.member)
+            group.addTask { [self] in await repeatListings(routes) }
             await followMembers(routes, mayGive: mayGive)
         }
     }
 
-    /// Exchanges listings with each member from when its address is known, and records from the
-    /// first share with it.
+    /// Exchanges records with each member, from the first share with it.
     private func followMembers(
         _ routes: MemberRoutes, mayGive: @escaping @Sendable () -> Bool
     ) async {
         await withDiscardingTaskGroup { group in
-            var listing = Set<Identifier>()
             var sharing = Set<Identifier>()
             while !Task.isCancelled {
                 let calls = table.news.withLock { $0.calls }
                 var members: [Identifier] = []
-                await retries.attempt("members") { members = try routes.refresh() }
-                for member in members where listing.insert(member).inserted {
-                    group.addTask { [self] in
-                        await repeatListings(among: { routes.count }) {
-                            try await routes.reach(
-                                member, needsPrimary: false, access.listings.exchange)
-                        }
-                    }
-                }
+                await retries.attempt("members") { members = try await routes.refresh() }
                 for member in members
                 where table.isPartner(member) && sharing.insert(member).inserted {
+                    // Its own thread, so that slow work for one member delays no other.
                     group.addTask(executorPreference: SerialThread("cairn.partner")) { [self] in
                         let link = ShareLink(receiver, isSlow: routes.isLinkSlow)
                         await repeating(.member(member), isCalled: true) {
@@ -163,19 +133,18 @@ package final class ShareExchange: Sendable {
         }
     }
 
-    private func repeatListings(among members: () -> Int = { 1 }, _ work: () async throws -> Void)
-        async
-    {
+    /// Listings are passed on, so exchanging them with the hubs suffices.
+    private func repeatListings(_ routes: MemberRoutes) async {
         var height = UInt64(0)
         var since = ContinuousClock.now
         while !Task.isCancelled {
             let seen = table.news.withLock { $0.height }
             // An unreachable member is reported by the exchange of records, which does not wait.
-            if (try? await work()) == nil || seen != height {
+            if await !routes.reachHubs(access.listings.exchange) || seen != height {
                 height = seen
                 since = .now
             }
-            try? await Task.sleep(for: .seconds(1 + members() / ShareExchange.listingsPerSecond))
+            try? await Task.sleep(for: .milliseconds(ShareExchange.idleMs))
             // A listing changes with a block, and takes a few rounds to reach every member.
             let rest = min((.now - since) / 4, .milliseconds(ShareExchange.restMs))
             await table.news.wait(atMost: rest) { $0.height == seen }
@@ -218,7 +187,7 @@ package final class ShareExchange: Sendable {
         switch job {
         case .orders, .labels: true
         case .relationships: (try? access.house().model).map { $0 != .relationship } ?? false
-        case .settling, .disclosures, .partner, .member: !table.hasPartners
+        case .settling, .disclosures, .member: !table.hasPartners
         }
     }
 

@@ -37,8 +37,8 @@ struct ChannelKeys: Sendable {
     /// The announced key, from this node's store or else from one of the channel's peers.
     func obtain(_ name: String, from peers: PeerNetwork) async throws -> [UInt8] {
         if let key = FailureLog.attempt("reading a channel's key", { try key(name) }) { return key }
-        var reason = "none listens with --peer-listen"
-        for node in peers.nodes() {
+        var reason = "none can be reached"
+        for node in peers.reachableNodes() {
             do {
                 let key = try await withTimeout(Self.timeout) {
                     try await network.post(

@@ -67,13 +67,14 @@ final class ShareLink: Sendable {
     ) async throws -> SharePart? {
         let known = state.withLock { $0 }
         let start = ContinuousClock.now
-        guard isSlow || known.wasCut, let post = transport.post,
+        guard isSlow || known.wasCut,
             known.refused.map({ $0 + Self.upgradeWait < start }) != false
         else { return nil }
         let (part, answer): (SharePart, SharePart)
         do {
             part = try make(known)
-            answer = try SharePart(decoding: await post("/peer/v1/\(route)", part.encoded))
+            answer = try SharePart(
+                decoding: await transport.post("/peer/v1/\(route)", part.encoded))
         } catch let error as NodeError where error.message.hasPrefix("not-found:") {
             state.withLock { $0.refused = start }
             return nil
