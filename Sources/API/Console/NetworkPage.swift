@@ -24,6 +24,7 @@ extension ConsoleHandler {
         let newest = try newestBlocks(to: head.header.height)
         let behind = try node.finality.blocksBehind()
         let storage = await storage(for: try caller)
+        if isOperator(try caller) { try await node.consortium.peers.testRoutes() }
         let body = node.identity.genesis.body
         let sections = try handlers.sections(.network, for: call.caller)
         let page = await page(title: "Network", kind: "network")
@@ -51,13 +52,15 @@ extension ConsoleHandler {
             })
     }
 
+    private func isOperator(_ caller: Caller) -> Bool {
+        Permissions.decide(Permissions.operations, caller, subject: nil, home: node.identity.member)
+            == .permitted
+    }
+
     /// Counts fragments only for administrators and auditors, on a separate thread because that may
     /// take seconds.
     private func storage(for caller: Caller) async -> StorageReport {
-        let home = node.identity.member
-        let isTheirs =
-            Permissions.decide(Permissions.operations, caller, subject: nil, home: home)
-            == .permitted
+        let isTheirs = isOperator(caller)
         guard isTheirs else { return StorageReport(node, counting: false) }
         return await withTaskExecutorPreference(SerialThread("cairn.counting")) {
             StorageReport(node, counting: true)

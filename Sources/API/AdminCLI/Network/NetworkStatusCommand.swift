@@ -8,7 +8,8 @@ struct NetworkStatusCommand: RouteCommand {
         "network status", "Show ordering health, and each node's lag, CPU, memory and storage.",
         discussion: """
             Nodes report their own figures every few seconds. A node is silent if the one you ask \
-            has had no report from it for ten seconds. CPU is in percent of one core.
+            has had no report from it for ten seconds. It also tests its route to each node. CPU is \
+            in percent of one core.
             """, examples: "", "--json")
 
     func call() throws -> PrintedCall { APICall.get("/api/v1/network/status").printing(Self.lines) }
@@ -18,10 +19,16 @@ struct NetworkStatusCommand: RouteCommand {
             [part.text("summary")] + part.strings("problems").map { "  \($0)" }
         }
         let heading = [
-            "member", "node", "state", "release", "height", "lag", "cpu", "memory", "used", "free",
+            "member", "node", "state", "route", "release", "height", "lag", "cpu", "memory", "used",
+            "free",
         ]
         let rows = report.items("nodes").map(NetworkStatusCommand.row)
-        return health + [""] + TextTable.lines([heading] + rows, figuresFrom: 4)
+        let failures = report.items("nodes").compactMap { node in
+            node["route"].flatMap {
+                $0.text("kind") == "failed" ? "\(node.text("name")): \($0.text("summary"))" : nil
+            }
+        }
+        return health + [""] + TextTable.lines([heading] + rows, figuresFrom: 5) + failures
     }
 
     private static func row(_ node: JSONView) -> [String] {
@@ -36,6 +43,6 @@ struct NetworkStatusCommand: RouteCommand {
             last?.size("storageUsedBytes"), last?.size("storageFreeBytes"),
         ]
         return [node.text("name"), String(node.text("node").prefix(8)), state + (age ?? "")]
-            + figures.map { $0 ?? "-" }
+            + ([node["route"]?.text("kind")] + figures).map { $0 ?? "-" }
     }
 }

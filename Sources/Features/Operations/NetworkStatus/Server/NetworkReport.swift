@@ -17,6 +17,29 @@ struct NetworkReport: Codable, Sendable {
         /// Since its last status; like the status, missing if none has come since startup.
         let ageSeconds: UInt64?
         let status: NodeStatus?
+        /// How this node's last test reached it.
+        let route: Route?
+    }
+
+    struct Route: Codable, Sendable {
+        enum Kind: String, Codable, CaseIterable, Sendable { case direct, relayed, failed }
+
+        let kind: Kind
+        let summary: String
+
+        init(_ test: RouteTest, relayName: (Identifier) throws -> String) rethrows {
+            switch test {
+            case .direct:
+                kind = .direct
+                summary = "Direct"
+            case .relayed(let relay):
+                kind = .relayed
+                summary = "Through \(try relayName(relay))"
+            case .failed(let reason):
+                kind = .failed
+                summary = "Unreachable: \(reason)"
+            }
+        }
     }
 
     enum State: String, Codable, CaseIterable, Sendable { case local = "self", up, silent }
@@ -27,6 +50,7 @@ struct NetworkReport: Codable, Sendable {
         finality = try FinalityHealth(node, members)
         let names = Dictionary(uniqueKeysWithValues: members.map { ($0.id, $0.name) })
         let table = node.statuses.table
+        let tests = node.consortium.peers.routes.tests
         let now = ContinuousClock.now
         let own = node.statuses.own(node.consortium)
         nodes = try node.statuses.nodesInService().map { peer in
@@ -42,7 +66,13 @@ struct NetworkReport: Codable, Sendable {
                 state: state,
                 ageSeconds: isOwn
                     ? 0 : entry.map { UInt64(clamping: (now - $0.heard).components.seconds) },
-                status: status)
+                status: status,
+                route: try tests[peer.id].map { test in
+                    try Route(test) { relay in
+                        guard relay != node.identity.node else { return "this node's relay" }
+                        return try node.peers.node(relay).flatMap { names[$0.member] } ?? "a relay"
+                    }
+                })
         }
     }
 }
@@ -89,7 +119,12 @@ struct OrderingHealth: Codable, Sendable {
             summary = "etcd contradicted the ledger. Writes resume once all nodes agree."
         } else if refusal != nil || follows?.isConnected == false {
             state = .unavailable
-            summary = "Ordering by \(orderer) is unavailable here. Reads work; writes are refused."
+            let outbox = node.outbox.status
+            summary =
+                "Ordering by \(orderer) is unavailable here. "
+                + (refusal == nil && outbox.isEnabled && outbox.problem == nil
+                    ? "Writes to this member's records wait in the outbox."
+                    : "Reads work; writes are refused.")
         } else {
             state = .healthy
             summary = "Ordering by \(orderer) is healthy."

@@ -37,7 +37,7 @@ struct NodeStatus: Codable, Equatable, Sendable {
 struct StatusMessage: Codable, Sendable {
     /// Of the sender.
     var status: NodeStatus
-    /// In a request: nodes whose address the sender does not know.
+    /// In a request: nodes that the sender does not ask itself.
     var wanted: [String] = []
     /// In a response: those of them that the sender has heard from itself.
     var relayed: [Relayed] = []

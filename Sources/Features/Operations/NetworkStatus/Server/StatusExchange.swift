@@ -1,8 +1,7 @@
 import CairnKit
 import EtcdOrdering
 
-/// Swaps statuses with every node whose address is known. Those relay the statuses of the others,
-/// which on `local` ordering is how followers learn of each other.
+/// Swaps statuses with the hubs, which pass on the statuses of all other nodes.
 final class StatusExchange: Sendable {
     private let engine: LedgerEngine
     private let directory: PeerDirectory
@@ -71,7 +70,7 @@ final class StatusExchange: Sendable {
 
     private func exchange(_ consortium: Consortium) async throws {
         let peers = consortium.peers
-        let known = consortium.peers.nodes()
+        let known = peers.hubs()
         var others = Set(try nodesInService().map(\.id))
         // A node that is out of service would only be refused.
         guard others.remove(engine.node) != nil else { return }

@@ -20,6 +20,28 @@ extension Doctor {
             command: commands.local("secrets rotate authority"))
     }
 
+    /// For the metrics, which ask every few seconds, it only looks whether each route is known.
+    func routes() async throws -> Check {
+        let peers = node.consortium.peers
+        let members = try node.peers.members().filter {
+            $0.until == nil && $0.id != node.identity.member
+        }
+        guard !members.isEmpty, peers.isInService(node.identity.node) else {
+            return Check(.skipped, "There is no other member.")
+        }
+        let nodes =
+            try await call == nil
+            ? peers.reachableNodes()
+            : peers.testRoutes().compactMap { if case .failed = $1 { nil } else { $0 } }
+        let reached = Set(try nodes.compactMap { try node.peers.node($0)?.member })
+        let missing = members.filter { !reached.contains($0.id) }.map(\.name)
+        guard !missing.isEmpty else { return Check(.passed, "This node reaches every member.") }
+        return Check(
+            .failed, "This node cannot reach \(missing.joined(separator: ", ")).",
+            remedy: "See the cause for each node, and ask its operator whether it runs.",
+            command: commands.signed("network status"))
+    }
+
     func mail() -> Check {
         guard handlers.configuration.outside?.notices?.mail != nil else {
             return Check(.skipped, "No mail server is configured.")

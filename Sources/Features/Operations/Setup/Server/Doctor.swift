@@ -33,7 +33,8 @@ struct Doctor {
                         in: ChildProcess.searchPath, hasOpenpyxl: Self.hasOpenpyxl())
                 },
                 .run("sandbox") { Self.sandbox(Sandbox.gaps, data: directory.path) },
-                .run("mail", mail), .run("jobs", jobs), .run("writes", writes),
+                .run("routes", routes), .run("mail", mail), .run("jobs", jobs),
+                .run("writes", writes),
                 .run("emergencies", careProviders),
             ] + (node.outbox.isActive ? [Check.run("outbox", outbox)] : [])
         }

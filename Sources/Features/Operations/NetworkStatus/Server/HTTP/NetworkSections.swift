@@ -55,7 +55,7 @@ private enum NetworkSections {
             html.paragraph(
                 "As each node reported it, \(FHIRTime.minute(Int64(clamping: nowMs))). "
                     + "Reload to update.", style: "quiet")
-            html.table([("id", "nodes")], columns: ["Node", "State"] + columns) { html in
+            html.table([("id", "nodes")], columns: ["Node", "State", "Route"] + columns) { html in
                 for node in nodes { row(&html, node) }
             }
         }
@@ -75,6 +75,10 @@ private enum NetworkSections {
                 let silence = node.ageSeconds.map { "Silent for \(span($0))" } ?? "Silent"
                 let isSilent = node.state == .silent
                 state(&html, isSilent ? silence : "Up", isGood: !isSilent)
+            }
+            html.element("td", [("data-label", "Route")]) { html in
+                guard let route = node.route else { return html.text("–") }
+                state(&html, route.summary, isGood: route.kind != .failed)
             }
             for (name, text) in zip(columns, cells(node)) {
                 html.element("td", [("class", "figures"), ("data-label", name)], text ?? "–")

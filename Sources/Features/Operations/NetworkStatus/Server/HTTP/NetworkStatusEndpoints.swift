@@ -5,9 +5,12 @@ extension NetworkStatusFeature: EndpointProvider {
         .json(
             Route<NoBody, NetworkReport>(.get, "/api/v1/network/status"), name: "networkStatus",
             permission: Permissions.operations,
-            summary: "Ordering health, finality, and each node's last report of lag, CPU, memory "
-                + "and storage."
-        ) { try NetworkReport($0.node) },
+            summary: "Ordering health, finality, a test of the route to each node, and its last "
+                + "report of lag, CPU, memory and storage."
+        ) { context in
+            try await context.node.consortium.peers.testRoutes()
+            return try NetworkReport(context.node)
+        },
         .json(
             Route<NoBody, UsageReport>(.get, "/api/v1/network/usage"), name: "networkUsage",
             permission: Permissions.operations,
