@@ -183,7 +183,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("cairn", help="the program")
     parser.add_argument("--hospital", help="another release for the hospital")
-    parser.add_argument("--flags", default="--offline-writes --slow-link --profile small",
+    parser.add_argument("--flags", default="--slow-link --profile small",
                         help="of the clinic's cairn serve")
     parser.add_argument("--etcd", action="store_true", help="order on etcd")
     parser.add_argument("--records", type=int, default=2000, help="that the clinic writes offline")

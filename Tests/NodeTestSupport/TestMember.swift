@@ -23,8 +23,8 @@ final class TestMember: Sendable {
     let clock: HandClock
     private let listens: Bool
     private let process: Mutex<Process>
-    /// `--offline-writes`, from its next start on.
-    let takesOfflineWrites = Mutex(false)
+    /// `false` for `--no-offline-writes`, from its next start on.
+    let takesOfflineWrites = Mutex(true)
     /// `--slow-link`, likewise.
     let hasSlowLink = Mutex(false)
 
@@ -171,7 +171,7 @@ final class TestMember: Sendable {
 
     private static func run(
         _ configuration: NodeConfiguration, _ clock: HandClock, listens: Bool,
-        offlineWrites: Bool = false,
+        offlineWrites: Bool = true,
         slowLink: Bool = false
     ) async throws
         -> Process

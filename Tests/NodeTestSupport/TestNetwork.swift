@@ -134,11 +134,9 @@ struct TestNetwork: Sendable {
         try await start(member)
     }
 
-    /// Restarts a member with `--offline-writes`, and stops the node that orders.
+    /// Stops the node that orders, and waits until a member has noticed.
     func takeOffline(_ member: TestMember) async throws {
-        member.takesOfflineWrites.withLock { $0 = true }
         try await stop(self[0])
-        try await restart(member)
         try await member.administrator.wait("/readyz", for: "offline since")
     }
 

@@ -353,7 +353,7 @@ package struct ServeCommand: AsyncParsableCommand {
         }
         do {
             let node = try await CairnNode.open(configuration, clock: WallClock.nowMs)
-            if partners.offlineWrites { try node.allowOfflineWrites() }
+            if partners.offlineWrites != false { try node.allowOfflineWrites() }
             return node
         } catch let error as NodeError {
             throw ServeCommand.failure(error)

@@ -1,6 +1,8 @@
 package import LedgerCore
+import LedgerRuntime
 import NodeSupport
 import OfflineWrites
+import Ordering
 import Replication
 
 /// A service that follows record writes, and cannot wait for their block while the node is offline.
@@ -11,13 +13,25 @@ package protocol PendingWriteObserver: Sendable {
 }
 
 extension CairnNode {
-    /// Takes record writes while the ordering service is out of reach.
-    ///
-    /// - Throws: `NodeError.conflict` if the member has replicas.
-    package func allowOfflineWrites() throws { try outbox.enable() }
+    /// Takes record writes while the ordering service is out of reach. A node that orders, or has
+    /// replicas, begins with that once neither is so any more.
+    package func allowOfflineWrites() throws {
+        outbox.isWanted = true
+        if try needsOutbox() { try outbox.enable() }
+    }
+
+    private func needsOutbox() throws -> Bool {
+        try engine.ordering.decidesElsewhere && !outbox.hasReplicas()
+    }
 
     /// Sends the outbox, if it is in use, until it is cancelled.
     func drainOutbox() async {
+        if outbox.isWanted, !outbox.isActive {
+            await FailureLog.attempt("enabling offline writes") {
+                try await engine.reconfigurations.until(needsOutbox)
+                try outbox.enable()
+            }
+        }
         guard await outbox.waitUntilActive() else { return }
         let observers = services.all((any PendingWriteObserver).self)
         outbox.observe { for observer in observers { observer.notePending($0) } }

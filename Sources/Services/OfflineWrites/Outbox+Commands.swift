@@ -11,7 +11,9 @@ extension Outbox {
     private static let sendingMax = Duration.seconds(2)
 
     /// Whether the node may take anything while offline, for however long that lasts.
-    package var mayDefer: Bool { state.withLock { $0.isEnabled && $0.obstacle == nil } }
+    package var mayDefer: Bool {
+        state.withLock { $0.isEnabled && !$0.hasReplicas && $0.obstacle == nil }
+    }
 
     /// Whether a revocation can take effect here without the ledger. Other members' people sign in
     /// elsewhere, and an escrow release is between members.

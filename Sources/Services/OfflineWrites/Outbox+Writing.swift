@@ -78,6 +78,14 @@ extension Outbox: WriteQueue {
                 "an earlier write to this record is not on the ledger yet; nothing was stored",
                 hint: "try again once it is; /readyz shows how many writes wait or are held")
         }
+        if transactions.contains(where: Self.addsNode) {
+            try await requireSent()
+            guard status.held == 0 else {
+                throw NodeError(
+                    .conflict, "a replica would lack the offline writes that are held at this node",
+                    hint: "a privacy officer first releases or discards them at /outbox")
+            }
+        }
         let contracts = [Contracts.Name.erasure, .people, .approvals].map(\.rawValue)
         let commands = transactions.map(\.intent).filter { contracts.contains($0.contract) }
         if let endMs = commands.map(\.notAfterMs).max(), engine.ordering.decidesElsewhere {
@@ -85,6 +93,14 @@ extension Outbox: WriteQueue {
             FailureLog.attempt("writing the outbox") { try log.save() }
         }
         return await engine.submit(transactions)
+    }
+
+    private static func addsNode(_ transaction: UnverifiedTransaction) -> Bool {
+        guard transaction.intent.contract == Contracts.Name.members.rawValue,
+            let command: WireMembersCommand = try? Contracts.command(transaction.intent.command),
+            case .addNode = command.command
+        else { return false }
+        return true
     }
 
     private func take(_ entries: [OutboxEntry]) async throws -> [Answer] {

@@ -10,7 +10,7 @@ import Synchronization
 
 /// What people and monitors see of an outbox.
 package struct OutboxStatus: Sendable {
-    /// Whether the node was started with `--offline-writes`.
+    /// Whether the node takes writes while offline, or would but for `problem`.
     package var isEnabled = false
     /// Since when the ordering service is out of reach, in ms since 1970.
     package var offlineSinceMs: UInt64?
@@ -38,7 +38,9 @@ package final class Outbox: Sendable {
         var unindexed = Set<Digest>()
         /// The window ends of the writes that are being checked or submitted, with their counts.
         var underWay: [UInt64: Int] = [:]
+        var isWanted = false
         var isEnabled = false
+        var hasReplicas = false
         var offlineSinceMs: UInt64?
         /// Why the ledger does not let this node defer writes.
         var obstacle: NodeError?
@@ -81,7 +83,7 @@ package final class Outbox: Sendable {
         indexer = records.committer.indexer
         log = OutboxLog(directory, contents, records.committer.engine)
         state = Watched(State(publishedHeight: records.committer.engine.heads.height))
-        // The node may have been online since, without the flag.
+        // The node may have been online since, without an outbox.
         let tipMs = engine.head.tip.timeMs
         let sinceMs = contents.newest.offlineSinceMs.map { max($0, tipMs) }
         state.withLock { $0.offlineSinceMs = sinceMs }
@@ -100,16 +102,29 @@ package final class Outbox: Sendable {
     /// Whether offline writes are enabled, or entries waited at the start.
     package var isActive: Bool { isInUse.load(ordering: .acquiring) }
 
-    /// Takes writes while offline.
-    ///
-    /// - Throws: `NodeError.conflict` if the member has replicas.
+    /// Whether the operator allows offline writes. Set it before the node runs.
+    package var isWanted: Bool {
+        get { state.withLock { $0.isWanted } }
+        set { state.withLock { $0.isWanted = newValue } }
+    }
+
+    /// Whether the member has another node, which could take over and change the same records. It
+    /// then needs the network to write.
+    package func hasReplicas() throws -> Bool {
+        try PeerDirectory(state: records.state).nodes().contains {
+            $0.member == member && !$0.isRetired && $0.id != engine.node
+        }
+    }
+
+    /// Takes writes while offline, for as long as the member has no replicas.
     package func enable() throws {
         let obstacle = try obstacle()
-        if let obstacle, obstacle.code == .conflict { throw obstacle }
+        let hasReplicas = try hasReplicas()
         activate()
         let height = engine.heads.height
         state.change {
             $0.isEnabled = true
+            $0.hasReplicas = hasReplicas
             $0.obstacle = obstacle
             $0.publishedHeight = height
         }
@@ -132,14 +147,6 @@ package final class Outbox: Sendable {
     }
 
     private func obstacle() throws -> NodeError? {
-        let nodes = try PeerDirectory(state: records.state).nodes()
-        if nodes.contains(where: { $0.member == member && !$0.isRetired && $0.id != engine.node }) {
-            return NodeError(
-                .conflict,
-                "a member with replicas needs the network to write: another of its nodes could "
-                    + "take over and change the same records",
-                hint: "start without --offline-writes, or retire the member's other nodes")
-        }
         guard try !Deferrals.areActive(records.state.overlay) else { return nil }
         return NodeError(
             .unavailable, "the ledger's records contract does not take offline writes yet",
@@ -154,10 +161,11 @@ package final class Outbox: Sendable {
         return state.withLock { state in
             state.offlineSinceMs = isReachable ? nil : state.offlineSinceMs ?? now
             var status = OutboxStatus(
-                isEnabled: state.isEnabled, offlineSinceMs: state.offlineSinceMs,
+                isEnabled: state.isEnabled && !state.hasReplicas,
+                offlineSinceMs: state.offlineSinceMs,
                 waiting: state.queue.waitingCount, held: state.queue.blocked.count,
                 warning: state.failure ?? state.rollback)
-            guard state.isEnabled else { return status }
+            guard status.isEnabled else { return status }
             status.problem = state.obstacle.map {
                 NodeError(.unavailable, $0.message, hint: $0.hint)
             }
@@ -215,10 +223,9 @@ package final class Outbox: Sendable {
             block.writes.contains { $0.key.starts(with: StateKey.erasurePrefix) }
         }
         // A contract version becomes active at a height, without a transaction.
-        var found = state.withLock { $0.obstacle }
-        if found != nil || outcomes.contains(where: { Contracts.isMembership($0.transaction) }) {
-            found = try obstacle()
-        }
+        let found = try state.withLock { $0.obstacle } == nil ? nil : obstacle()
+        let isAboutMembers = outcomes.contains { Contracts.isMembership($0.transaction) }
+        let hasReplicas = isAboutMembers ? try hasReplicas() : nil
         state.change { state in
             for outcome in own where state.awaited.remove(outcome.transaction.digest) != nil {
                 state.refusals[outcome.transaction.id] = outcome.refusal
@@ -226,6 +233,7 @@ package final class Outbox: Sendable {
             state.needsReview = state.needsReview || mayErase
             state.publishedHeight = blocks.last?.tip.height ?? state.publishedHeight
             state.obstacle = found
+            state.hasReplicas = hasReplicas ?? state.hasReplicas
         }
     }
 

@@ -142,7 +142,7 @@ import Testing
     /// The host orders, so the guest is offline only while it runs without its host.
     private func registerOffline() async throws -> String {
         _ = try await network.hospital.stop()
-        let alone = try await RunningServer.start(hosted, arguments: ["--offline-writes"])
+        let alone = try await RunningServer.start(hosted)
         let id = try await register("Mora", by: alone.client())
         #expect(try await alone.client().get("/api/v1/proofs/Patient/\(id)").status == 409)
         _ = try await alone.stop()

@@ -289,7 +289,6 @@ struct OutboxTests {
         } _: { network in
             let outbox = network[0].node.outbox
             let person = network[0].administrator
-            try outbox.enable()
             try await network.eventually("online") { outbox.status.offlineSinceMs == nil }
             etcd.kill(0)
             try await network.eventually("offline") { outbox.status.offlineSinceMs != nil }
@@ -323,8 +322,7 @@ struct OutboxTests {
             var command = WireMembersCommand()
             command.addNode.node = replica.description
             try await person.stamp("members", Wire.encode(command), version: 3)
-            #expect(outbox.status.problem?.message.contains("replicas") == true)
-            #expect(throws: NodeError.self) { try outbox.enable() }
+            #expect(!outbox.status.isEnabled && !outbox.mayDefer && outbox.status.problem == nil)
         }
     }
 }

@@ -26,11 +26,12 @@ package struct PartnerOptions: ParsableArguments {
     var emergencyJournal: String?
 
     @Flag(
+        inversion: .prefixedNo,
         help: """
             Accept writes to this member's records for up to 30 days without the network, and \
-            submit them on reconnection. Not for members with replicas.
+            submit them on reconnection. This is the default, except for members with replicas.
             """)
-    var offlineWrites = false
+    var offlineWrites: Bool?
 
     /// - Throws: `CommandFailure` with status 2.
     func urls() throws -> [HTTPURL] {

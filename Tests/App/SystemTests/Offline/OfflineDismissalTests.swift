@@ -5,7 +5,7 @@ import Testing
     @Test(.soak) func theCommandEndsAccessAndAPasskeyReleasesTheWrite() async throws {
         let network = try await Network.pair()
         _ = try await network.second().stop()
-        try await network.startClinic(arguments: ["--offline-writes"])
+        try await network.startClinic()
         let clinic = try network.second()
         let wallet = network.folder.path + "/nurse.wallet"
         @discardableResult func run(_ arguments: String...) async throws -> String {

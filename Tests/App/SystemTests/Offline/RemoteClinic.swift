@@ -1,7 +1,7 @@
 import Foundation
 import LocalEtcd
 
-/// A hospital, and a clinic with `--offline-writes` whose link and disk a test controls.
+/// A hospital, and a clinic whose link and disk a test controls.
 final class RemoteClinic {
     let network: EtcdNetwork
     /// Everything between the clinic and the others. The first leads to the ordering service.
@@ -19,7 +19,6 @@ final class RemoteClinic {
             links.append(try Relay(to: settings.peerPort))
             settings.arguments += ["--peer-url", "https://127.0.0.1:\(links[index].port)"]
             guard index == 1 else { return }
-            settings.arguments.append("--offline-writes")
             if let disk { settings.data = disk.path + "/data" }
             guard onEtcd else { return }
             links.insert(try Relay(to: URL(string: etcd.endpoints[0])?.port ?? 0), at: 0)

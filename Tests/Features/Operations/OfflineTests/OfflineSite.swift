@@ -22,8 +22,6 @@ struct OfflineSite {
     static func with(_ body: (OfflineSite) async throws -> Void) async throws {
         try await TestNetwork.with(["Hospital", "Clinic"]) { network in
             let clinic = network[1]
-            clinic.takesOfflineWrites.withLock { $0 = true }
-            try await network.restart(clinic)
             try await body(
                 OfflineSite(
                     network: network, doctor: clinic.enrol(.practitioner, name: "Dr Vale"),
