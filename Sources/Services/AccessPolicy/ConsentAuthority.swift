@@ -59,7 +59,12 @@ package struct ConsentAuthority: Sendable {
 
     /// A guardian's authority to decide, from RelatedPersons; `nil` if they have none. Their
     /// current ledger role is not checked.
-    package func guardian(_ person: Identifier, for subject: Identifier) throws -> ConsentGrantor? {
+    ///
+    /// - Parameter toConnect: asks only for the authority to read the records in their own account
+    ///   at another member, which a guardian who decides nothing has too.
+    package func guardian(
+        _ person: Identifier, for subject: Identifier, toConnect: Bool = false
+    ) throws -> ConsentGrantor? {
         let now = Int64(clamping: records.clock())
         let all = try index.guardianships(of: person, for: subject, atMs: now)[subject] ?? []
         guard
@@ -67,7 +72,7 @@ package struct ConsentAuthority: Sendable {
         else { return nil }
         // A decision may last until then, so every restriction that starts before then applies.
         let scope = all.filter { $0.fromMs <= last.untilMs }.scope
-        guard scope.decides else { return nil }
+        guard scope.decides || toConnect else { return nil }
         return ConsentGrantor(
             capacity: .guardian, untilMs: UInt64(clamping: last.untilMs), legal: last.legal,
             except: scope.except)
@@ -87,7 +92,11 @@ package struct ConsentAuthority: Sendable {
                     .unprocessable, "the terms of this consent are not stored on this node",
                     hint: "prepare it on this node, and sign it within a day")
             }
-            guard let speaker = try await speaker(intent.author, for: terms),
+            // The node prepares no other consent for a guardian who only reads.
+            let toConnect =
+                basis.kind == AccessRule.Kind.consent.rawValue
+                && basis.purposes == [PurposeOfUse.patrqt.rawValue]
+            guard let speaker = try await speaker(intent.author, for: terms, toConnect: toConnect),
                 terms.speaker == intent.author.bytes.field,
                 speaker.capacity.rawValue == basis.capacity,
                 speaker.except.codes.allSatisfy(terms.untouched.contains),
@@ -154,12 +163,13 @@ package struct ConsentAuthority: Sendable {
     }
 
     private func speaker(
-        _ person: Identifier, for terms: WireShareTerms
+        _ person: Identifier, for terms: WireShareTerms, toConnect: Bool = false
     ) async throws -> ConsentGrantor? {
         guard let patient = Identifier(terms.patient),
             let subject = try index.subject(of: patient)
         else { return nil }
-        return try await speaker(person, for: subject)
+        if let speaker = try await speaker(person, for: subject) { return speaker }
+        return toConnect ? try guardian(person, for: subject, toConnect: true) : nil
     }
 }
 

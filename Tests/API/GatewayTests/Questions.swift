@@ -234,7 +234,7 @@ struct Question: Sendable {
             patch.type = "application/json-patch+json"
             return patch
         }
-        let relayed = ["connections", "consents"].map { name in
+        let relayed = ["connections", "consents", "invitations"].map { name in
             var question = Question("POST", "/api/v1/portal/parent/\(name)")
             question.tells = .patient
             return question

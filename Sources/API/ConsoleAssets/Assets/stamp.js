@@ -95,7 +95,7 @@ async function byPasskey(signer, message, purpose) {
 }
 
 /** A stamp on what has this id. */
-async function stamped(id, signer = own, purpose = asAuthor) {
+export async function stamped(id, signer = own, purpose = asAuthor) {
   const key = await browserKey(signer);
   return key ? stampedBy(key, id, purpose) : byPasskey(signer, stampMessage(id, purpose), purpose);
 }

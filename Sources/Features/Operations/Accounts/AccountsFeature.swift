@@ -1,5 +1,6 @@
 package import CairnKit
 import Governance
+import Portal
 
 /// Accounts without a terminal: invitations for patients, guardians and staff, and the restoration
 /// of lost access (docs/guides/accounts.md).
@@ -12,7 +13,7 @@ package enum AccountsFeature: NodeFeature {
         (any HomeLayout.Type).self, (any NodeFeature.Type).self, (any PageContributor.Type).self,
     ]
 
-    package static let requiredServices: [any Sendable.Type] = [Roster.self]
+    package static let requiredServices: [any Sendable.Type] = [LinkedAccounts.self, Roster.self]
 
     package static func open(_ context: NodeContext) {
         let invitations = Invitations(context)
@@ -22,7 +23,8 @@ package enum AccountsFeature: NodeFeature {
             as: (any AccountLinkObserver).self, (any BackgroundWorker).self,
             (any RecordNoticeSource).self)
         context.services.add(
-            invitations, as: (any IntentValidator).self, (any MailLanguageSource).self)
+            invitations, as: (any IntentValidator).self, (any MailLanguageSource).self,
+            (any MemberCallHandler).self)
     }
 
     /// Sets the mail server for a node's invitations. Without one, they are only shown.

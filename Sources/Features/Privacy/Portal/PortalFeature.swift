@@ -15,6 +15,7 @@ package enum PortalFeature: NodeFeature {
     ]
 
     package static func open(_ context: NodeContext) throws {
+        context.services.add(LinkedAccounts(context), as: (any KeyGrantSource).self)
         context.services.add(
             CustodianService(), as: (any ClosableService).self, (any MemberCallHandler).self)
         context.services.add(

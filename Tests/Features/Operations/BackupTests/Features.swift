@@ -8,6 +8,7 @@ import Imaging
 import IntakeQueue
 import PatientIdentity
 import Replicas
+import Portal
 import Testing
 
 @testable import NodeTestSupport
@@ -24,6 +25,7 @@ extension Trait where Self == InstalledFeatures {
             ImagingFeature.self,
             DevicesFeature.self,
             GovernanceFeature.self,
+            PortalFeature.self,
             AccountsFeature.self,
         ])
     }

@@ -30,6 +30,7 @@ function show({ code, needsBirthDate, isActive }) {
   part("code").textContent = code ?? "";
   part("birth-date").required = needsBirthDate;
   part("birth-date").parentElement.hidden = !needsBirthDate;
+  part("elsewhere").hidden = !needsBirthDate;
   part("make").dataset.ready = "";
 }
 

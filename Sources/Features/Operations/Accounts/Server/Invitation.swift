@@ -43,6 +43,19 @@ struct Invitation: PatientRecordValue {
         }
     }
 
+    /// The account at another member in which it was accepted.
+    struct Home: Codable {
+        let member, person: Identifier
+        /// Names the chart there.
+        let token: Digest
+        /// The patient, as that chart has them.
+        let name, birthDate: String
+        /// Whether the given names fit this member's chart.
+        let isSimilar: Bool
+        /// The Ed25519 public key of the linked account.
+        let key: [UInt8]
+    }
+
     let person: Identifier
     let purpose: Purpose
     /// The record id of the Patient whose chart it opens.
@@ -59,6 +72,9 @@ struct Invitation: PatientRecordValue {
     var progress = State.sent
     var failedAttempts = 0
     var request: Roster.KeyRequest?
+    /// The search key by which a home member finds it; `nil` for staff.
+    var homeKey: String?
+    var home: Home?
     /// Shown only on the device that made the key. It is drawn at random, since one derived from
     /// the key could be matched by trying keys.
     var code: String?
@@ -72,6 +88,40 @@ struct Invitation: PatientRecordValue {
 
     var usesAccount: Bool { guardian?.account ?? account != nil }
 
+    /// The key that staff sign for; `nil` until it is answered.
+    var key: PublicKey? {
+        request?.key ?? home.flatMap { try? PublicKey(scheme: .ed25519, bytes: $0.key) }
+    }
+
+    mutating func answer() {
+        progress = .answered
+        code = "\(Int.random(in: 100_000...999_999))"
+    }
+
+    mutating func noteWrongDate() {
+        failedAttempts += 1
+        if failedAttempts >= Self.attemptsMax { progress = .locked }
+    }
+
+    /// Tells whoever holds the link why it no longer works.
+    func requireValid(atMs nowMs: UInt64) throws {
+        switch state(atMs: nowMs) {
+        case .expired: throw Self.refusal(translatable("this invitation has expired"))
+        case .withdrawn: throw Self.refusal(translatable("this invitation was withdrawn"))
+        case .locked:
+            throw Self.refusal(translatable("this invitation is locked after too many wrong dates"))
+        case .sent, .answered, .activated: return
+        }
+    }
+
+    static func refusal(_ message: String) -> NodeError {
+        NodeError(.forbidden, message, hint: translatable("ask the staff for a new invitation"))
+    }
+
+    static let usedAlready = NodeError(
+        .forbidden, translatable("this invitation was used already"),
+        hint: translatable("if that was not you, tell the staff who invited you at once"))
+
     mutating func activate(by signer: Identifier) {
         signers = signers.filter { $0 != signer } + [signer]
         progress = .activated
@@ -80,7 +130,7 @@ struct Invitation: PatientRecordValue {
     var filing: PatientFiling {
         PatientFiling(
             name: "\(person)", patient: patient,
-            keys: (patient.map { ["\($0)"] } ?? [])
+            keys: (patient.map { ["\($0)"] } ?? []) + [homeKey].compactMap(\.self)
                 + (progress == .answered ? [Self.answeredKey] : []))
     }
 
@@ -96,6 +146,10 @@ struct Invitation: PatientRecordValue {
         case .sent: localized("The link has not been used yet.")
         case .answered where usesAccount: localized("A second member of staff must confirm this.")
         case .activated where usesAccount: localized("The chart was added to their account.")
+        case .answered where home != nil:
+            localized("It was accepted in an account at another provider, and waits for its code.")
+        case .activated where home != nil:
+            localized("Their account at another provider now opens this chart.")
         case .answered: localized("A passkey was created and waits for its code.")
         case .activated: localized("The passkey was activated.")
         case .withdrawn: localized("The invitation was withdrawn.")

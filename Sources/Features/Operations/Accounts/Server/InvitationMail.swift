@@ -3,9 +3,19 @@ import CairnKit
 /// An invitation by mail. It names no person, since it may reach a stranger.
 struct InvitationMail {
     let link: String
+    /// Whether it opens a chart, and so can be accepted at another member.
+    let isForChart: Bool
     /// The member's name.
     let sender: String
     let sentMs: UInt64
+
+    static var adviceForAccountHolders: String {
+        localized(
+            """
+            If you already have an account at another provider, create no second one. Log in there, \
+            open Sharing, and enter this link under Connect another provider.
+            """)
+    }
 
     /// What a form asks for it.
     static func fields(_ address: String?) -> [Field] {
@@ -54,6 +64,7 @@ struct InvitationMail {
             localized(
                 "Nobody needs this link but you. If you did not expect it, delete this email."),
         ]
-        return (localized("Your invitation from \(sender)"), lines)
+        let advice = isForChart ? ["", Self.adviceForAccountHolders] : []
+        return (localized("Your invitation from \(sender)"), lines + advice)
     }
 }

@@ -35,7 +35,7 @@ final class Invitations: IntentValidator {
                 entry, version: proposed.contractVersion, atMs: proposed.notBeforeMs)
         else { return }
         let invitation = try await store.get("\(person)")?.value
-        guard invitation?.progress == .answered, invitation?.request?.key?.wire == recover.key
+        guard invitation?.progress == .answered, invitation?.key?.wire == recover.key
         else {
             throw NodeError(
                 .conflict, "this restoration has no open invitation",

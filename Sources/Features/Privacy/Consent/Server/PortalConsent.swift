@@ -64,6 +64,27 @@ extension ConsentDraft {
     package var portalToken: Digest? { PortalConsent.token(in: stated, provision) }
 }
 
+extension Consents {
+    /// Prepares a `PortalConsent` for a patient or any of their guardians, also one who only reads.
+    ///
+    /// - Returns: `nil` if it is in force already.
+    package func prepareConnection(
+        _ draft: ConsentDraft, of patient: VersionRow, by person: Identifier
+    ) async throws -> Prepared? {
+        for id in given(about: patient.record) {
+            guard let basis = try records.state.basis(id), !basis.isOver(atMs: clock()),
+                Identifier(basis.opener) == person
+            else { continue }
+            if try keystore.shareTerms(basis.opened.terms)?.stated == draft.stated { return nil }
+        }
+        guard let subject = try records.index.subject(of: patient.record),
+            try await records.authority.speaker(person, for: subject) == nil,
+            let reader = try records.authority.guardian(person, for: subject, toConnect: true)
+        else { return try await prepare(draft, of: patient.fhirID, by: person) }
+        return try prepare(draft, of: patient.fhirID, by: person, reader)
+    }
+}
+
 extension AccessControl {
     /// The local patient, as `Sidecar.patient` has them, whom another member's `PortalConsent`
     /// connects with its Patient (`terms.patient`); `nil` for all other terms.

@@ -1,20 +1,18 @@
 // A patient's rules at all members, and answers to access requests. For another member the command
-// is signed with the patient's key for that member, and this node only relays it.
+// is signed with the same passkey, and this node only relays it.
 
 import { ask, nodePath } from "./ask.js";
-import { derivedKey, keepWallet, readWallet } from "./browserkey.js";
 import { localized } from "./localized.js";
-import { attempt, field, MissingKey, own, post, signedItem, stamp, stampedBy } from "./stamp.js";
-import { concat, domainDigest, unhex } from "./wire.js";
+import { attempt, field, own, post, signedItem, stamp, stamped } from "./stamp.js";
+import { concat, domainDigest, hex, unhex, utf8 } from "./wire.js";
 
 const protobuf = "application/x-protobuf";
-const picker = document.getElementById("wallet");
-/** What could not be signed for lack of a key. */
-let postponed;
+const pollMs = 2_000;
 
 async function submit(command, signer) {
   if (!signer) return stamp("basis", 1, command);
-  const { item } = await signedItem("basis", 1, command, signer);
+  const passkeys = `${own.passkeys} ${signer.passkeys}`.trim();
+  const { item } = await signedItem("basis", 1, command, { ...signer, passkeys });
   return post(`/api/v1/portal/transactions?member=${signer.member}`, protobuf, item);
 }
 
@@ -46,12 +44,14 @@ function endRule(button, id) {
   return submit(field(2, concat(field(1, unhex(id)), field(2, "withdrawn"))), signer && JSON.parse(signer));
 }
 
+const pause = (ms) => new Promise((resolve) => { setTimeout(resolve, ms); });
+
 /** Waits until this node shows a change to the connections, which another member has made. */
 async function awaitConnections(patient, isDone) {
   for (let tries = 0; tries < 50; tries++) {
     const { patients } = await (await ask("/api/v1/portal")).json();
     if (isDone(patients.find(({ id }) => id === patient).connections)) return;
-    await new Promise((resolve) => { setTimeout(resolve, 200); });
+    await pause(200);
   }
   throw new Error(localized("Saved, but the change has not arrived here yet. Reload this page later."));
 }
@@ -62,19 +62,39 @@ async function disconnect(button) {
   await awaitConnections(patient, (all) => !all.some(({ id }) => id === connection));
 }
 
+/** Accepts an invitation, as `Acceptance` describes it, and shows its code until staff have signed. */
+async function accept(patient, member, text) {
+  const digits = text.split("invitation=").at(-1).toLowerCase().replace(/[\s-]/g, "");
+  if (!/^[0-9a-f]{20,}$/.test(digits)) {
+    throw new Error(localized("Enter the invitation's link, or its code of 20 letters and digits."));
+  }
+  const invitation = await domainDigest("portal-invitation", unhex(member), utf8(digits.slice(0, 20)));
+  const body = JSON.stringify({ member, invitation: hex(invitation), stamp: hex(await stamped(invitation)) });
+  const wait = document.getElementById("wait");
+  try {
+    for (;;) {
+      const { code, isActive } =
+        await (await post(`/api/v1/portal/${patient}/invitations`, "application/json", body)).json();
+      if (isActive) return;
+      document.getElementById("state").textContent = "";
+      document.getElementById("code").textContent = code;
+      if (wait.hidden) {
+        wait.hidden = false;
+        wait.scrollIntoView({ block: "center" });
+      }
+      do await pause(pollMs); while (document.hidden);
+    }
+  } finally {
+    wait.hidden = true;
+  }
+}
+
 async function connect(form) {
-  const [patient, choice] = [form.dataset.connect, form.elements.member];
-  const member = choice.value;
-  const key = await derivedKey(own.person, member);
-  if (!key) throw new MissingKey();
-  const proof = await stampedBy(key, await domainDigest("portal-connect", unhex(member), unhex(own.person)));
-  const answer = await post(`/api/v1/portal/${patient}/connections?member=${member}`, protobuf, proof)
-    .catch((error) => {
-      if (error.status !== 403) throw error;
-      throw new Error(localized(
-        "{0} does not know your wallet yet. Ask its registration desk to register this key for you: {1}",
-        choice.selectedOptions[0].text, key.line));
-    });
+  const patient = form.dataset.connect;
+  const { member, invitation } = Object.fromEntries(new FormData(form));
+  if (invitation.trim()) await accept(patient, member, invitation);
+  // After an invitation the member has connected the account, and nothing is left to sign.
+  const answer = await post(`/api/v1/portal/${patient}/connections?member=${member}`, protobuf);
   const { commands, signer } = await answer.json();
   for (const command of commands) await submit(field(1, unhex(command)), signer);
   await awaitConnections(patient, (all) => all.some((connection) => connection.member === member));
@@ -96,14 +116,7 @@ const forms = { rule: addRule, connect, share, release };
 
 function run(button, work, next) {
   attempt(button, async () => {
-    try {
-      await work();
-    } catch (error) {
-      if (!(error instanceof MissingKey)) throw error;
-      postponed = () => run(button, work, next);
-      picker.hidden = false;
-      throw new Error(localized("This browser has no key for this signature. Choose your wallet file to continue."));
-    }
+    await work();
     if (next) location.assign(nodePath(next));
     else location.reload();
     return localized("Saved.");
@@ -126,12 +139,4 @@ main.addEventListener("change", ({ target }) => {
   // A block covers sensitive records anyway.
   if (target.name === "type") target.form.elements.sensitive.disabled = target.value === "deny";
 });
-picker.addEventListener("change", ({ target }) => attempt(target, async () => {
-  const wallet = await readWallet(await target.files[0].text());
-  if (wallet.person !== own.person) throw new Error(localized("This wallet belongs to another account."));
-  await keepWallet(wallet);
-  picker.hidden = true;
-  setTimeout(postponed);
-  return "";
-}));
 main.dataset.ready = "";

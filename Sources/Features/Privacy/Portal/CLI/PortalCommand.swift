@@ -59,14 +59,16 @@ struct PortalConnectCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "portal connect", "Show another member's records, rules and access log in your account.",
         discussion: """
-            Signs a consent there for yourself alone. That member must have enrolled the key from \
+            Signs a consent there for yourself alone. The first time, give that member's invitation, \
+            and tell its staff the code that this prints. Or have it enrol the key from \
             `cairn portal key`.
 
-            """, examples: "Clinic", "Clinic --patient 41")
+            """, examples: "Clinic --invitation 5d0c-17aa-90d1-4e1b-9ac1", "Clinic --patient 41")
 
     @Argument(help: "The other member: its name or id.") var member: String
     @Option(help: "The patient's id here, for guardians. (default: yourself, or your only ward)")
     var patient: String?
+    @Option(help: "The code or link of that member's invitation.") var invitation: String?
     @OptionGroup var signing: SigningOptions
 
     /// How long the first records may take to arrive, and how often that is checked.
@@ -76,6 +78,10 @@ struct PortalConnectCommand: AsyncParsableCommand {
         try await signing.server.withClient { client, wallet in
             let other = try await MemberLookup.find(member, client, signing.channel)
             let id = try await account(client).id
+            if let invitation, let code = try await accept(invitation, id, other.id, client, wallet)
+            {
+                return signing.output.tell("tell the staff the code \(code)", [("code", code)])
+            }
             try await connect(id, to: other.id, client, wallet)
             let end = ContinuousClock.now + Self.patience.total
             while ContinuousClock.now < end {
@@ -105,6 +111,24 @@ struct PortalConnectCommand: AsyncParsableCommand {
         return found
     }
 
+    /// Returns the code for the member's staff; `nil` once they have signed.
+    private func accept(
+        _ text: String, _ patient: String, _ member: Identifier, _ client: CairnHTTPClient,
+        _ wallet: Wallet
+    ) async throws -> String? {
+        guard let code = Acceptance.code(in: text) else {
+            throw CommandFailure.usage(
+                "--invitation is not valid", hint: "give its link, or its code of 20 characters")
+        }
+        let digest = Acceptance.digest(of: code, at: member)
+        let stamp = try wallet.defaultKey.stamp(intent: digest, purpose: .author)
+        let signed = SignedInvitation(
+            member: member, invitation: digest, stamp: Hex.encode(Wire.encode(stamp.wire)))
+        let progress = try await client.answer(
+            to: SignedInvitation.route.call(patient, body: signed))
+        return progress.isActive ? nil : progress.code
+    }
+
     private func connect(
         _ patient: String, to member: Identifier, _ client: CairnHTTPClient, _ wallet: Wallet
     ) async throws {
@@ -114,21 +138,26 @@ struct PortalConnectCommand: AsyncParsableCommand {
         call.request = post(Wire.encode(proof.wire), call.request.target)
         let task = try await client.answer(to: call)
         let derived = try wallet.derived(for: member, person: task.signer.person)
+        let key =
+            task.signer.keys.contains("\(derived.defaultKey.id)")
+            ? derived.defaultKey : wallet.defaultKey
         for command in task.commands {
             let basis = try Wire.command(WireOpenBasis.self, from: Hex.decode(command) ?? [])
             // The node that relays it must not obtain a consent for its staff in this way.
             guard basis.kind == AccessRule.Kind.consent.rawValue,
                 basis.purposes == [PurposeOfUse.patrqt.rawValue]
             else { throw ClientError.unexpected(what: "the consent is not for the patient alone") }
-            var act = CollectedAct(
-                StampedIntent.intent(
-                    contract: Contracts.Name.basis.rawValue,
-                    command: ConsentContractCommand.open(basis).bytes,
-                    channel: signing.channel, wallet: derived,
-                    nowMs: await client.stampClock(signing.channel)(), nonce: Fresh.identifier()))
-            try act.stamp(with: derived)
+            let intent = StampedIntent.intent(
+                contract: Contracts.Name.basis.rawValue,
+                command: ConsentContractCommand.open(basis).bytes, channel: signing.channel,
+                wallet: derived, nowMs: await client.stampClock(signing.channel)(),
+                nonce: Fresh.identifier()
+            ).bytes
+            var item = WireSubmitItem()
+            item.intent = intent.field
+            item.stamps = [try key.stamp(intent: Intent.id(of: intent), purpose: .author).wire]
             _ = try await client.send(
-                post(act.bytes, "/api/v1/portal/transactions?member=\(member)"))
+                post(Wire.encode(item), "/api/v1/portal/transactions?member=\(member)"))
         }
     }
 

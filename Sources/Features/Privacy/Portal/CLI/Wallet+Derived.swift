@@ -2,8 +2,7 @@ import CairnKit
 
 extension Wallet {
     /// The Ed25519 key for another member: HKDF-SHA-256 of the default key, with the network as
-    /// salt. Without the wallet nobody can tell that the two keys belong together. `browserkey.js`
-    /// derives the same.
+    /// salt. Without the wallet nobody can tell that the two keys belong together.
     func key(at member: Identifier) throws -> WalletKey {
         WalletKey(
             try Curve25519.Signing.PrivateKey(rawRepresentation: derive("member-key", member)))

@@ -18,6 +18,9 @@ package struct Account: Sendable {
         self.isWard = isWard
     }
 
+    /// What names this account in a `PortalConsent`.
+    var token: Digest { PortalConsent.token(subject: subject, person: person) }
+
     /// The path of the patient's chart.
     package var path: String { "/patients/\(row.fhirID)" }
 }
@@ -69,14 +72,18 @@ package struct Accounts {
             guard let terms = shares.share(id).flatMap({ Digest($0.terms) }) else { return nil }
             return try keystore.terms(terms)?.terms.madeMs
         }
-        return try named.keys.compactMap { id in
+        let all = try named.keys.compactMap { id -> Connection? in
             guard let share = shares.share(id), !share.isOver(atMs: node.access.clock()),
                 try keystore.shareTerms(share.terms)?.connects(account.subject) == true,
                 let member = Identifier(share.custodian), let person = Identifier(share.opener)
             else { return nil }
             return Connection(
                 id: id, member: member, memberName: try memberName(member), person: person)
-        }.sorted { ($0.memberName, $0.id) < ($1.memberName, $1.id) }
+        }
+        // Nobody can sign the end of one whose account was closed, so a newer one replaces it here.
+        let working = Set(all.filter { !shares.isWithheld($0.id) }.map(\.member))
+        return all.filter { !shares.isWithheld($0.id) || !working.contains($0.member) }
+            .sorted { ($0.memberName, $0.id) < ($1.memberName, $1.id) }
     }
 
     /// What a member is called.
@@ -86,16 +93,7 @@ package struct Accounts {
 
     /// How a ward is recognised at another member.
     func ward(_ row: VersionRow) async throws -> PortalCall.Ward {
-        let stored = try await records.open(row, isDecided: true, room: nil)
-        let patient = try stored.parsed()
-        let name = patient.names.first
-        let given = name?.given ?? []
-        return PortalCall.Ward(
-            birthDate: patient["birthDate"]?.string ?? "",
-            familyName: name?.family?.lowercased() ?? "",
-            givenNames: given.joined(separator: " ").lowercased().split(separator: " ")
-                .map(String.init),
-            birthOrder: patient["multipleBirthInteger"]?.integer)
+        PortalCall.Ward(try await records.open(row, isDecided: true, room: nil).parsed())
     }
 
     /// The caller's ward with this description. Both members ask, since either may have only one of

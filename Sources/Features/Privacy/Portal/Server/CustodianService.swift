@@ -6,7 +6,8 @@ import FoundationEssentials
 /// Answers the home members of this member's patients.
 ///
 /// A member's word alone gets it nothing. It reads rules and the access log only while the
-/// patient's `PortalConsent` to it is in force, and every change needs the patient's signature.
+/// patient's `PortalConsent` to it is in force, and every change needs the patient's signature: by
+/// a key at their home member if they have a `LinkedAccount`, or else by their own key here.
 final class CustodianService: MemberCallHandler, ClosableService {
     private let handlers = Mutex<Handlers?>(nil)
 
@@ -28,6 +29,7 @@ final class CustodianService: MemberCallHandler, ClosableService {
         case .accessLog: try await custodian.accessLog(call.question(), handlers)
         case .prepare: try await custodian.prepare(call.question())
         case .submit: try await custodian.submit(call.question())
+        case .stolen: try await custodian.endConsents(signedBy: call.question())
         case .request, .sharedRequest: nil
         }
     }
@@ -42,6 +44,31 @@ extension Accounts {
             return nil
         }
     }
+
+    /// Connects a `LinkedAccount` that staff have just activated. Its holder signed for this when
+    /// they accepted the invitation.
+    package func connect(linkedBy key: Digest) async throws {
+        guard let link = try await node.linkedAccounts.account(withKey: key),
+            let home = try node.people.person(link.homePerson)?.member
+        else { return }
+        try await Custodian(node: node, home: home).connect(link)
+    }
+}
+
+extension AccessControl {
+    /// The terms of a connection to `home` that is in force, and its signer's view of the records.
+    package func connection(_ id: Digest, to home: Identifier) throws
+        -> (terms: WireShareTerms, reader: RecordReader)?
+    {
+        guard let basis = try state.basis(id), !basis.isOver(atMs: clock()),
+            basis.opened.fromMs <= clock(), Identifier(basis.custodian) == member,
+            Identifier(basis.opened.grantee) == home,
+            let terms = try consents.keystore.shareTerms(basis.opened.terms),
+            terms.portalToken != nil, let person = Identifier(basis.opener),
+            let reader = try listener(person, .patrqt)
+        else { return nil }
+        return (terms, reader)
+    }
 }
 
 /// This member, answering one call.
@@ -52,6 +79,7 @@ private struct Custodian {
 
     private var accounts: Accounts { Accounts(node: node) }
     private var access: AccessControl { node.access }
+    private var links: LinkedAccounts { node.linkedAccounts }
 
     /// What a connection opens.
     struct Grant {
@@ -63,12 +91,8 @@ private struct Custodian {
     }
 
     func grant(_ connection: String) throws -> Grant {
-        guard let id = Digest(hex: connection), let basis = try access.state.basis(id),
-            !basis.isOver(atMs: access.clock()), basis.opened.fromMs <= access.clock(),
-            Identifier(basis.custodian) == access.member, Identifier(basis.opened.grantee) == home,
-            let terms = try access.consents.keystore.shareTerms(basis.opened.terms),
-            terms.portalToken != nil, let person = Identifier(basis.opener),
-            let reader = try access.listener(person, .patrqt),
+        guard let id = Digest(hex: connection),
+            let (terms, reader) = try access.connection(id, to: home),
             let account = try accounts.all(of: reader.request.caller)
                 .first(where: { $0.row.record == Identifier(terms.patient) })
         else {
@@ -107,90 +131,157 @@ private struct Custodian {
                 hint: "log in at that member for such a rule")
         }
         try access.requireRoom(forQuestionOf: grant.reader.request.caller)
-        return PortalCall.Prepared(
-            person: grant.account.person, commands: [try await command(draft, grant.account)])
-    }
-
-    private func command(_ draft: ConsentDraft, _ account: Account) async throws -> String {
+        let account = grant.account
         let prepared = try await access.consents.prepare(
             draft, of: account.row.fhirID, by: account.person)
-        return Hex.encode(Wire.encode(prepared.command))
+        return PortalCall.Prepared(
+            person: account.person, commands: [Hex.encode(Wire.encode(prepared.command))])
     }
 
-    /// Prepares a consent for each of the signer's Patients that is not connected yet.
+    /// Prepares a consent for each of the asker's Patients that is not connected yet.
     func connect(_ question: PortalCall.Connecting) async throws -> PortalCall.Prepared {
-        let wire = try Wire.decode(
-            WireStamp.self, from: [UInt8](question.proof), what: "signature",
-            limitBytes: WireLimit.intentBytes)
-        let challenge = PortalCall.challenge(custodian: access.member, homePerson: question.person)
-        let caller = try signer(of: challenge, [try EStamp(wire)])
+        let signer = try ownKeyHolder(question)
         guard let token = Digest(hex: question.token), try access.state.takesNewFields() else {
             throw NodeError(
                 .unprocessable, "this network's contract versions do not support connections",
                 hint: "its members can activate the newest versions")
         }
-        try access.requireRoom(forQuestionOf: caller)
-        let draft = PortalConsent.draft(home: home, person: question.person, token: token)
-        var commands: [String] = []
-        for account in try await connectable(of: caller, ward: question.ward) {
-            let known = try await access.consents.all(of: account.row.fhirID, for: caller.person)
-            if known.contains(where: { $0.draft.portalToken == token }) { continue }
-            commands.append(try await command(draft, account))
-        }
-        return PortalCall.Prepared(person: caller.person, commands: commands)
-    }
-
-    private func connectable(of caller: Caller, ward: PortalCall.Ward?) async throws -> [Account] {
-        let found =
-            if let ward {
-                [try await accounts.account(of: caller, ward: ward)].compactMap(\.self)
+        let linked = try await links.accounts(of: question.person, at: home)
+        let callers = try linked.compactMap(caller) + [signer].compactMap(\.self)
+        guard let first = callers.first else { throw Self.needsInvitation }
+        try access.requireRoom(forQuestionOf: first)
+        var found = try linked.filter { $0.token == token }.compactMap(account)
+        for caller in callers where found.isEmpty {
+            if let ward = question.ward {
+                found = [try await accounts.account(of: caller, ward: ward)].compactMap(\.self)
             } else {
-                try accounts.all(of: caller).filter { !$0.isWard }
+                found = try accounts.all(of: caller).filter { !$0.isWard }
             }
-        guard !found.isEmpty else {
-            throw NodeError(
-                .notFound,
-                ward == nil
-                    ? "the other member has no patient record for this wallet"
-                    : "the other member has no ward of yours with these names and birth details",
-                hint: "ask its registration desk to link your account with the record")
         }
-        return found
+        guard let person = found.first?.person else {
+            throw NodeError(
+                .notFound, translatable("this provider has not opened these records to you"),
+                hint: translatable("ask its front desk for an invitation, and enter the code"))
+        }
+        var commands: [String] = []
+        for account in found where account.person == person {
+            guard let basis = try await consent(of: account, for: question.person, token)
+            else { continue }
+            commands.append(Hex.encode(Wire.encode(basis)))
+        }
+        return PortalCall.Prepared(person: person, commands: commands)
     }
 
-    /// The patient or guardian here whose key made an author's stamp.
-    private func signer(of digest: Digest, _ stamps: [EStamp]) throws -> Caller {
-        guard stamps.count == 1, let stamp = stamps.first, stamp.purpose == .author,
-            let (person, key) = try node.people.holder(ofKey: stamp.key),
-            person.member == access.member,
-            !person.knownRoles.isDisjoint(with: [.patient, .guardian]),
-            try stamp.holds(for: digest, key: key, parsed: ParsedKey(key))
-        else {
-            throw NodeError(
-                .forbidden, "the signature is not by a patient or guardian of the other member",
-                hint: "have that member register your key: `cairn portal key` shows it")
+    func connect(_ link: LinkedAccount) async throws {
+        guard let account = try account(link),
+            let basis = try await consent(of: account, for: link.homePerson, link.token)
+        else { return }
+        try await submit(.open(basis), as: link)
+    }
+
+    private static let needsInvitation = NodeError(
+        .forbidden, translatable("this provider does not know your account yet"),
+        hint: translatable("ask its front desk for an invitation, and enter the code"))
+
+    /// The person here whose own key made the proof.
+    private func ownKeyHolder(_ question: PortalCall.Connecting) throws -> Caller? {
+        guard !question.proof.isEmpty else { return nil }
+        let challenge = PortalCall.challenge(custodian: access.member, homePerson: question.person)
+        return try access.patient(
+            who: EStamp(proof: question.proof), of: challenge, at: access.member)
+    }
+
+    private func caller(_ link: LinkedAccount) throws -> Caller? {
+        try access.listener(link.person, .patrqt)?.request.caller
+    }
+
+    /// The chart for which a link was made, unless staff have ended that access.
+    private func account(_ link: LinkedAccount) throws -> Account? {
+        try caller(link).flatMap {
+            try accounts.all(of: $0).first { $0.row.record == link.patient }
         }
-        return Caller(
-            person: person.id, member: person.member,
-            roles: person.knownRoles.intersection([.patient, .guardian]), tier: .ownKey,
-            key: stamp.key, evidence: digest)
+    }
+
+    /// `nil` if the account is connected already.
+    private func consent(of account: Account, for homePerson: Identifier, _ token: Digest)
+        async throws -> WireOpenBasis?
+    {
+        try await access.consents.prepareConnection(
+            PortalConsent.draft(home: home, person: homePerson, token: token), of: account.row,
+            by: account.person)?.command
     }
 
     /// Submits a consent command that a patient signed, as if they had sent it themselves.
     func submit(_ bytes: Data) async throws -> String {
         let act = try CollectedAct(file: [UInt8](bytes))
-        let caller = try signer(of: act.id, act.stamps)
-        guard act.intent.contract == Contracts.Name.basis.rawValue,
-            act.intent.author == caller.person
+        guard act.intent.contract == Contracts.Name.basis.rawValue, act.stamps.count == 1,
+            let stamp = act.stamps.first
         else { throw NodeError(.forbidden, "only a patient's own consent commands are relayed") }
+        if let own = try access.patient(who: stamp, of: act.id, at: access.member),
+            own.person == act.intent.author
+        {
+            try await submit(act.intentBytes, stamp, by: own)
+        } else if let signer = try access.patient(who: stamp, of: act.id, at: home),
+            let link = try await links.accounts(of: signer.person, at: home)
+                .first(where: { $0.person == act.intent.author })
+        {
+            try await links.keep(stamp, on: act, in: link)
+            try await submit(act.intentBytes, as: link)
+        } else {
+            throw NodeError(
+                .forbidden, translatable("this provider does not accept this passkey"),
+                hint: translatable(
+                    "ask its front desk to restore your access, and enter the code under Sharing"))
+        }
+        return "\(act.id)"
+    }
+
+    /// Ends the consents that a stolen key of the home member signed; returns their number.
+    func endConsents(signedBy key: Digest) async throws -> Int {
+        guard let entry = try access.state.keyState(key), entry.revoked,
+            let person = Identifier(entry.person)
+        else { throw NodeError(.conflict, "the key is not revoked yet", hint: "try again") }
+        var count = 0
+        for link in try await links.accounts(of: person, at: home) {
+            for signature in link.signatures where try EStamp(proof: signature.stamp).key == key {
+                guard
+                    try access.state.basis(signature.consent)?.isOver(atMs: access.clock()) == false
+                else { continue }
+                try await submit(.end(signature.consent, reason: "stolen-key"), as: link)
+                count += 1
+            }
+        }
+        return count
+    }
+
+    private func submit(_ command: ConsentContractCommand, as link: LinkedAccount) async throws {
+        let wallet = try Wallet(
+            network: node.identity.genesis.digest, person: link.person, member: access.member,
+            label: "linked", server: nil, keys: [link.key])
+        let intent = StampedIntent.intent(
+            contract: Contracts.Name.basis.rawValue, command: command.bytes,
+            channel: CairnNode.channel, wallet: wallet,
+            nowMs: max(access.clock(), node.engine.head.tip.timeMs), nonce: .random())
+        try await submit(intent.bytes, as: link)
+    }
+
+    private func submit(_ intent: [UInt8], as link: LinkedAccount) async throws {
+        let id = Intent.id(of: intent)
+        let stamp = try link.key.stamp(intent: id, purpose: .author)
+        guard let caller = try access.patient(who: stamp, of: id, at: access.member) else {
+            throw Self.needsInvitation
+        }
+        try await submit(intent, stamp, by: caller)
+    }
+
+    private func submit(_ intent: [UInt8], _ stamp: EStamp, by caller: Caller) async throws {
         let item = SubmittedItem(
-            intentBytes: act.intentBytes, stamps: act.stamps, contents: [], idempotencyKey: nil)
+            intentBytes: intent, stamps: [stamp], contents: [], idempotencyKey: nil)
         let reader = try access.listener(caller.person, .patrqt)
         for result in await node.submit([item], caller: caller, reader: reader) {
             if let reason = try result.get().receipt.refused {
                 throw NodeError(.refusedByLedger, "the ledger refused the change: \(reason)")
             }
         }
-        return "\(act.id)"
     }
 }

@@ -6,6 +6,8 @@ import FoundationEssentials
 enum PortalCall: String {
     /// `Connecting`, answered with `Prepared`.
     case connect = "portal.connect"
+    /// The id of a revoked key, answered with the number of its consents that have ended.
+    case stolen = "portal.stolen"
     /// A connection's id, answered with `[Rule]`.
     case rules = "portal.rules"
     /// A connection's id, answered with `Accesses`.
@@ -25,7 +27,8 @@ enum PortalCall: String {
         /// The patient or guardian at the home member.
         let person: Identifier
         let token: String
-        /// A `WireStamp` on `challenge`, by a key of their person at the custodian.
+        /// A `WireStamp` on `challenge`, by a key of their person at the custodian. Empty if that
+        /// person is a `LinkedAccount`.
         let proof: Data
         /// Whom a guardian means; `nil` for the person's own records.
         let ward: Ward?
@@ -37,6 +40,15 @@ enum PortalCall: String {
         let givenNames: [String]
         /// `Patient.multipleBirthInteger`.
         let birthOrder: Int?
+
+        init(_ patient: JSONView) {
+            let name = patient.names.first
+            birthDate = patient["birthDate"]?.string ?? ""
+            familyName = name?.family?.lowercased() ?? ""
+            givenNames = (name?.given ?? []).joined(separator: " ").lowercased()
+                .split(separator: " ").map(String.init)
+            birthOrder = patient["multipleBirthInteger"]?.integer
+        }
 
         /// Whether both could describe one child, with something left out of either.
         func resembles(_ other: Ward) -> Bool {

@@ -16,7 +16,7 @@ extension ShareSender {
         guard let person = Identifier(given.terms.speaker), let subject = try subject(of: given)
         else { return true }
         return try !records.patients(ofPerson: person).contains { $0.record == given.patient }
-            && records.authority.guardian(person, for: subject) == nil
+            && records.authority.guardian(person, for: subject, toConnect: true) == nil
     }
 }
 

@@ -31,14 +31,12 @@ extension ShareExchange {
             basis.opened.capacity == Capacity.guardian.rawValue,
             let person = Identifier(basis.opener)
         else { return false }
+        let terms = try access.consents.keystore.shareTerms(basis.opened.terms)
         // Whoever gets new keys may lack the role for a while, and what ends here ends for good.
-        guard let speaker = try sender.records.authority.guardian(person, for: subject) else {
-            return true
-        }
-        guard speaker.untilMs >= basis.opened.untilMs else { return true }
-        guard let terms = try access.consents.keystore.shareTerms(basis.opened.terms) else {
-            return false
-        }
+        let speaker = try sender.records.authority.guardian(
+            person, for: subject, toConnect: terms?.portalToken != nil)
+        guard let speaker, speaker.untilMs >= basis.opened.untilMs else { return true }
+        guard let terms else { return false }
         // What it names may be erased by now, or more sensitive. Of that it says nothing, and the
         // rest holds.
         let untouched = Choice<Sensitivity>(codes: terms.untouched) ?? Choice<Sensitivity>.none

@@ -98,7 +98,7 @@ extension AccountHandler {
             try await store.get("\(person.id)")?.value
         }
         let signers = try await names(
-            of: invitation?.request?.key?.id == key.id ? invitation?.signers ?? [] : [])
+            of: invitation?.key?.id == key.id ? invitation?.signers ?? [] : [])
         return { html in
             html.section(localized("Your access was restored"), id: "restored") { html in
                 html.element("p") { $0.time(ms: Int64(clamping: key.fromMs)) }

@@ -1,5 +1,6 @@
 import CairnKit
 import Governance
+import Portal
 
 /// Staff enter the code from the invited person's device, and sign for its passkey.
 extension AccountHandler {
@@ -18,6 +19,7 @@ extension AccountHandler {
         let state = invitation.state(atMs: clock())
         let proposal = try proposal(for: invitation)
         let signers = try await names(of: proposal?.signers ?? invitation.signers)
+        let origin = try origin(of: invitation)
         let needsClinician =
             try invitation.purpose != .restoration && account.chart != nil && account.person != nil
             && !mayOpenChart(invitation)
@@ -25,6 +27,9 @@ extension AccountHandler {
             html.element(
                 "p", [("class", "lead"), ("id", state == .activated ? "active" : "progress")],
                 invitation.sentence(atMs: clock()))
+            if let origin, state.isOpen {
+                html.paragraph(origin, style: invitation.home?.isSimilar == true ? "" : "alert")
+            }
             let until = Local.minute(Int64(clamping: invitation.untilMs))
             html.facts([
                 (localized("Mailed to"), invitation.email),
@@ -64,6 +69,17 @@ extension AccountHandler {
         }
     }
 
+    /// Whose chart an invitation was accepted for at another member, for staff to compare.
+    private func origin(of invitation: Invitation) throws -> String? {
+        guard let home = invitation.home else { return nil }
+        let member = try Accounts(node: node).memberName(home.member)
+        let patient = localized("\(home.name) (born \(home.birthDate))")
+        let sentence = localized(
+            "The records will appear in the account for \(patient) at \(member).")
+        return home.isSimilar
+            ? sentence : sentence + " " + localized("The name differs. Check who this is.")
+    }
+
     func writeNextStep(_ invitation: Invitation, _ html: inout HTML) {
         guard maySign(invitation) else {
             return html.element("p", localized("Your colleagues find this on their home page."))
@@ -100,7 +116,7 @@ extension AccountHandler {
     private func confirmedKey(of invitation: Invitation?, _ values: FormValues) throws -> PublicKey
     {
         guard let invitation, invitation.state(atMs: clock()) == .answered,
-            let key = invitation.request?.key
+            let key = invitation.key
         else {
             throw FormError(
                 nil, invitation?.sentence(atMs: clock()) ?? localized("Nobody is invited."))
@@ -155,6 +171,7 @@ extension AccountHandler {
                         "Other members must vouch again for attributes that neither signer has."))
             }
         }
+        if let origin = try origin(of: invitation) { details.insert(origin, at: 0) }
         return try await signaturePage(
             SignatureRequest(
                 title: localized("Activate a passkey"), sentence: sentence,
@@ -197,6 +214,12 @@ extension AccountHandler {
                     return invitation
                 }
                 try await link(person, to: chart, by: invitation)
+            }
+            if invitation.home != nil {
+                // If this fails, the holder's own "Sign and connect" does the same.
+                await FailureLog.attempt("connecting an account") {
+                    try await Accounts(node: node).connect(linkedBy: key.id)
+                }
             }
             invitation.activate(by: try caller.person)
             return invitation

@@ -1,5 +1,6 @@
 import CairnKit
 import Governance
+import Portal
 
 /// Creates an invitation, and shows or mails its link.
 extension AccountHandler {
@@ -85,8 +86,11 @@ extension AccountHandler {
             if invitation.usesAccount { return .saved(next: invitation.path) }
             guard let server, let address else { return await show(invitation, link) }
             do {
-                try await InvitationMail(link: link, sender: try node.memberName, sentMs: clock())
-                    .send(to: address, values, through: server)
+                try await InvitationMail(
+                    link: link, isForChart: chart != nil, sender: try node.memberName,
+                    sentMs: clock()
+                )
+                .send(to: address, values, through: server)
             } catch {
                 try await withdraw(invitation.person)
                 throw error
@@ -99,6 +103,10 @@ extension AccountHandler {
     private func issue(_ invitation: inout Invitation) async throws -> String {
         let secret = "\(Identifier.random())"
         invitation.digest = .sha256(Array(secret.utf8))
+        if invitation.patient != nil, let code = Acceptance.code(in: secret) {
+            invitation.homeKey = Invitations.key(
+                Acceptance.digest(of: code, at: node.identity.member))
+        }
         invitation.untilMs =
             clock()
             + (invitation.purpose == .restoration
@@ -125,6 +133,20 @@ extension AccountHandler {
             html.element("div", [("class", "invitation")]) { html in
                 html.qrCode(link, label: localized("Invitation"))
                 html.element("code", [("id", "invitation")], link)
+            }
+            if invitation.homeKey != nil, let code = Acceptance.code(in: link) {
+                html.element(
+                    "p",
+                    localized(
+                        """
+                        If they have an account at another provider, they enter this code there \
+                        under Sharing instead, and keep one login.
+                        """))
+                let groups = stride(from: 0, to: code.count, by: 4).map {
+                    code.dropFirst($0).prefix(4)
+                }
+                html.element(
+                    "p", [("id", "home-code"), ("dir", "ltr")], groups.joined(separator: "-"))
             }
             if !link.hasPrefix("https:") {
                 html.paragraph(

@@ -46,6 +46,8 @@ struct InviteeHandler: RouteHandler {
                     Create a passkey on your own device. You then log in with its fingerprint, \
                     face or screen lock, and need no password.
                     """))
+            html.element(
+                "p", [("id", "elsewhere"), ("hidden", "")], InvitationMail.adviceForAccountHolders)
             html.element("label", [("hidden", "")]) { html in
                 html.text(localized("Patient's date of birth"))
                 html.void("input", [("type", "date"), ("id", "birth-date")])
@@ -96,21 +98,17 @@ struct InviteeHandler: RouteHandler {
                 invitation.state(atMs: clock()) == .sent, date != nil || invitation.birthDate == nil
             else { return nil }
             guard invitation.birthDate == nil || invitation.birthDate == date else {
-                invitation.failedAttempts += 1
-                if invitation.failedAttempts >= Invitation.attemptsMax {
-                    invitation.progress = .locked
-                }
+                invitation.noteWrongDate()
                 return invitation
             }
             guard let offered else { return nil }
             invitation.request = offered
-            invitation.progress = .answered
             invitation.language = Language.current.base.rawValue
-            invitation.code = "\(Int.random(in: 100_000...999_999))"
+            invitation.answer()
             return invitation
         }
         guard let invitation = stored, invitation.digest == digest else {
-            throw Self.refusal(
+            throw Invitation.refusal(
                 translatable("this link is incomplete, or a newer one has replaced it"))
         }
         return try .json(encoding: try status(of: invitation, key: offered?.key, birthDate: date))
@@ -119,35 +117,20 @@ struct InviteeHandler: RouteHandler {
     private func status(of invitation: Invitation, key: PublicKey?, birthDate: String?) throws
         -> InvitationStatus
     {
-        switch invitation.state(atMs: clock()) {
-        case .expired: throw Self.refusal(translatable("this invitation has expired"))
-        case .withdrawn: throw Self.refusal(translatable("this invitation was withdrawn"))
-        case .locked:
-            throw Self.refusal(translatable("this invitation is locked after too many wrong dates"))
-        case .answered, .activated:
-            guard key == invitation.request?.key else {
-                throw NodeError(
-                    .forbidden, translatable("this invitation was used already"),
-                    hint: translatable(
-                        "if that was not you, tell the staff who invited you at once"))
-            }
+        try invitation.requireValid(atMs: clock())
+        guard invitation.progress == .sent else {
+            guard key == invitation.key else { throw Invitation.usedAlready }
             return InvitationStatus(
                 code: invitation.code, needsBirthDate: false,
                 isActive: invitation.progress == .activated)
-        case .sent:
-            let isAsked = invitation.birthDate != nil && invitation.birthDate != birthDate
-            guard !isAsked || birthDate == nil else {
-                throw NodeError(
-                    .unprocessable,
-                    translatable("this date of birth does not match the invitation"),
-                    hint: translatable(
-                        "if it is correct, tell the staff: the link may be for somebody else"))
-            }
-            return InvitationStatus(code: nil, needsBirthDate: isAsked, isActive: false)
         }
-    }
-
-    private static func refusal(_ message: String) -> NodeError {
-        NodeError(.forbidden, message, hint: translatable("ask the staff for a new invitation"))
+        let isAsked = invitation.birthDate != nil && invitation.birthDate != birthDate
+        guard !isAsked || birthDate == nil else {
+            throw NodeError(
+                .unprocessable, translatable("this date of birth does not match the invitation"),
+                hint: translatable(
+                    "if it is correct, tell the staff: the link may be for somebody else"))
+        }
+        return InvitationStatus(code: nil, needsBirthDate: isAsked, isActive: false)
     }
 }

@@ -15,7 +15,7 @@ struct KeyProposal {
 extension AccountHandler {
     /// The open proposal to give the invited person the invitation's key.
     func proposal(for invitation: Invitation) throws -> KeyProposal? {
-        guard invitation.purpose != .staff, let key = invitation.request?.key else { return nil }
+        guard invitation.purpose != .staff, let key = invitation.key else { return nil }
         let command = change(invitation, key).bytes
         let state = node.engine.state
         let nowMs = clock()

@@ -73,8 +73,8 @@ extension AccountHandler {
             if account.id == call.caller?.person {
                 translatable(
                     """
-                    log in with your wallet file or another key, create a passkey under Your \
-                    keys, and register it under People
+                    log in with cairn link and your wallet file, create a passkey under Your \
+                    keys, and run the command shown there
                     """)
             } else if account.chart == nil {
                 translatable(

@@ -28,18 +28,28 @@ extension PortalFeature: EndpointProvider {
             summary: "The Patients whom the caller is or is guardian of, with their connected "
                 + "members."
         ) { try PortalHandler($0).listAccounts() },
+        .json(
+            SignedInvitation.route, name: "acceptInvitation", permission: anyRole,
+            traits: [.onRecords],
+            summary:
+                "Accepts another member's invitation, or asks how far it has got. `invitation` "
+                + "is SHA-256 of `cairn/v1/portal-invitation`, a zero byte, that member's id and "
+                + "the code's 20 lowercase digits; `stamp` is the caller's Stamp on it, in hex.",
+            problems: [404, 410, 422, 503]
+        ) { try await PortalHandler($0).accept($1) }.translatedForPatients,
         Endpoint(
             SigningTask.connecting, name: "prepareConnection", permission: anyRole,
             traits: [.onRecords],
             documentation: APIOperation(
                 summary: "Has another member prepare the consents that connect its records of a "
-                    + "patient. The body is a Stamp by the caller's key there on SHA-256 of "
+                    + "patient. The body is empty once its invitation was accepted. Otherwise it "
+                    + "is a Stamp by the caller's key there on SHA-256 of "
                     + "`cairn/v1/portal-connect`, a zero byte, that member's id and the "
                     + "caller's id.",
                 query: [member], body: [(Response.protobuf, APISchema.binary)],
                 answers: [(201, [(APIOperation.json, APISchema.of(SigningTask.self))])],
                 problems: [404, 410, 413, 422, 503])
-        ) { try await PortalHandler($0).prepareConnection() },
+        ) { try await PortalHandler($0).prepareConnection() }.translatedForPatients,
         Endpoint(
             .post, "/api/v1/portal/{id}/consents", name: "prepareRemoteConsent",
             permission: anyRole, traits: [.onRecords],
@@ -59,10 +69,10 @@ extension PortalFeature: EndpointProvider {
             traits: [.onRecords],
             documentation: APIOperation(
                 summary: "Relays a SubmitItem of the basis contract, signed with the caller's key "
-                    + "at another member, to that member.",
+                    + "here or at another member, to that member.",
                 query: [member], body: [(Response.protobuf, APISchema.binary)],
                 answers: [(204, [])], problems: [404, 409, 413, 422, 503])
-        ) { try await PortalHandler($0).relayConsent() },
+        ) { try await PortalHandler($0).relayConsent() }.translatedForPatients,
     ]
 
     private static let member = APIOperation.Parameter(

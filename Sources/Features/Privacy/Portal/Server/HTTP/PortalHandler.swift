@@ -1,5 +1,4 @@
 import CairnKit
-import Consent
 import FoundationEssentials
 
 /// The person at another member who signs a command, and the keys that the ledger has of them.
@@ -78,7 +77,7 @@ struct PortalHandler: RouteHandler {
         if let ward { _ = try await accounts.account(of: caller, ward: ward) }
         let question = PortalCall.Connecting(
             person: account.person,
-            token: "\(PortalConsent.token(subject: account.subject, person: account.person))",
+            token: "\(account.token)",
             proof: try await call.body.collect(limitBytes: Self.signedBytesMax) { Data($0) },
             ward: ward)
         // The other member compares the ward's names and birth details, and does not store them.
@@ -124,8 +123,12 @@ struct PortalHandler: RouteHandler {
 
     /// The member that the query names.
     func otherMember() throws -> Identifier {
-        guard let member = Identifier(hex: try onlyParameter("member")),
-            member != node.identity.member, try records.state.member(member)?.isStruck == false
+        try otherMember(Identifier(hex: try onlyParameter("member")))
+    }
+
+    func otherMember(_ member: Identifier?) throws -> Identifier {
+        guard let member, member != node.identity.member,
+            try records.state.member(member)?.isStruck == false
         else { throw NodeError(.notFound, "the network has no other member with this id") }
         return member
     }

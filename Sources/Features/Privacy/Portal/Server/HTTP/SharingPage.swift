@@ -29,7 +29,8 @@ extension PortalHandler {
                 let value = person.value + (person.place == nil ? ":\(node.identity.member)" : "")
                 return (value, "\(person.name), \(person.place ?? holdings[0].name)")
             }
-        let others = members.filter { member in !holdings.contains { $0.member == member.id } }
+        // A connected member stays in the list, since it may have restored the person's access.
+        let others = members.filter { $0.id != node.identity.member }
         let stamping = try Stamping(try handlers.ledgerPerson(call), node)
         let systems = try await ConsentWords.treatmentSystems(node)
         let title = try await title(localized("Sharing"), of: account)
@@ -69,7 +70,26 @@ extension PortalHandler {
                 ) { html in
                     html.select(
                         localized("Provider"), "member", others.map { ("\($0.id)", $0.name) })
+                    html.input(
+                        localized("Code or link of its invitation"),
+                        [("name", "invitation"), ("autocomplete", "off"), ("dir", "ltr")])
+                    html.paragraph(
+                        localized(
+                            """
+                            The provider's front desk gives you an invitation. You need none to \
+                            connect again, or for a child whom they have added to your account.
+                            """), style: "quiet")
                     html.element("button", [("class", "first")], localized("Sign and connect"))
+                }
+                html.element("div", [("id", "wait"), ("hidden", "")]) { html in
+                    html.element("p", localized("Tell the staff this code, in person or by phone."))
+                    html.element("p", [("id", "code"), ("dir", "ltr")], "")
+                    html.paragraph(
+                        localized(
+                            """
+                            The records appear once they have entered it. You can close this page. \
+                            To see the code again, enter the invitation again.
+                            """), style: "quiet")
                 }
             }
         }
@@ -115,24 +135,7 @@ extension Holding {
         html.element("section", [("class", "part"), ("data-member", "\(member)")] + signing) {
             html in
             html.element("h2", localized("Records at \(name)"))
-            guard let rules else {
-                return html.paragraph(
-                    (problem ?? "") + " " + localized("Its rules are not shown."), style: "alert")
-            }
-            if rules.isEmpty {
-                html.paragraph(
-                    localized(
-                        "You have no rules here, so the usual access rules of \(name) apply."),
-                    style: "quiet")
-            } else {
-                html.element("ul", [("class", "lines")]) { html in
-                    for rule in rules { html.rule(rule) }
-                }
-            }
-            html.element("details") { html in
-                html.element("summary", localized("Add a rule"))
-                form(&html, audiences)
-            }
+            writeRules(&html, audiences)
             guard let connection else { return }
             html.confirmation(
                 localized("Disconnect \(name)"),
@@ -144,6 +147,26 @@ extension Holding {
                     """
                 ),
                 button: localized("Sign and disconnect"), ("data-disconnect", "\(connection.id)"))
+        }
+    }
+
+    private func writeRules(_ html: inout HTML, _ audiences: [(String, String)]) {
+        guard let rules else {
+            return html.paragraph(
+                (problem ?? "") + " " + localized("Its rules are not shown."), style: "alert")
+        }
+        if rules.isEmpty {
+            html.paragraph(
+                localized("You have no rules here, so the usual access rules of \(name) apply."),
+                style: "quiet")
+        } else {
+            html.element("ul", [("class", "lines")]) { html in
+                for rule in rules { html.rule(rule) }
+            }
+        }
+        html.element("details") { html in
+            html.element("summary", localized("Add a rule"))
+            form(&html, audiences)
         }
     }
 
@@ -189,16 +212,11 @@ extension HTML {
         }
     }
 
-    /// The status line, the wallet picker for a browser without keys, and the script.
+    /// The status line and the script.
     mutating func signingTools(_ stamping: Stamping) {
         styleSheet("portal.css")
         element("div", [("id", "signing")]) { html in
             html.element("p", [("role", "status"), ("id", "state")], "")
-            html.element("label", [("id", "wallet"), ("hidden", "")]) { html in
-                html.text(
-                    localized("Your wallet file. It stays in this browser until you log out."))
-                html.void("input", [("type", "file")])
-            }
         }
         stamping.write(&self)
         script("sharing.js")

@@ -1,0 +1,80 @@
+import CairnKit
+import Portal
+
+/// Invitations that a patient or guardian accepts in their account at another member. Staff then
+/// enter the code and sign as they do for a passkey.
+extension Invitations: MemberCallHandler {
+    /// More than any name has. The text is another member's.
+    private static let nameLengthMax = 200
+
+    /// An invitation's `homeKey`, from which nobody can make an `Acceptance`.
+    static func key(_ invitation: Digest) -> String { "\(Digest.sha256(invitation.bytes))" }
+
+    func answer(_ call: MemberCall) async throws -> (any Encodable)? {
+        guard call.name == Acceptance.name else { return nil }
+        let acceptance: Acceptance = try call.question()
+        try acceptance.requireSignature(at: call.member, access)
+        let key = Self.key(acceptance.invitation)
+        var problem: NodeError?
+        var invitation = try await store.all(withKey: key).last?.value
+        if let person = invitation?.person, let patient = acceptance.patient {
+            invitation = try await store.update("\(person)") { stored in
+                guard var invitation = stored, invitation.homeKey == key,
+                    invitation.state(atMs: access.clock()) == .sent
+                else { return nil }
+                problem = try await accept(&invitation, acceptance, for: patient, at: call.member)
+                return invitation
+            }
+        }
+        guard let invitation, invitation.homeKey == key else {
+            throw NodeError(
+                .notFound, translatable("this provider has no invitation with this code"),
+                hint: translatable("check the provider and the code"))
+        }
+        try invitation.requireValid(atMs: access.clock())
+        if let problem { throw problem }
+        guard
+            invitation.progress == .sent
+                || invitation.home?.token == acceptance.token
+                    && invitation.home?.person == acceptance.person
+        else { throw Invitation.usedAlready }
+        return InvitationProgress(
+            code: invitation.code, isActive: invitation.progress == .activated)
+    }
+
+    /// Answers an invitation if both charts are of one patient, or else counts a wrong attempt.
+    ///
+    /// - Returns: why it was not accepted.
+    private func accept(
+        _ invitation: inout Invitation, _ acceptance: Acceptance, for patient: Acceptance.Patient,
+        at home: Identifier
+    ) async throws -> NodeError? {
+        guard let record = invitation.patient, let row = try records.index.current(record: record),
+            !row.deleted
+        else { throw Invitation.refusal(translatable("this invitation was withdrawn")) }
+        let isSimilar = patient.resembles(try await records.open(row).parsed())
+        let isForWard =
+            try invitation.purpose != .patient
+            && !records.patients(ofPerson: invitation.person).contains { $0.record == record }
+        // An adult may go by two names, which staff then judge. Twins differ by nothing else.
+        guard patient.isWard == isForWard, isSimilar || !isForWard,
+            invitation.birthDate == nil || invitation.birthDate == patient.birthDate
+        else {
+            invitation.noteWrongDate()
+            return NodeError(
+                .unprocessable, translatable("this invitation is for another patient"),
+                hint: translatable(
+                    "enter it on that patient's Sharing page, or have the staff compare names and dates of birth"
+                ))
+        }
+        let key = try await access.services[LinkedAccounts.self].makeKey(
+            for: invitation.person, of: record, acceptance)
+        invitation.home = Invitation.Home(
+            member: home, person: acceptance.person, token: acceptance.token,
+            name: String(patient.name.prefix(Self.nameLengthMax)),
+            birthDate: String(patient.birthDate.prefix(Self.nameLengthMax)), isSimilar: isSimilar,
+            key: key.bytes)
+        invitation.answer()
+        return nil
+    }
+}
