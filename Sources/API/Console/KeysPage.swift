@@ -53,7 +53,6 @@ extension ConsoleHandler {
                 }
                 html.element("p", [("role", "status"), ("id", "state")], "")
                 html.element("p") { $0.link(localized("Report a stolen key"), "/stolen-keys") }
-                KeysPage.writeBrowserKey(&html)
                 KeysPage.write(applications, to: &html)
                 stamping.write(&html)
                 html.script("keys.js")
@@ -124,29 +123,7 @@ enum KeysPage {
     private static func place(of scheme: StampScheme) -> String {
         switch scheme {
         case .webauthn: localized("Passkey")
-        case .p256: localized("In a wallet file or a browser")
-        case .ed25519, .mldsa65: localized("In a wallet file")
-        }
-    }
-
-    /// The browser-key option for devices without passkeys, with its warning.
-    static func writeBrowserKey(_ html: inout HTML) {
-        html.element("details") { html in
-            html.element("summary", localized("No passkey on this device?"))
-            html.element(
-                "p",
-                localized(
-                    """
-                    This browser can store a key that no page or program can export. However, it \
-                    does not check who you are: anyone who uses this browser, and its add-ons, \
-                    can sign as you, even after you log out. Clearing the browser's data deletes \
-                    the key. Do not use this in a shared browser.
-                    """))
-            html.element("p") { html in
-                html.element(
-                    "button", [("type", "button"), ("class", "plain"), ("id", "keep")],
-                    localized("Store a key in this browser"))
-            }
+        case .ed25519, .p256, .mldsa65: localized("In a wallet file")
         }
     }
 

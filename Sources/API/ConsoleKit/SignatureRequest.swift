@@ -10,7 +10,7 @@ import RecordStore
 /// Ledger commands that the server has prepared, for the caller to sign in the browser.
 ///
 /// A handler validates a form and answers with `signaturePage`. Nothing changes
-/// until the person has read the sentence and signed with a passkey or a browser key.
+/// until the person has read the sentence and signed with a passkey.
 package struct SignatureRequest: Sendable {
     /// One transaction.
     package struct Command: Sendable {

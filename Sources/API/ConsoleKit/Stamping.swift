@@ -5,24 +5,23 @@ package import LedgerCore
 package import LedgerRuntime
 import NodeSupport
 
-/// What a page's script needs to sign as the caller: their id, and their registered keys that a
-/// browser may hold. A passkey does not reveal its public key when it signs.
+/// What a page's script needs to sign as the caller: their id and their passkeys. A passkey does
+/// not reveal its public key when it signs.
 package struct Stamping {
     let network: Digest
     let person: Identifier
     package let passkeys: [PublicKey]
-    /// Ids of P-256 keys: one of them may be in this browser.
+    /// Ids of the P-256 keys with which a demo's node signs for a sample person. Empty in any other
+    /// network.
     package let keys: [Digest]
-    /// Ids of Ed25519 keys, which a browser holds only while their wallet is open in it.
-    private let walletKeys: [Digest]
 
     package init(_ person: PeopleDirectory.Person, _ node: CairnNode) throws {
         network = node.identity.genesis.digest
         self.person = person.id
         let good = try person.keys.compactMap { try node.people.holder(ofKey: $0.id)?.key }
         passkeys = good.filter { $0.scheme == .webauthn }
-        keys = good.filter { $0.scheme == .p256 }.map(\.id)
-        walletKeys = good.filter { $0.scheme == .ed25519 }.map(\.id)
+        let isDemo = node.identity.genesis.body.parameters.sample
+        keys = isDemo ? good.filter { $0.scheme == .p256 }.map(\.id) : []
     }
 
     package func write(_ html: inout HTML) {
@@ -31,7 +30,7 @@ package struct Stamping {
             [
                 ("id", "stamping"), ("hidden", ""), ("data-network", "\(network)"),
                 ("data-person", "\(person)"),
-                ("data-keys", (keys + walletKeys).map(\.description).joined(separator: " ")),
+                ("data-keys", keys.map(\.description).joined(separator: " ")),
                 (
                     "data-passkeys",
                     passkeys.map { "\($0.id):\(Hex.encode($0.bytes))" }.joined(separator: " ")

@@ -5,9 +5,6 @@
 static const unsigned char ask_js[] = {
 #embed "../../API/ConsoleAssets/Assets/ask.js"
 };
-static const unsigned char browserkey_js[] = {
-#embed "../../API/ConsoleAssets/Assets/browserkey.js"
-};
 static const unsigned char cairn_svg[] = {
 #embed "../../API/ConsoleAssets/Assets/cairn.svg"
 };
@@ -71,7 +68,6 @@ static const unsigned char wire_js[] = {
 
 static const cairn_asset assets[] = {
     {"ask.js", SCRIPT, BYTES(ask_js)},
-    {"browserkey.js", SCRIPT, BYTES(browserkey_js)},
     {"cairn.svg", "image/svg+xml", BYTES(cairn_svg)},
     {"console.css", "text/css; charset=utf-8", BYTES(console_css)},
     {"drafts.js", SCRIPT, BYTES(drafts_js)},

@@ -159,14 +159,14 @@ import Testing
         let browser = console.browser
         let server = console.server
         let line = "cairn person add-key"
-        try await PersonKeyTests.register("#keep", line, browser, server, with: patient)
+        try await PersonKeyTests.register(line, browser, server, with: patient)
         try await console.open("/patients/41/erasure")
         try await console.look("erasure-request", at: "all records of Ngozi Okafor")
         for text in ["I understand", "Continue", "Sign and save"] { try await console.click(text) }
         try await console.see("Waiting for a decision")
 
         try await console.logIn(officer)
-        try await PersonKeyTests.register("#keep", line, browser, server, with: officer)
+        try await PersonKeyTests.register(line, browser, server, with: officer)
         try await console.open("/home")
         // The correction request is a record too.
         try await console.click("Erasure of 5 records")

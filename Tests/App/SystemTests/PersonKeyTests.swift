@@ -26,24 +26,24 @@ struct PersonKeyTests {
     }
 
     /// Passkeys are made for names, not for addresses.
-    private static func named(_ url: String) -> String {
+    static func named(_ url: String) -> String {
         url.replacingOccurrences(of: "127.0.0.1", with: "localhost")
             .trimmingCharacters(in: .whitespacesAndNewlines)
     }
 
-    /// Makes a key with a button under “Your keys”, and runs what that tells.
+    /// Makes a passkey under “Your keys”, and runs what that tells.
     ///
-    /// - Parameters:
-    ///   - wallet: another one of theirs, so that the key is good as soon as an administrator
-    ///     agrees; `nil`: they are the administrator.
-    ///   - url: where the browser is logged in.
+    /// - Parameter wallet: another key of theirs, so that the passkey is good as soon as an
+    ///   administrator agrees; `nil`: they are the administrator.
     static func register(
-        _ button: String, _ line: String, _ browser: Browser, _ server: RunningServer,
-        with wallet: String? = nil, at url: String? = nil
+        _ line: String, _ browser: Browser, _ server: RunningServer, with wallet: String? = nil
     ) async throws {
-        try await browser.open((url ?? named(server.url)) + "/keys")
+        // A new device, since the browser would not know which of two people's passkeys to use.
+        try await browser.devtools("WebAuthn.disable")
+        try await browser.addAuthenticator()
+        try await browser.open(named(server.url) + "/keys")
         try await browser.wait("document.querySelector('#make[data-ready]')")
-        try await browser.run("document.querySelector('\(button)').click()")
+        try await browser.run("document.querySelector('#make').click()")
         try await browser.wait("document.querySelector('#state code')")
         let shown = try await browser.text("document.querySelector('#state code').textContent")
         #expect(shown.hasPrefix(line), "\(shown)")
@@ -149,20 +149,6 @@ struct PersonKeyTests {
         try await browser.wait("location.pathname === '/home'")
     }
 
-    /// What comes of an attempt to read the key that the browser keeps.
-    private static func readKey(in browser: Browser) async throws -> String {
-        try await browser.text(
-            """
-            new Promise((tell) => {
-              indexedDB.open('cairn').onsuccess = ({ target: { result } }) => {
-                result.transaction('keys').objectStore('keys').getAll().onsuccess =
-                  ({ target: { result: [key] } }) => crypto.subtle.exportKey('pkcs8', key)
-                    .then(() => tell('was read'), (error) => tell(error.name));
-              };
-            })
-            """)
-    }
-
     @Test func patientSignsAConsentWithAPasskey() async throws {
         let bench = try await Bench.start(
             "passkey", arguments: ["--public-url", "https://records.example.org"])
@@ -177,9 +163,8 @@ struct PersonKeyTests {
         try await Self.findIdentifiers(of: person, bench.client)
         let browser = try await Browser.start(width: 1_280)
         try await Self.logIn(wallet, browser, bench.server)
-        try await browser.addAuthenticator()
         try await Self.register(
-            "#make", "cairn person add-key \(person) webauthn:", browser, bench.server,
+            "cairn person add-key \(person) webauthn:", browser, bench.server,
             with: wallet)
         // From now on it also logs in.
         try await browser.forget()
@@ -218,11 +203,6 @@ struct PersonKeyTests {
 
         try await Self.answerReleases(in: browser, at: Self.named(bench.server.url), bench)
         try await Self.remove("Passkey", browser, bench.server)
-        // Without a passkey: a key that this browser keeps, and gives to nobody.
-        try await Self.register(
-            "#keep", "cairn person add-key \(person) p256:", browser, bench.server, with: wallet)
-        #expect(try await Self.readKey(in: browser) == "InvalidAccessError")
-        try await Self.remove("In this browser", browser, bench.server)
         // The ledger takes no RSA keys, which Chromium would like to be offered.
         let complaints = try await browser.complaints()
         #expect(complaints.allSatisfy { $0.contains("pubKeyCredParams") }, "\(complaints)")

@@ -12,6 +12,9 @@ struct PortalStage {
 
     static let everything = "/fhir/Patient/h/$everything"
 
+    /// The hospital's, by the name for which passkeys are made.
+    var url: String { PersonKeyTests.named(hospital.url) }
+
     static func start() async throws -> PortalStage {
         let network = try await Network.pair()
         let hospital = network.hospital
@@ -157,37 +160,26 @@ struct PortalStage {
         }
     }
 
-    func logIn(_ browser: Browser) async throws {
-        try await browser.open(hospital.url)
-        try await choose(wallet, in: "input#wallet", browser)
+    /// Logs in by a link, and creates a passkey on a new device.
+    func logIn(_ browser: Browser, at server: RunningServer, wallet: String? = nil) async throws {
+        let link = try await server.run(["link"] + (wallet.map { ["--wallet", $0] } ?? []))
+        try await browser.forget()
+        try await browser.open(PersonKeyTests.named(link.stdout))
         try await browser.wait("document.querySelector('nav.pages')")
-    }
-
-    /// Chooses a wallet in a file input, once that is there.
-    func choose(_ wallet: String, in selector: String, _ browser: Browser) async throws {
-        let input = "document.querySelector('\(selector)')"
-        try await browser.wait(input)
-        let text = try Data(contentsOf: URL(filePath: wallet)).base64EncodedString()
-        try await browser.run(
-            """
-            const [input, transfer] = [\(input), new DataTransfer()];
-            transfer.items.add(new File([atob('\(text)')], 'a.wallet'));
-            input.files = transfer.files;
-            input.dispatchEvent(new Event('change', { bubbles: true }));
-            """)
+        try await PersonKeyTests.register("cairn person add-key", browser, server, with: wallet)
     }
 
     func open(
         _ browser: Browser, _ path: String, at server: RunningServer? = nil, click selector: String
     ) async throws {
-        try await browser.open((server ?? hospital).url + path)
+        try await browser.open(PersonKeyTests.named((server ?? hospital).url) + path)
         try await browser.wait("document.querySelector('main[data-ready]')")
         try await browser.run("document.querySelector('\(selector)').click()")
     }
 
     /// Keeps pictures of a page at both widths, at neither of which it may overflow.
     func pictures(_ browser: Browser, _ path: String, _ name: String) async throws {
-        try await browser.open(hospital.url + path)
+        try await browser.open(url + path)
         try await browser.run("document.querySelector('[data-connection] summary')?.click()")
         for width in [360, 1_600] {
             try await browser.become(width: width, isDark: false)

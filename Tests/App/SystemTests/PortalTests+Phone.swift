@@ -20,7 +20,7 @@ extension PortalTests {
             (["/summary"], "#print"), (["/access-log"], ".lines"),
             (["/medicines", "/refill"], "textarea"),
         ] {
-            try await browser.open(stage.hospital.url + "/home")
+            try await browser.open(stage.url + "/home")
             for end in taps {
                 try await tap("main a[href$=\"\(end)\"]", browser)
                 try await browser.wait(

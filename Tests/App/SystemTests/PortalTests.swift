@@ -1,25 +1,27 @@
 import Foundation
 import Testing
 
-/// One wallet and one login at the hospital for records at the clinic, which only dials.
+/// One passkey and one login at the hospital for records at the clinic, which only dials.
 @Suite("The patient portal")
 struct PortalTests {
     @Test func aPatientControlsTheClinicsRecordsFromTheHospital() async throws {
         let stage = try await PortalStage.start()
         let browser = try await Browser.start(width: 1_600)
-        try await stage.logIn(browser)
+        let desk = try await Browser.start(width: 1_280)
+        try await stage.logIn(browser, at: stage.hospital, wallet: stage.wallet)
+        try await stage.logIn(desk, at: stage.clinic)
         try await declineWhileUnconnected(stage, browser)
-        try await connect(stage, browser)
+        let person = try await connect(stage, browser, desk)
         try await allowAndWithdraw(stage, browser)
         try await objectToAClass(stage, browser)
         try await block(stage, browser)
         try await tapThroughTheHome(stage, browser)
         try await disconnect(stage, browser)
-        try await shareByStaff(stage, browser)
-        try await approveByPolicy(stage, browser)
-        try await browser.quit()
+        try await shareByStaff(stage, desk)
+        try await approveByPolicy(stage, browser, desk)
+        for one in [browser, desk] { try await one.quit() }
         try await connectOneTwin(stage)
-        try await correctThePerson(stage)
+        try await correctThePerson(stage, person)
         _ = try await stage.clinic.stop()
         try await stage.expect(
             stage.patient, "/patients/h/access-log", shows: "Accesses at Clinic are missing")
@@ -74,13 +76,13 @@ struct PortalTests {
     }
 
     /// The connection gives nothing while the clinic's Patient is somebody else.
-    private func correctThePerson(_ stage: PortalStage) async throws {
+    private func correctThePerson(_ stage: PortalStage, _ person: String) async throws {
         let stranger = PortalStage.demographics(String(repeating: "5", count: 32))
         try await PortalStage.put(stage.clinicDoctor, "Patient/c", stranger)
         try await stage.expect(stage.patient, "/fhir/MedicationRequest", lacks: "Metformin")
         try await stage.expect(stage.patient, "/patients/h/download", lacks: "Depression")
         try await PortalStage.put(
-            stage.clinicDoctor, "Patient/c", PortalStage.demographics(stage.person))
+            stage.clinicDoctor, "Patient/c", PortalStage.demographics(person))
         try await stage.expect(
             stage.patient, PortalStage.everything, shows: "Metformin", "Depression")
     }
@@ -93,20 +95,44 @@ struct PortalTests {
         try await stage.expect(stage.clinicDoctor, "/inbox", shows: path)
         #expect(try await stage.doctor.get(path).status == 404)
         #expect(try await nurse.send("POST", path + "/decline").status == 403)
-        try await browser.open(stage.hospital.url + path)
+        try await browser.open(stage.url + path)
         try await browser.wait("document.body.innerText.includes('first connect Clinic')")
         try await browser.run("document.querySelector('form[data-form] button').click()")
         try await stage.expect(nurse, "/api/v1/inbox", shows: "access-declined")
         try await stage.expect(stage.clinicDoctor, path, shows: "Declined")
     }
 
-    /// The browser derives the key that the command showed, and so does the command again.
-    private func connect(_ stage: PortalStage, _ browser: Browser) async throws {
+    /// She enters the front desk's invitation at home. Returns her person at the clinic.
+    private func connect(_ stage: PortalStage, _ browser: Browser, _ desk: Browser) async throws
+        -> String
+    {
         try await stage.open(browser, "/patients/h/sharing", click: "[data-connect] button")
-        try await browser.wait("document.body.innerText.includes('does not know your wallet')")
-        #expect(try await browser.text("document.body.innerText").contains(stage.key))
-        try await stage.enrolAtClinic()
-        try await stage.open(browser, "/patients/h/sharing", click: "[data-connect] button")
+        try await browser.wait("document.body.innerText.includes('does not know your account')")
+        try await desk.open(PersonKeyTests.named(stage.clinic.url) + "/patients/c/accounts/patient")
+        try await desk.run("document.querySelector('#main form button.first').click()")
+        try await desk.wait("document.querySelector('#home-code')")
+        try await desk.picture("portal-invitation", isWhole: true)
+        let invitation = try await desk.text("document.querySelector('#home-code').textContent")
+        try await browser.run(
+            """
+            const form = document.querySelector('[data-connect]');
+            form.elements.invitation.value = '\(invitation.uppercased())';
+            form.querySelector('button').click();
+            """)
+        try await browser.wait("document.querySelector('#wait:not([hidden])')")
+        try await browser.picture("portal-code", isWhole: true)
+        let code = try await browser.text("document.querySelector('#code').textContent")
+        try await desk.run(
+            """
+            const field = document.querySelector('#main [name=code]');
+            field.value = '\(code)';
+            field.form.requestSubmit();
+            """)
+        try await desk.wait("document.querySelector('#sign:not([disabled])')")
+        #expect(
+            try await desk.text("document.body.innerText").contains("(born 1961-04-12) at Hospital")
+        )
+        try await desk.run("document.querySelector('#sign').click()")
         try await browser.wait("document.querySelector('[data-connection]')")
         let again = try await stage.hospital.run(
             ["portal", "connect", "Clinic", "--wallet", stage.wallet])
@@ -117,26 +143,13 @@ struct PortalTests {
             stage.patient, "/patients/h/download", shows: "Metformin", "Depression")
         #expect(try await !stage.doctor.get(PortalStage.everything).text.contains("Metformin"))
         #expect(try await stage.doctor.get("/patients/h/sharing").status == 404)
-        // Her key at the hospital changes nothing at the clinic, in either of her names.
-        let statuses = try await browser.text(
-            """
-            (async () => {
-              const { field, own, post, signedItem } = await import('/assets/stamp.js');
-              const { concat, unhex } = await import('/assets/wire.js');
-              const end = field(2, concat(field(1, unhex('\(id)')), field(2, 'withdrawn')));
-              return (await Promise.all([own.person, '\(stage.person)'].map(async (person) => {
-                const { item } = await signedItem('basis', 1, end, { person, keys: own.keys });
-                return (await post('/api/v1/portal/transactions?member=\(stage.clinicID)',
-                  'application/x-protobuf', item).catch((error) => error)).status;
-              }))).join();
-            })()
-            """)
-        #expect(statuses == "403,403")
         for path in ["h/connections", "transactions"] {
             let forged = try await stage.patient.send(
                 "POST", "/api/v1/portal/\(path)?member=\(stage.clinicID)", Data([8, 1]))
             #expect(forged.status == 400, "\(forged)")
         }
+        return try await browser.text(
+            "JSON.parse(document.querySelector('[data-connection]').dataset.signer).person")
     }
 
     private func allowAndWithdraw(_ stage: PortalStage, _ browser: Browser) async throws {
@@ -162,10 +175,9 @@ struct PortalTests {
 
     /// Rules made at the clinic itself are listed and withdrawn at the hospital.
     private func objectToAClass(_ stage: PortalStage, _ browser: Browser) async throws {
-        let derived = stage.network.folder.path + "/derived.wallet"
-        _ = try await stage.hospital.run(
-            ["portal", "key", "Clinic", "--wallet", stage.wallet, "--out", derived])
-        let rule = ["c", "--for", "Hospital", "--sensitivity", "psy", "--wallet", derived]
+        _ = try await stage.enrol("registration-clerk", at: stage.clinic)
+        let witness = stage.network.folder.path + "/registration-clerk.wallet"
+        let rule = ["c", "--for", "Hospital", "--sensitivity", "psy", "--witness", witness]
         #expect(try await stage.clinic.run(["consent", "give"] + rule).exit == 0)
         try await stage.expect(stage.doctor, PortalStage.everything, shows: "Depression")
         #expect(try await stage.clinic.run(["consent", "refuse"] + rule).exit == 0)
@@ -195,22 +207,20 @@ struct PortalTests {
 
     private func disconnect(_ stage: PortalStage, _ browser: Browser) async throws {
         try await stage.open(browser, "/patients/h/sharing", click: "[data-disconnect]")
-        try await browser.wait("document.querySelector('[data-connect]')")
+        try await browser.wait(
+            "document.querySelector('[data-connect]') && !document.querySelector('[data-connection]')"
+        )
         #expect(try await !stage.patient.get("/patients/h/download").text.contains("Metformin"))
         let connected = try await stage.hospital.run(
             ["portal", "connect", "Clinic", "--wallet", stage.wallet])
         #expect(connected.exit == 0, "\(connected)")
         try await stage.expect(stage.patient, PortalStage.everything, shows: "Metformin")
-        try await browser.run("document.querySelector('[data-do=leave]').click()")
-        try await browser.wait("document.querySelector('input#wallet')")
-        let keys = "(await (await import('/assets/browserkey.js')).kept()).length"
-        try await Network.eventually("the wallet is forgotten") {
-            (try await browser.number(keys) == 0, "")
-        }
     }
 
     /// The requester and the approver each sign in the browser.
-    private func approveByPolicy(_ stage: PortalStage, _ browser: Browser) async throws {
+    private func approveByPolicy(_ stage: PortalStage, _ browser: Browser, _ desk: Browser)
+        async throws
+    {
         #expect(try await stage.clinic.run(["release", "policy", "role:administrator"]).exit == 0)
         let patient =
             #""name":[{"family":"Okafor","given":["Ngozi"]}],"birthDate":"1970-01-02","#
@@ -223,13 +233,12 @@ struct PortalTests {
         let sent = try await stage.doctor.send(
             "POST", form, Data("reason=Surgery".utf8), type: "application/x-www-form-urlencoded")
         let path = try #require(sent.headers["location"], "\(sent)")
-        let signers = [(stage.hospital, stage.doctor), (stage.clinic, stage.clinicDoctor)]
-        for (server, signer) in signers {
+        try await stage.logIn(browser, at: stage.hospital)
+        let signers = [
+            (stage.hospital, stage.doctor, browser), (stage.clinic, stage.clinicDoctor, desk),
+        ]
+        for (server, signer, browser) in signers {
             try await stage.expect(signer, path, shows: "data-release", "Ngozi Okafor", "Surgery")
-            try await browser.forget()
-            try await browser.open(server.url)
-            try await stage.choose(server.wallet, in: "input#wallet", browser)
-            try await browser.wait("document.querySelector('nav.pages')")
             try await stage.open(browser, path, at: server, click: "[data-release] button")
             try await browser.wait("document.querySelector('main[data-ready] dl')")
             try await stage.expect(signer, path, lacks: "data-release")
@@ -240,11 +249,7 @@ struct PortalTests {
     private func shareByStaff(_ stage: PortalStage, _ browser: Browser) async throws {
         let path = try await stage.request(by: stage.doctor)
         try await stage.expect(stage.clinicDoctor, "/home", shows: path)
-        let link = try await stage.clinic.run(["link"]).stdout
-        try await browser.open(String(link.prefix { !$0.isNewline }))
-        try await browser.wait("document.querySelector('nav.pages')")
         try await stage.open(browser, path, at: stage.clinic, click: "[data-share] button")
-        try await stage.choose(stage.clinic.wallet, in: "#wallet:not([hidden]) input", browser)
         try await stage.expect(stage.doctor, path, shows: "Granted")
         try await stage.expect(stage.doctor, PortalStage.everything, shows: "Metformin")
     }

@@ -1,9 +1,8 @@
-// Makes keys, which an administrator then registers, and takes them back.
+// Makes passkeys, which an administrator then registers, and takes them back.
 
 import { ask, nodePath } from "./ask.js";
-import { draw, forget, kept } from "./browserkey.js";
 import { localized } from "./localized.js";
-import { base64url, createPasskey } from "./passkey.js";
+import { createPasskey } from "./passkey.js";
 import { attempt, field, own, post, stamp } from "./stamp.js";
 import { concat, unhex } from "./wire.js";
 
@@ -33,11 +32,8 @@ async function request({ key, ...party }) {
 const make = async () =>
   request(await createPasskey(own.person, document.querySelector(".me span")?.textContent ?? "Cairn"));
 
-const keep = async () => request({ key: `p256:${base64url(await draw())}` });
-
 async function revoke(key) {
   await stamp("people", 3, field(3, concat(field(1, unhex(own.person)), field(2, unhex(key)))));
-  await forget(key);
   location.reload();
   return localized("Removed.");
 }
@@ -54,14 +50,7 @@ async function end(application) {
 
 document.getElementById("main").addEventListener("click", ({ target }) => {
   if (target.id === "make") attempt(target, make);
-  if (target.id === "keep") attempt(target, keep);
   if (target.dataset.revoke) attempt(target, () => revoke(target.dataset.revoke));
   if (target.dataset.end) attempt(target, () => end(target.dataset.end));
 });
 document.getElementById("make").dataset.ready = "";
-
-// The ledger does not know where a key is.
-for (const id of await kept()) {
-  const row = document.querySelector(`[data-revoke="${id}"]`)?.closest("tr");
-  if (row) row.querySelector("span").textContent = localized("In this browser");
-}

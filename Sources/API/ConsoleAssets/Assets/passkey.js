@@ -13,7 +13,7 @@ export function passkeys() {
 const order = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
 
 /** A signature as the ledger has it: r and s in 32 bytes each, the lower of the two s that hold. */
-export function lowS(...parts) {
+function lowS(...parts) {
   const [r, s] = parts.map((part) => BigInt(`0x${hex(part)}`));
   return unhex([r, s > order / 2n ? order - s : s]
     .map((part) => part.toString(16).padStart(64, "0")).join(""));
@@ -53,7 +53,7 @@ export async function logInByPasskey() {
   });
 }
 
-export const base64url = (bytes) => btoa(String.fromCharCode(...bytes))
+const base64url = (bytes) => btoa(String.fromCharCode(...bytes))
   .replaceAll("+", "-").replaceAll("/", "_").replace(/=+$/, "");
 
 /** Browsers report a missing algorithm and a cancelled prompt alike, so the message names both. */

@@ -1,7 +1,6 @@
 // Signs and submits the commands of a page that shows a SignatureRequest.
 
 import { nodePath } from "./ask.js";
-import { kept } from "./browserkey.js";
 import { localized } from "./localized.js";
 import { attempt, own, post, stamp } from "./stamp.js";
 import { unhex } from "./wire.js";
@@ -26,7 +25,4 @@ async function sign() {
 
 button.addEventListener("click", () => attempt(button, sign));
 button.disabled = false;
-
-const here = await kept().catch(() => []);
-document.getElementById("no-key").hidden =
-  Boolean(own.passkeys) || own.keys.split(" ").some((id) => here.includes(id));
+document.getElementById("no-key").hidden = Boolean(own.passkeys || own.keys);

@@ -1,12 +1,11 @@
-// Stamps a command with a passkey, or a key of this browser, and hands it in.
+// Stamps a command with a passkey, and hands it in.
 
 import { ask, nodePath, bytes, sentence } from "./ask.js";
-import { derivedKey, kept, privateKey, sign } from "./browserkey.js";
 import { localized } from "./localized.js";
 import { answered, meanings } from "./passkey.js";
 import { concat, domain, domainDigest, hex, Message, sha256, signed, unhex, utf8 } from "./wire.js";
 
-/** Of whoever is logged in: network, person, and the keys that the ledger has of them. */
+/** Of whoever is logged in: network, person, passkeys and, in a demo, the keys that its node has. */
 export const own = document.getElementById("stamping").dataset;
 
 /** The node's time in milliseconds, by which it judges: this device's clock may be minutes off. */
@@ -48,11 +47,6 @@ export const post = (place, type, body, headers = {}) => ask(place, {
   body,
 });
 
-/** This browser has no key that the ledger knows of the signer. */
-export class MissingKey extends Error {
-  message = localized("You have no key for this browser, or it is not valid yet: see “Your keys”.");
-}
-
 /** The id of the passkey that signed: browsers do not tell which public key it has. */
 async function passkeyID(signer, signature, message) {
   for (const passkey of signer.passkeys.split(" ")) {
@@ -66,26 +60,18 @@ const [asAuthor, asApprover] = [1, 5];
 
 const stampMessage = (id, purpose) => concat(domain("stamp"), [purpose], id);
 
-/** A stamp on what has this id, by a key in this browser. */
-export async function stampedBy({ id: keyID, key }, id, purpose = asAuthor) {
-  const { scheme, signature } = await sign(key, stampMessage(id, purpose));
-  return concat(field(1, scheme), field(2, purpose), field(3, unhex(keyID)), field(4, signature));
-}
-
-/** A key in this browser that the ledger has of the signer; null where there is none. */
-async function browserKey(signer) {
-  if (!signer.keys) return null;
-  const ids = signer.keys.split(" ");
-  // Where a browser forbids storage, a passkey still signs.
-  const id = (await kept().catch(() => [])).find((id) => ids.includes(id));
-  if (id) return { id, key: await privateKey(id) };
-  const derived = signer.member && await derivedKey(own.person, signer.member).catch(() => null);
-  return ids.includes(derived?.id) ? derived : null;
+/** A stamp by the demo's node, for one of its invented people. */
+async function bySampleKey({ person }, id, purpose) {
+  const answer = await post(
+    "/console/sample/stamps", "application/json", JSON.stringify({ person, id: hex(id), purpose }));
+  return unhex((await answer.json()).stamp);
 }
 
 /** A stamp by a passkey. */
 async function byPasskey(signer, message, purpose) {
-  if (!signer.passkeys) throw new MissingKey();
+  if (!signer.passkeys) {
+    throw new Error(localized("You have no key for this browser, or it is not valid yet: see “Your keys”."));
+  }
   const { data, client, signature } = await answered(await sha256(message));
   const key = await passkeyID(signer, signature, concat(data, await sha256(client)));
   const webauthn = 4;
@@ -95,10 +81,8 @@ async function byPasskey(signer, message, purpose) {
 }
 
 /** A stamp on what has this id. */
-export async function stamped(id, signer = own, purpose = asAuthor) {
-  const key = await browserKey(signer);
-  return key ? stampedBy(key, id, purpose) : byPasskey(signer, stampMessage(id, purpose), purpose);
-}
+export const stamped = (id, signer = own, purpose = asAuthor) =>
+  (own.keys ? bySampleKey(signer, id, purpose) : byPasskey(signer, stampMessage(id, purpose), purpose));
 
 /** An approval of a transaction that somebody else wrote. */
 export const approval = (id) => stamped(id, own, asApprover);
@@ -112,7 +96,7 @@ export async function byOwnKey(method, path) {
 
 /**
  * A signed command as a SubmitItem, and its transaction's id. A patient's person at another member
- * is a signer like `own`, with that `member`.
+ * is a signer like `own`.
  */
 export async function signedItem(contract, version, command, signer = own) {
   const now = ledgerTime();

@@ -1,7 +1,6 @@
-// Logs in as the sample person named behind the #, and keeps their signing keys in this browser.
+// Logs in as the sample person named behind the #.
 
 import { ask, nodePath } from "./ask.js";
-import { store } from "./browserkey.js";
 import { localized } from "./localized.js";
 
 const state = document.getElementById("state");
@@ -13,16 +12,11 @@ async function logIn() {
   state.className = "";
   state.textContent = localized("Logging in…");
   try {
-    const answer = await ask("/console/sample", {
+    await ask("/console/sample", {
       method: "POST",
       headers: { "content-type": "application/json" },
       body: JSON.stringify({ label }),
     });
-    for (const { id, pkcs8 } of (await answer.json()).keys) {
-      const der = Uint8Array.from(atob(pkcs8), (character) => character.charCodeAt(0));
-      await store(id, await crypto.subtle.importKey(
-        "pkcs8", der, { name: "ECDSA", namedCurve: "P-256" }, false, ["sign"]));
-    }
     location.replace(nodePath("/"));
   } catch (error) {
     state.className = "bad";

@@ -4,7 +4,7 @@ import FoundationEssentials
 /// A sample person whom the login page offers. `cairn demo` writes the list into each node's data
 /// directory.
 package struct LoginChoice: Codable, Sendable {
-    /// A P-256 key of the person that is on the ledger, for the browser to sign with.
+    /// A P-256 key of the person that is on the ledger, with which the node signs for them.
     package struct Key: Codable, Sendable {
         let id: String
         /// The private key, as DER.

@@ -12,9 +12,14 @@ extension SampleLoginFeature: EndpointProvider {
         Endpoint(
             logIn, name: "logInAsSamplePerson", permission: .open,
             documentation: .json(
-                "Starts a session as a sample person; only in a demo.", logIn,
+                "Starts a session as a sample person; only in a demo.", logIn, statuses: [204],
                 problems: [403, 404, 429, 503])
         ) { try await SampleLoginHandler($0).logInAsSamplePerson() },
+        .json(
+            Route<SampleIntent, SampleStamp>(.post, path + "/stamps"), name: "signAsSamplePerson",
+            permission: .everyone, summary: "Signs for a sample person; only in a demo.",
+            problems: [404]
+        ) { try SampleLoginHandler($0).sign($1) },
         .page(
             SampleLink.path, name: "sampleLink", permission: .open, traits: [],
             summary: "The switch for the clinic's link; only in a demo.", problems: [404]
@@ -28,7 +33,7 @@ extension SampleLoginFeature: EndpointProvider {
         ) { try await SampleLinkHandler($0).switchLink() },
     ]
 
-    private static let logIn = Route<ChosenPerson, BrowserKeys>(.post, path)
+    private static let logIn = Route<ChosenPerson, NoBody>(.post, path)
 
     /// The people whom this request may log in as without a credential.
     static func logins(for head: HTTPRequest, _ handlers: Handlers) throws -> [LoginChoice] {
@@ -53,8 +58,17 @@ private struct ChosenPerson: Codable {
     let label: String
 }
 
-private struct BrowserKeys: Codable {
-    let keys: [LoginChoice.Key]
+private struct SampleIntent: Codable {
+    /// Its author: the caller, or their person at another member.
+    let person: Identifier
+    let id: Digest
+    /// A `StampPurpose`.
+    let purpose: Int
+}
+
+private struct SampleStamp: Codable {
+    /// A `WireStamp`, in hex.
+    let stamp: String
 }
 
 extension GatewayConfiguration {
@@ -95,7 +109,7 @@ private struct SampleLoginHandler: RouteHandler {
             sections: handlers.logInSections(for: call.head))
     }
 
-    /// POST /console/sample: sets the session cookie and returns the person's browser keys.
+    /// POST /console/sample: sets the session cookie.
     func logInAsSamplePerson() async throws -> Response {
         let logins = try requireSampleLogins()
         guard call.isSameOrigin else {
@@ -106,7 +120,7 @@ private struct SampleLoginHandler: RouteHandler {
         let label = try await call.json(
             ChosenPerson.self, limitBytes: GatewayLimits.tokenBodyBytesMax, ignoring: .unknownFields
         ) { $0.label }
-        guard case .local(let id, let keys) = logins.first(where: { $0.label == label })?.account,
+        guard case .local(let id, _) = logins.first(where: { $0.label == label })?.account,
             let person = try Identifier(hex: id).flatMap({ try node.people.person($0) }),
             person.member == node.identity.member
         else {
@@ -121,6 +135,21 @@ private struct SampleLoginHandler: RouteHandler {
         }
         let cookie = handlers.cookie.set(
             try handlers.beginSession(of: person.id), isSecure: call.isSecure)
-        return try .json(encoding: BrowserKeys(keys: keys), headers: [.setCookie: cookie])
+        return Response.empty(.noContent, headers: [.setCookie: cookie])
+    }
+
+    /// POST /console/sample/stamps: stands in for the passkey that an invented person lacks.
+    func sign(_ intent: SampleIntent) throws -> SampleStamp {
+        let own = "\(try caller.person)"
+        let keys = try requireSampleLogins().flatMap { login -> [LoginChoice.Key] in
+            if case .local(own, let keys) = login.account { keys } else { [] }
+        }.map { WalletKey(try P256.Signing.PrivateKey(derRepresentation: $0.pkcs8)) }
+        let author = try keys.first {
+            try node.people.holder(ofKey: $0.id)?.person.id == intent.person
+        }
+        guard let key = author ?? keys.first, let purpose = StampPurpose(rawValue: intent.purpose)
+        else { throw NodeError(.notFound, "the demo has no key for this person and purpose") }
+        let stamp = try key.stamp(intent: intent.id, purpose: purpose)
+        return SampleStamp(stamp: Hex.encode(Wire.encode(stamp.wire)))
     }
 }
