@@ -245,7 +245,7 @@ let features = [
     Feature(
         .pharmacy, "Prescriptions",
         uses: [
-            "Erasure", "Formulary", "Sharing", "SupplyChain", "SupplyChainContract",
+            "Erasure", "Formulary", "Portal", "Sharing", "SupplyChain", "SupplyChainContract",
             "Terminology",
         ],
         [.contract, .assets, .tests],
@@ -332,7 +332,8 @@ let features = [
         .fhir, "Terminology", uses: ["CFeatureFiles"], [.assets, .embedded, .tests],
         testsUse: ["Care", "Profiles"]),
     Feature(.fhir, "Views", [.tests], testsUse: ["AuditReports"], settings: strict),
-    Feature(.operations, "Accounts", uses: ["Governance"], [.assets], settings: unoptimised),
+    Feature(
+        .operations, "Accounts", uses: ["Governance", "Portal"], [.assets], settings: unoptimised),
     Feature(
         .operations, "Backup", uses: ["Erasure", "S3Backend"], [.tests],
         testsUse: [

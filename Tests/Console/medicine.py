@@ -64,7 +64,7 @@ class Medicine(Desk):
         self.click("Review", selector=".side button")
         self.look("review", "60 tablets")
         self.click("Sign and save")
-        self.see("own key")
+        self.see("for the prescriber")
 
     def collect(self) -> tuple[str, str]:
         """The patient brings her token and her policy's number."""

@@ -88,7 +88,7 @@ class Morning(Desk):
         for text in ("Cough", "38.3", NOTE, "Pneumonia", "reactive protein"):
             self.see(text)
         self.click("Amoxicillin")
-        self.look("prescription", "own key")
+        self.look("prescription", "for the prescriber")
         self.prints("Amoxicillin")
         return self.text("#token")
 

@@ -5,7 +5,8 @@ extension Question {
     private static let listedApart: Set<String> = [
         // A node, its keys, its people, and how they sign in.
         "livez", "readyz", "metrics", "discovery", "memberDocument", "capabilities", "openAPI",
-        "asset", "samplePeople", "logInAsSamplePerson", "smartStyle", "launchApplication",
+        "asset", "samplePeople", "logInAsSamplePerson", "signAsSamplePerson", "smartStyle",
+        "launchApplication",
         "home", "people", "person", "oneself", "ownKeys", "issueToken", "makeLink", "openSession",
         "closeSession", "logInChallenge", "logInByPasskey", "leaveToSignIn", "returnFromSignIn",
         "smartConfiguration", "fhirSmartConfiguration", "openIDConfiguration", "signingKeys",

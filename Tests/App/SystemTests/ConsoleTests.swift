@@ -93,10 +93,15 @@ struct ConsoleTests {
         try await browser.wait("location.pathname === '/patients/\(console.patient)'")
     }
 
+    private static func addPasskey(_ console: ConsoleBench, _ browser: Browser) async throws {
+        try await browser.open(PersonKeyTests.named(try await console.link()))
+        try await browser.wait("location.pathname === '/home'")
+        try await PersonKeyTests.register("cairn person add-key", browser, console.bench.server)
+    }
+
     private static func breakGlass(_ console: ConsoleBench, _ browser: Browser) async throws {
-        try await PersonKeyTests.register(
-            "#keep", "cairn person add-key", browser, console.bench.server, at: console.url)
-        try await browser.open("\(console.url)/patients?q=nobody")
+        try await addPasskey(console, browser)
+        try await browser.open(PersonKeyTests.named("\(console.url)/patients?q=nobody"))
         // Nothing has to be opened first.
         try await browser.wait("document.querySelector('#emergency[open] form[data-ready]')")
         try await browser.run(
@@ -119,9 +124,8 @@ struct ConsoleTests {
             #expect(done.exit == 0, "\(done)")
         }
         let browser = try await console.browser(width: 1_280)
-        try await PersonKeyTests.register(
-            "#keep", "cairn person add-key", browser, server, at: console.url)
-        try await browser.open(console.page)
+        try await Self.addPasskey(console, browser)
+        try await browser.open(PersonKeyTests.named(console.page))
         try await browser.wait("document.querySelector('#emergency[open] form[data-ready]')")
         try await browser.run("document.querySelector('#emergency button').click()")
         try await browser.wait("document.querySelector('.summary')")

@@ -72,8 +72,7 @@ import Testing
         let desk = Desk(
             browser: browser, url: hospital.url.replacing("127.0.0.1", with: "localhost"))
         try await desk.logIn(hospital)
-        try await browser.addAuthenticator()
-        try await PersonKeyTests.register("#keep", "cairn person add-key", browser, hospital)
+        try await PersonKeyTests.register("cairn person add-key", browser, hospital)
         try await desk.open("/home")
         try await desk.see("Clinic proposes to add the role midwife")
         try await desk.look("administrator-home")

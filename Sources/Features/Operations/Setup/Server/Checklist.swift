@@ -187,7 +187,7 @@ struct Checklist: RouteHandler {
             return Check(
                 .failed, "Your passkey works at \(first), not at the node's present address.",
                 remedy:
-                    "Log in with your wallet file, create another, and register it under People.")
+                    "Log in with `cairn link`, create another, and run the command shown.")
         }
         return Check(.passed, "You have a passkey.")
     }

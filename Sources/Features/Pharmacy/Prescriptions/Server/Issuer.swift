@@ -374,6 +374,9 @@ extension Issuer: MemberCallHandler {
         if call.name == LabelQuestion.name {
             return try await label(call.question(), for: call.member)
         }
+        if call.name == ConnectedQuestion.name {
+            return try await prescriptions(call.question(), for: call.member)
+        }
         guard call.name == PrescriptionQuestion.name else { return nil }
         let question: PrescriptionQuestion = try call.question()
         guard let id = Identifier(hex: question.pharmacist),

@@ -4,7 +4,7 @@ import PrescriptionsContract
 /// A prescription with its state on the ledger, for the API and the console.
 struct PrescriptionView: Sendable {
     /// What the ledger says of the signature on the version that is shown.
-    struct Signature: Sendable {
+    struct Signature: Codable, Sendable {
         let person: Identifier
         let name: String
         /// Whether what is shown was compared with what was signed.

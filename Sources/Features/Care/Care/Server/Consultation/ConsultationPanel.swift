@@ -196,7 +196,6 @@ struct ConsultationPanel {
             "", action: action + "?patient=\(chart.patient.id)", fields: all,
             button: basket == nil ? localized("Review") : localized("Sign and save"),
             cancel: scope.type == "Patient" ? "/patients/\(chart.patient.id)" : nil)
-        let stamping = try Stamping(handler.handlers.ledgerPerson(handler.call), handler.node)
         return { html in
             html.sidePanel(title, id: "consultation") { html in
                 html.element("h2", line(title, chart.patient.name))
@@ -208,7 +207,6 @@ struct ConsultationPanel {
                         style: "alert")
                 }
                 introduction?(&html)
-                if basket != nil { stamping.write(&html) }
                 form.write(&html, draft: FormValues(shown), errors: errors) { html, write in
                     html.element("div", [("class", "entries")]) { entries(&$0, draft, write) }
                     if let basket {

@@ -119,7 +119,7 @@ package struct PeopleHandler: RouteHandler {
         let empty = "No key yet. To log in they need a passkey, a wallet or a work account."
         rows(&html, listed.person.keys, empty: empty) { html, key in
             html.element("th", [("scope", "row")]) { html in
-                html.text(key.scheme == .webauthn ? "Passkey" : "Wallet or browser key")
+                html.text(key.scheme == .webauthn ? "Passkey" : "Wallet")
                 html.element("code", [("class", "hash")], key.id.code)
             }
             html.element(

@@ -29,6 +29,9 @@ extension PrescriptionHandler {
 
     func token() async throws -> Response {
         let request = try await body(PrescriptionAPI.TokenRequest.self)
+        if let copy = try await connected(named: request.prescription) {
+            return try connectedReply(copy)
+        }
         let stored = try await record(named: request.prescription)
         guard let found = try records.index.found(record: stored.row.record),
             mayHoldToken(of: found)

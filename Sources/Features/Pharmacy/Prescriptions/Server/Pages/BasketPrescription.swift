@@ -244,7 +244,6 @@ package struct BasketPrescription {
                     "No duration was read: it stays current until it is stopped."), style: "quiet")
         }
         html.safetyReport(report)
-        html.script("prescribe.js")
     }
 
     /// Checks again, so that overrides name the records that were unsaved at the review. An alert

@@ -88,14 +88,12 @@ extension PrescriptionHandler {
         async throws -> Response
     {
         let typed = first.fields.map { Field($0.name, "", .hidden, initial: values[$0.name] ?? "") }
-        let stamping = try Stamping(try handlers.ledgerPerson(call), node)
         let form = Form(
             localized("Review and sign"), action: first.action, fields: typed + item.signingFields,
             button: localized("Sign and save"), cancel: first.cancel
         ) { html in
             item.write(&html)
             html.facts([(localized("Prescriber"), item.resource.reference("requester")?.display)])
-            stamping.write(&html)
         }
         return await page(form: form, errors: item.errors)
     }

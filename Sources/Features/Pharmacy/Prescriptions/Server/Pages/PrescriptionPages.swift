@@ -5,8 +5,7 @@ import PrescriptionsContract
 extension PrescriptionsFeature: PageContributor {
     package static let assets = [
         "prescriptions.css": Asset.File(
-            PackageResources.prescriptions_css, "text/css; charset=utf-8"),
-        "prescribe.js": Asset.File(PackageResources.prescribe_js, Asset.script),
+            PackageResources.prescriptions_css, "text/css; charset=utf-8")
     ]
 
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
@@ -72,6 +71,7 @@ extension PrescriptionHandler {
                 own.isEmpty ? nil : .reference(parameter: "requester", anyOf: own),
                 namesPatient: true)
         }
+        let connected = try await connectedItems()
         let empty =
             caller.holds(.practitioner)
             ? localized(
@@ -84,8 +84,8 @@ extension PrescriptionHandler {
             )
         return await page(title: localized("Prescriptions")) { html in
             html.styleSheet("prescriptions.css")
-            for recall in recalls { html.alert(recall) }
-            html.worklist(items.map(\.item), empty: empty)
+            for alert in recalls + connected.gaps { html.alert(alert) }
+            html.worklist(items.map(\.item) + connected.items, empty: empty)
         }
     }
 
@@ -154,6 +154,9 @@ extension PrescriptionHandler {
     func prescriptionPage() async throws -> Response {
         try requireNoQuery()
         let values = call.head.method == .post ? try await FormValues(call) : nil
+        if values == nil, let copy = try await connected(named: try call.resourceID(0)) {
+            return await connectedPage(copy)
+        }
         let isDoctor = caller.holds(.practitioner)
         let stored = try await record(named: try call.resourceID(0))
         if isDoctor, let page = try await reviewPage(stored, values) { return page }
@@ -217,7 +220,7 @@ extension PrescriptionHandler {
 
     /// All that is printed. Alerts stay off it: they quote other records, and anybody may carry the
     /// sheet to a pharmacy.
-    private static func writeSheet(
+    static func writeSheet(
         _ view: PrescriptionView, _ token: String, letterhead: [String], to html: inout HTML
     ) {
         html.letter(localized("Prescription"), from: view.issuerName, letterhead: letterhead) {
@@ -243,7 +246,7 @@ extension PrescriptionHandler {
         }
     }
 
-    private static var offline: String {
+    static var offline: String {
         localized(
             """
             No pharmacy can dispense this prescription until this site is online and has sent its \
