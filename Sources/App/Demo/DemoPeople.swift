@@ -102,8 +102,6 @@ struct DemoPeople {
             let logins = users.map { user in
                 let home = user.member
                 let title = user.title.prefix(1).uppercased() + user.title.dropFirst()
-                // The patient signs for her account at the clinic in the same browser.
-                let accounts = user.role == "patient" ? [user, .clinicPatient] : [user]
                 let pharmacists = [DemoUser.pharmacist, .pharmacistAbroad].map(\.label)
                 let token = pharmacists.contains(user.label) ? prescriptionToken : nil
                 let suggestion = Self.suggestions[user.label] ?? ""
@@ -111,7 +109,7 @@ struct DemoPeople {
                     label: user.label, name: user.name, title: "\(title), \(home.name)",
                     suggestion: suggestion + (token == nil ? "" : " Copy her token:"), code: token,
                     account: home == member
-                        ? .local(person: user.person, keys: accounts.compactMap(browserKey))
+                        ? .local(person: user.person, keys: [user].compactMap(browserKey))
                         : .remote(url: layout.url(home)))
             }
             try LoginChoice.write(logins, toDirectory: layout.data(member))

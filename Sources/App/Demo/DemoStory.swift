@@ -10,7 +10,6 @@ struct DemoStory {
 
     /// The main patient's FHIR id at the clinic.
     private static let mainAtClinic = SampleStory.patientID(.main, at: .clinic)
-    private static let personSystem = "urn:cairn:person"
     /// A search that finds the clinic's newest record about the main patient.
     private static let lastWritten = "AllergyIntolerance?criticality=high&"
 
@@ -30,7 +29,7 @@ struct DemoStory {
                     .send(.post, "/fhir", part.upload.bundle, as: "application/fhir+json")
             }
         }
-        try await layout.step("clinic-account", openClinicAccount)
+        try await layout.step("clinic-account") { try await connection.connect() }
         try await concurrently([SampleRole.fibrillation, .pregnancy]) { role in
             try await layout.step("share-\(role.rawValue)") { try await share(role) }
         }
@@ -50,52 +49,20 @@ struct DemoStory {
         try await layout.step("consent") { try await giveConsent(to: "\(hospital)") }
     }
 
-    /// Enrols the patient at the clinic with a key derived from her wallet, and connects both.
-    private func openClinicAccount() async throws {
-        let patient = try DemoUser.named("patient")
-        let account = DemoUser.clinicPatient
-        let clinic = DemoMember.clinic
-        try? FileManager.default.removeItem(atPath: layout.wallet(account))
-        try await layout.run(
-            [
-                "portal", "key", clinic.name, "--person", account.person,
-                "--member-server", layout.url(clinic), "--out", layout.wallet(account),
-            ], as: patient)
-        if try await !people.isEnrolled(account) { try await people.enrolWallet(of: account) }
-        let staff = try layout.client(try DemoUser.named("clinic-doctor"))
-        let target = "/fhir/Patient/\(Self.mainAtClinic)"
-        let identifiers = try await staff.list("identifier", at: target)
-        if !identifiers.contains(where: { $0["value"]?.string == account.person }) {
-            let place = identifiers.firstIndex { $0["system"]?.string == Self.personSystem }
-            let patch = """
-                [{"op":"\(place == nil ? "add" : "replace")",\
-                "path":"/identifier/\(place.map(String.init) ?? "-")",\
-                "value":{"system":"\(Self.personSystem)","value":"\(account.person)"}}]
-                """
-            try await layout.client(clinic).send(
-                .patch, target, patch.utf8, as: "application/json-patch+json")
+    private var connection: DemoConnection {
+        get throws {
+            DemoConnection(
+                layout: layout, patient: try DemoUser.named("patient"),
+                atHome: SampleStory.patientID(.main, at: .hospital), atClinic: Self.mainAtClinic)
         }
-        try await layout.run(["portal", "connect", clinic.name], as: patient)
     }
 
-    /// Gives the main patient's consent for the hospital, unless she has an objection or has ever
-    /// consented to another member.
+    /// Gives the main patient's consent for the hospital.
     private func giveConsent(to hospital: String) async throws {
-        let account = DemoUser.clinicPatient
-        let client = try layout.client(account)
-        let rules = try await client.list(
-            "entry", at: "/api/v1/consents?subject=\(Self.mainAtClinic)")
-        let shares = try await layout.client(.clinic).list("shares", at: "/api/v1/shares")
-        let objects = rules.contains { $0["resource"]?["provision"]?["type"]?.string == "deny" }
-        let hasConsented = shares.contains {
-            $0["opener"]?.string == account.person && $0["purpose"]?.string != "patrqt"
-        }
-        guard !objects, !hasConsented else { return }
         // Wait for the copies shared at the patient's own request first. Copies that arrive under
         // the consent are removed when it is withdrawn.
         try await waitForCopies(as: try DemoUser.named("patient"))
-        try await layout.run(
-            ["consent", "give", Self.mainAtClinic, "--for", hospital], as: account)
+        try await connection.giveConsent(to: hospital)
         try await waitForCopies(as: try DemoUser.named("doctor"))
     }
 
@@ -159,7 +126,7 @@ struct DemoStory {
             return found?["total"]?.numberText.flatMap { Int($0) } ?? 0
         }
         for search in [Self.lastWritten, "MedicationRequest?status=active&", "Observation?"] {
-            let atClinic = try await count(search, as: .clinicPatient)
+            let atClinic = try await count(search, as: try DemoUser.named("clinic-doctor"))
             try await waitUntil(
                 "the clinic's records have not reached the hospital", log: layout.log(.hospital)
             ) { try await count(search, as: reader) >= atClinic }

@@ -34,7 +34,6 @@ struct DemoUser: Sendable {
     /// The sample's people who log in. The patient comes first.
     static let clinical = SampleUser.all(SampleStory.population).map(DemoUser.init)
     static let emergencyDoctor = DemoUser(SampleStory.emergencyDoctor)
-    static let clinicPatient = DemoUser(SampleStory.clinicPatient)
 
     static let pharmacist = DemoUser("Noor Haddad", "pharmacist", at: .pharmacy)
     static let hospitalPharmacist = DemoUser(

@@ -28,7 +28,7 @@ import Testing
                 "POST", "/console/sample", as: nobody, body: Array(#"{"label":"doctor"}"#.utf8))
             #expect(answer.status == 404 && answer.headers["set-cookie"] == nil)
             let intent =
-                #"{"person":"\#(server.wallet.person)","id":"\#(Digest.zero)","purpose":1}"#
+                #"{"id":"\#(Digest.zero)","purpose":1}"#
             let signed = try await server.send(
                 "POST", "/console/sample/stamps", headers: [("content-type", "application/json")],
                 body: Array(intent.utf8))

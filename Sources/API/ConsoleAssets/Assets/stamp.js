@@ -61,9 +61,9 @@ const [asAuthor, asApprover] = [1, 5];
 const stampMessage = (id, purpose) => concat(domain("stamp"), [purpose], id);
 
 /** A stamp by the demo's node, for one of its invented people. */
-async function bySampleKey({ person }, id, purpose) {
+async function bySampleKey(id, purpose) {
   const answer = await post(
-    "/console/sample/stamps", "application/json", JSON.stringify({ person, id: hex(id), purpose }));
+    "/console/sample/stamps", "application/json", JSON.stringify({ id: hex(id), purpose }));
   return unhex((await answer.json()).stamp);
 }
 
@@ -82,7 +82,7 @@ async function byPasskey(signer, message, purpose) {
 
 /** A stamp on what has this id. */
 export const stamped = (id, signer = own, purpose = asAuthor) =>
-  (own.keys ? bySampleKey(signer, id, purpose) : byPasskey(signer, stampMessage(id, purpose), purpose));
+  (own.keys ? bySampleKey(id, purpose) : byPasskey(signer, stampMessage(id, purpose), purpose));
 
 /** An approval of a transaction that somebody else wrote. */
 export const approval = (id) => stamped(id, own, asApprover);

@@ -19,11 +19,6 @@ package struct SampleStory: Sendable {
     package static let emergencyDoctor = SampleUser.staff(
         .hospital, .emergency, "emergency-doctor", "doctor", "practitioner")
 
-    /// The main patient's account at the clinic, a ledger person of its own.
-    package static let clinicPatient = SampleUser(
-        member: .clinic, person: SampleMember.clinic.ledgerID("patient"), label: "clinic-patient",
-        name: person(0).name, title: "patient", role: "patient")
-
     let now: Snapshot
     /// The hospital's member id on the ledger.
     let hospitalID: String

@@ -59,8 +59,6 @@ private struct ChosenPerson: Codable {
 }
 
 private struct SampleIntent: Codable {
-    /// Its author: the caller, or their person at another member.
-    let person: Identifier
     let id: Digest
     /// A `StampPurpose`.
     let purpose: Int
@@ -143,12 +141,10 @@ private struct SampleLoginHandler: RouteHandler {
         let own = "\(try caller.person)"
         let keys = try requireSampleLogins().flatMap { login -> [LoginChoice.Key] in
             if case .local(own, let keys) = login.account { keys } else { [] }
-        }.map { WalletKey(try P256.Signing.PrivateKey(derRepresentation: $0.pkcs8)) }
-        let author = try keys.first {
-            try node.people.holder(ofKey: $0.id)?.person.id == intent.person
         }
-        guard let key = author ?? keys.first, let purpose = StampPurpose(rawValue: intent.purpose)
+        guard let secret = keys.first?.pkcs8, let purpose = StampPurpose(rawValue: intent.purpose)
         else { throw NodeError(.notFound, "the demo has no key for this person and purpose") }
+        let key = WalletKey(try P256.Signing.PrivateKey(derRepresentation: secret))
         let stamp = try key.stamp(intent: intent.id, purpose: purpose)
         return SampleStamp(stamp: Hex.encode(Wire.encode(stamp.wire)))
     }
