@@ -24,6 +24,7 @@ package enum Consensus {
     }
 
     /// The quorum of the newest change that `holds`, given its height; else that of the genesis.
+    /// It applies to private channels, and wherever `Validators` has no other rule.
     package static func quorum(
         _ state: StateOverlay, holds: (UInt64) throws -> Bool = { _ in true }
     ) throws -> WireFinalityQuorum {

@@ -127,6 +127,7 @@ package enum ContractVersions {
             try Migration.run(
                 version.contract, from: row?.newest ?? 0, to: version.version, &state)
         }
+        try Validators.update(at: height, &state)
     }
 
     /// The contract version that this program lacks for the block at `height`, if any.

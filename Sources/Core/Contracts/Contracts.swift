@@ -189,7 +189,7 @@ package enum Contracts {
         if name == .emergency { return }
         guard
             try timeMs <= intent.notAfterMs || Deferrals.isWithdrawal(intent, state)
-                || Revocation.mayBeLate(intent, state)
+                || Revocation.mayBeLate(intent, state) || OrdererReplacement.command(intent) != nil
         else {
             throw Refusal(.outsideWindow)
         }

@@ -9,7 +9,14 @@ enum Members {
     static func declared(
         by command: WireMembersCommand, author member: Identifier, _ state: StateOverlay
     ) throws -> DeclaredPolicy {
-        DeclaredPolicy(
+        if case .replaceOrderer(let replace) = command.command {
+            return DeclaredPolicy(
+                policy: try OrdererReplacement.policy(replace, state), member: member)
+        }
+        if case .nameValidators(let name) = command.command {
+            _ = try Validators.named(name, state)
+        }
+        return DeclaredPolicy(
             policy: try takesMajority(command, by: member, state)
                 ? VoterSet.majority(state) : policy,
             member: member)
@@ -28,6 +35,7 @@ enum Members {
             try Directory.admit(
                 admit.member, nodes: admit.nodes, people: admit.people, since: context.height,
                 state: &state)
+            try Validators.update(at: context.height, &state)
         case .addNode(let add):
             guard Identifier(add.node.member) == authority.member else {
                 throw Refusal(.policyNotMet)
@@ -50,10 +58,18 @@ enum Members {
         case .replaceKey(let replace):
             try KnownKeys.replace(replace, at: authority.member, context, &state)
         case .endKey(let end): try KnownKeys.end(end, at: authority.member, &state)
-        case .strike(let strike): try MemberRemoval.strike(strike, context, &state)
+        case .strike(let strike):
+            try MemberRemoval.strike(strike, context, &state)
+            try Validators.update(at: context.height, &state)
         case .role(let role): try OwnRoles.change(role, &state)
         case .useEtcd(let use): try Consensus.useEtcd(use.endpoints, context.height + 1, &state)
-        case .setQuorum(let set): try Consensus.setQuorum(set.quorum, context, &state)
+        case .setQuorum(let set):
+            try Consensus.setQuorum(set.quorum, context, &state)
+            try Validators.record(at: context.height, &state)
+        case .nameValidators(let name):
+            try Validators.record(named: Validators.named(name, state), at: context.height, &state)
+        case .replaceOrderer(let replace):
+            try OrdererReplacement.apply(replace, authority, context, &state)
         case .setKind(let set): try MemberKind.set(set, &state)
         case nil:
             throw Refusal(.malformed)
@@ -69,6 +85,7 @@ enum Members {
         case .replaceKey, .endKey, .strike: version >= keysVersion
         case .role: version >= ContractVersions.strictVersion
         case .useEtcd, .setQuorum: version >= Consensus.membersVersion
+        case .nameValidators, .replaceOrderer: version >= Validators.membersVersion
         case .setKind: version >= MemberKind.membersVersion
         case .admit(let admit): admit.member.kind.isEmpty || version >= MemberKind.membersVersion
         default: true
@@ -97,7 +114,7 @@ enum Members {
     private static func isForAll(_ command: WireMembersCommand) -> Bool {
         switch command.command {
         case .activate, .cancelActivation, .pause, .resume, .role, .useEtcd, .setQuorum: true
-        case .setKind: true
+        case .setKind, .nameValidators, .replaceOrderer: true
         case .admit, .addNode, .retireNode, .replaceKey, .endKey, .strike, nil: false
         }
     }
@@ -112,7 +129,7 @@ enum Members {
             keys = admit.people.flatMap(\.keys)
         case .addNode(let add): nodes = [add.node]
         case .retireNode, .activate, .cancelActivation, .pause, .resume, .replaceKey, .endKey,
-            .strike, .role, .useEtcd, .setQuorum, .setKind, nil:
+            .strike, .role, .useEtcd, .setQuorum, .nameValidators, .replaceOrderer, .setKind, nil:
             break
         }
         keys += nodes.flatMap { [$0.stampKey, $0.transportKey] }

@@ -63,10 +63,15 @@ enum VoterSet {
         try state.value(.roll, as: WireMembersRoll.self) != nil
     }
 
+    /// The members that have not been removed, sorted.
+    static func all(_ state: StateOverlay) throws -> [Identifier] {
+        let roll = try state.value(.roll, as: WireMembersRoll.self)
+        return try roll?.members.compactMap { Identifier($0) } ?? state.members()
+    }
+
     /// More than half of the members, each by an administrator of theirs.
     static func majority(_ state: StateOverlay) throws -> SignaturePolicy {
-        let roll = try state.value(.roll, as: WireMembersRoll.self)
-        let members = try roll?.members.compactMap { Identifier($0) } ?? state.members()
+        let members = try all(state)
         return .outOf(
             members.count / 2 + 1, members.map { .role(.administrator, at: $0) })
     }

@@ -55,6 +55,10 @@ package struct StateKey: Hashable, Sendable {
     package static let etcd = StateKey(contract: .members, Array("etcd".utf8))
     /// The finality quorums that the members have voted for.
     package static let quorum = StateKey(contract: .members, Array("quorum".utf8))
+    /// Whose cosignatures have counted since which block.
+    package static let finality = StateKey(contract: .members, Array("validators".utf8))
+    /// The node that has replaced the founder's as the orderer.
+    package static let orderer = StateKey(contract: .members, Array("orderer".utf8))
     /// Only on a private channel: the id of its last accepted transaction. Its headers become
     /// public, and this keeps outsiders from testing guesses against their hashes.
     package static let salt = StateKey(contract: .members, Array("salt".utf8))

@@ -228,13 +228,14 @@ package struct AuditDiff {
                 "the node has no checkpoint of \(log.size) leaves; specify head instead")
         }
         let source = isGiven ? "(given)" : "(from the node)"
+        let rule = members.validators
         guard case .keys(let keys, let quorum) = trust else {
-            return "\(try signers(of: checkpoint, among: members.keys, members.quorum)) \(source)"
+            return "\(try signers(of: checkpoint, among: rule.keys, rule.quorum)) \(source)"
         }
         let trusted = try signers(of: checkpoint, among: keys, quorum)
         // A majority of the trusted keys does not show that such a checkpoint was final.
-        if members.quorum != .majority {
-            _ = try signers(of: checkpoint, among: members.keys, members.quorum)
+        if rule.quorum != .majority {
+            _ = try signers(of: checkpoint, among: rule.keys, rule.quorum)
         }
         return "\(trusted) \(source)"
     }

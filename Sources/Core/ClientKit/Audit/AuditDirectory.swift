@@ -11,8 +11,12 @@ struct AuditDirectory {
     private var checkpointKeys: [Identifier: [UInt8]] = [:]
     /// Removed members.
     private var struck: Set<Identifier> = []
-    /// How many members make a checkpoint final.
-    private(set) var quorum: WireFinalityQuorum
+    /// The quorum that the members chose.
+    private var quorum: WireFinalityQuorum
+    /// Whether the ledger has validators. An activation counts from its vote on.
+    private var hasValidators: Bool
+    /// `nil` while all members are validators.
+    private var seated: FinalityRule?
     /// Proposals that change who must sign, by the proposed intent's id.
     private var motions: [Digest: Motion] = [:]
     /// Keys of members whose admission was proposed, until they sign.
@@ -22,6 +26,8 @@ struct AuditDirectory {
         case admit(Identifier)
         case strike(Identifier)
         case quorum(WireFinalityQuorum, isCertain: Bool)
+        /// A command that may change the validators.
+        case validators(WireMembersCommand)
     }
 
     private struct Motion {
@@ -33,6 +39,7 @@ struct AuditDirectory {
     init(_ genesis: Genesis, channel: String) throws(AuditRefusal) {
         origin = Checkpoint.origin(network: genesis.digest, channel: channel)
         quorum = genesis.body.parameters.quorum
+        hasValidators = Self.hasValidators(genesis.body.contracts)
         let described = genesis.body.channels.first { $0.name == channel }
         guard let described else {
             throw AuditRefusal(.otherLog, "the genesis defines no channel \(channel)")
@@ -52,6 +59,36 @@ struct AuditDirectory {
         }
     }
 
+    /// The keys whose cosignatures count, and how many of them make a checkpoint final.
+    var validators: (keys: [NoteKey], quorum: WireFinalityQuorum) {
+        guard let seated else { return (keys, quorum) }
+        let names = seated.validators.map { "\(origin)/\($0)" }
+        return (keys.filter { names.contains($0.name) }, seated.quorum)
+    }
+
+    private static func hasValidators(_ versions: [WireContractVersion]) -> Bool {
+        versions.contains {
+            $0.contract == Contracts.Name.members.rawValue
+                && $0.version >= Validators.membersVersion
+        }
+    }
+
+    /// Updates the validators as the ledger does, after a change of members or after a command.
+    private mutating func seat(after command: WireMembersCommand? = nil) {
+        var named = seated?.validators
+        switch command?.command {
+        case .activate(let activate) where Self.hasValidators(activate.versions):
+            hasValidators = true
+        case .nameValidators(let name): named = name.members.compactMap { Identifier($0) }
+        default: break
+        }
+        let members = checkpointKeys.keys.filter { !struck.contains($0) }
+        guard hasValidators, named != nil || members.count >= Validators.seats.lowerBound else {
+            return
+        }
+        seated = Validators.rule(seated: named, members: members, quorum: quorum)
+    }
+
     /// Records the members that signed a checkpoint of this log.
     ///
     /// - Returns: a signer whose admission is unknown, if any.
@@ -61,7 +98,7 @@ struct AuditDirectory {
             guard let member = Identifier(hex: String(line.name.dropFirst(origin.count + 1))),
                 checkpointKeys[member] == nil
             else { continue }
-            checkpointKeys[member] = proposedKeys[member]
+            admit(member)
             if proposedKeys[member] == nil { stranger = stranger ?? member }
         }
         return stranger
@@ -107,6 +144,7 @@ struct AuditDirectory {
         switch transaction.intent.contract {
         case Contracts.Name.members.rawValue:
             let command = WireMembersCommand(command: bytes)
+            defer { seat(after: command) }
             switch command?.command {
             case .admit(let admit):
                 add(admit.member)
@@ -209,6 +247,7 @@ struct AuditDirectory {
             motions[proposal] = Motion(change: .strike(member))
         case .setQuorum(let set):
             motions[proposal] = Motion(change: .quorum(set.quorum, isCertain: !hasPolicy))
+        case .activate, .nameValidators: motions[proposal] = Motion(change: .validators(command))
         default: return
         }
     }
@@ -231,7 +270,11 @@ struct AuditDirectory {
             return []
         }
         motions[proposal] = nil
+        defer { seat() }
         switch motion.change {
+        case .validators(let command):
+            seat(after: command)
+            return []
         case .admit(let member):
             admit(member)
             return []
@@ -249,7 +292,9 @@ struct AuditDirectory {
 
     /// A member whose admission was proposed counts from now on.
     private mutating func admit(_ member: Identifier) {
-        if checkpointKeys[member] == nil { checkpointKeys[member] = proposedKeys[member] }
+        guard checkpointKeys[member] == nil else { return }
+        checkpointKeys[member] = proposedKeys[member]
+        seat()
     }
 
     private func name(_ member: some Sequence<UInt8>) -> String {

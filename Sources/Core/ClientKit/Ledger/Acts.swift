@@ -70,6 +70,29 @@ package enum Act {
         return Wire.encode(command)
     }
 
+    /// Names the validators. Requires `members` version 7.
+    package static func nameValidators(_ members: [Identifier]) -> [UInt8] {
+        var command = WireMembersCommand()
+        command.nameValidators.members = members.sorted().map(\.bytes.field)
+        return Wire.encode(command)
+    }
+
+    /// Makes a node the orderer after a block. Requires `members` version 7.
+    ///
+    /// - Parameter endpoints: of etcd, if that is to order once the node has ordered this command.
+    package static func replaceOrderer(
+        with node: Identifier, at url: String, after height: UInt64, block: Digest,
+        endpoints: [String] = []
+    ) -> [UInt8] {
+        var command = WireMembersCommand()
+        command.replaceOrderer.node = node.bytes.field
+        command.replaceOrderer.url = url
+        command.replaceOrderer.height = height
+        command.replaceOrderer.block = block.bytes.field
+        command.replaceOrderer.endpoints = endpoints
+        return Wire.encode(command)
+    }
+
     /// Proposes an intent, by its exact bytes.
     ///
     /// - Parameter policy: what is needed beside the command's own policy.

@@ -3,12 +3,17 @@ import LedgerCore
 
 /// The state after the replay.
 extension MembershipReplay {
-    /// The finality quorum. Replay cannot produce an unreadable entry; one would mean two thirds.
-    var quorum: WireFinalityQuorum { (try? Consensus.quorum(state)) ?? .twoThirds }
+    /// The finality rule. Replay cannot produce an unreadable entry; one would mean two thirds of
+    /// all members.
+    var rule: FinalityRule {
+        (try? Validators.rule(state))
+            ?? FinalityRule(validators: Array(memberKeys.keys), quorum: .twoThirds)
+    }
 
-    /// How often the members changed the quorum.
-    var quorumChanges: Int {
-        (try? state.value(.quorum, as: WireQuorumState.self))?.changes.count ?? 0
+    /// How often the quorum and the validators have changed.
+    var ruleChanges: Int {
+        let quorums = (try? state.value(.quorum, as: WireQuorumState.self))?.changes.count ?? 0
+        return quorums + ((try? Validators.changes(state).count) ?? 0)
     }
 
     /// The current checkpoint keys of the members that have not been removed.

@@ -5,7 +5,7 @@ package import LedgerCore
 ///
 /// Nothing in the proof is trusted. The genesis must be the trusted one, or be in a log that the
 /// trusted keys signed. The contracts replay members and people from transactions in that log, and
-/// a quorum of those members must have cosigned the checkpoint.
+/// a quorum of their validators must have cosigned the checkpoint.
 ///
 /// A proof may omit unrelated membership transactions. That cannot forge a record, since the
 /// cosigned log holds only what the members accepted. But founders could omit later members and
@@ -70,7 +70,7 @@ package struct ProofVerifier: Sendable {
         report.checkpointKeys = replay.everyMemberKey
         report.nodeMembers = replay.nodeMembers
         try Quorum.check(
-            checkpoint, members: replay.memberKeys, quorum: replay.quorum, report: &report)
+            checkpoint, members: replay.memberKeys, rule: replay.rule, report: &report)
         if case .keys(let keys, let quorum) = trust,
             let seconds = Quorum.seconds(checkpoint, keys, quorum)
         {

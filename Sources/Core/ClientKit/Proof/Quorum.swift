@@ -1,11 +1,12 @@
+import Contracts
 import LedgerCore
 
 /// The members' agreement on the checkpoint.
 enum Quorum {
-    /// Throws unless a quorum of members cosigned and every signature line is a valid member
+    /// Throws unless a quorum of validators cosigned and every signature line is a valid member
     /// signature. An unchecked line could be altered unnoticed.
     static func check(
-        _ checkpoint: Checkpoint, members: [Identifier: [UInt8]], quorum: WireFinalityQuorum,
+        _ checkpoint: Checkpoint, members: [Identifier: [UInt8]], rule: FinalityRule,
         report: inout ProofReport
     ) throws(ProofRefusal) {
         var cosigned = Set<String>()
@@ -14,6 +15,7 @@ enum Quorum {
             NoteKey(
                 name: "\(checkpoint.origin)/\(member)", algorithm: .cosignature, publicKey: key)
         }
+        let validators = Set(rule.validators.map { "\(checkpoint.origin)/\($0)" })
         for signature in checkpoint.signatures {
             var alone = checkpoint
             alone.signatures = [signature]
@@ -23,18 +25,19 @@ enum Quorum {
                 throw ProofRefusal(
                     .cosignatureInvalid, "a signature on the checkpoint is not a member's")
             }
-            times.append(timeSeconds)
+            if validators.contains(key.name) { times.append(timeSeconds) }
         }
-        let count = "\(cosigned.count) of \(members.count) members"
-        let required = quorum.required(of: members.count)
+        let noun = validators.count == members.count ? "members" : "validators"
+        let count = "\(times.count) of \(validators.count) \(noun)"
+        let (quorum, required) = (rule.quorum, rule.required)
         guard let seconds = seconds(times, required: required) else {
             throw ProofRefusal(
                 .quorumMissing, "\(count) cosigned; the \(quorum.name) quorum is \(required)")
         }
         report.checkpointSeconds = seconds
         report.checkpointSize = checkpoint.size
-        let rule = quorum == .majority ? "" : ", \(quorum.name) quorum"
-        report.add("checkpoint", "\(checkpoint.size) leaves, \(count)\(rule)")
+        let strict = quorum == .majority ? "" : ", \(quorum.name) quorum"
+        report.add("checkpoint", "\(checkpoint.size) leaves, \(count)\(strict)")
     }
 
     /// The latest time at or after which a quorum of the keys signed, in seconds since 1970; `nil`

@@ -26,8 +26,8 @@ package struct SnapshotVerifier: Sendable {
         var membership = 0
         /// Members that the state knows.
         var members = Set<Identifier>()
-        /// Changes of the quorum that the state knows.
-        var quorumChanges = 0
+        /// Changes of the quorum and of the validators that the state knows.
+        var ruleChanges = 0
         var knownRoot: Digest?
     }
 
@@ -62,9 +62,10 @@ package struct SnapshotVerifier: Sendable {
             throw SnapshotRefusal(
                 .membershipInvalid, "the state contains a member whose admission is missing")
         }
-        guard work.quorumChanges <= replay.quorumChanges else {
+        guard work.ruleChanges <= replay.ruleChanges else {
             throw SnapshotRefusal(
-                .membershipInvalid, "the state contains a change of quorum whose vote is missing")
+                .membershipInvalid,
+                "the state contains a change of quorum or validators whose vote is missing")
         }
         if let known, work.knownRoot != known.root {
             throw known.size > summary.leaves
@@ -78,7 +79,7 @@ package struct SnapshotVerifier: Sendable {
         var report = ProofReport()
         do throws(ProofRefusal) {
             try Quorum.check(
-                summary.manifest.checkpoint, members: keys, quorum: replay.quorum, report: &report)
+                summary.manifest.checkpoint, members: keys, rule: replay.rule, report: &report)
         } catch {
             throw SnapshotVerifier.refusal(error)
         }
@@ -90,10 +91,16 @@ package struct SnapshotVerifier: Sendable {
     /// Takes note of the entries that the membership transactions must account for.
     private func note(key: [UInt8], value: [UInt8], _ work: Work) {
         if let member = StateKey.memberID(inKey: key) { work.members.insert(member) }
-        guard key == StateKey.quorum.bytes else { return }
-        let entry = try? Wire.decode(
-            WireQuorumState.self, from: value, what: "quorum", limitBytes: value.count)
-        work.quorumChanges = entry?.changes.count ?? .max
+        let changes: Int?
+        if key == StateKey.quorum.bytes {
+            changes = try? Wire.entry(WireQuorumState.self, from: value).changes.count
+        } else if key == StateKey.finality.bytes {
+            changes = try? Wire.entry(WireValidatorsState.self, from: value).changes.count
+        } else {
+            return
+        }
+        // No replay accounts for an unreadable entry.
+        work.ruleChanges += changes ?? Int(Int32.max)
     }
 
     private func begin(_ manifest: SnapshotManifest, _ work: Work) throws {

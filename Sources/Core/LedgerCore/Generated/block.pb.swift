@@ -317,6 +317,29 @@ package nonisolated struct WireWriteReceipt: Sendable {
   package init() {}
 }
 
+/// What two nodes tell each other while one of them cannot reach the ordering node.
+package nonisolated struct WireOutageReport: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// of the sender's newest block
+  package var height: UInt64 = 0
+
+  /// framed messages that the receiver lacks, signed by the orderer
+  package var blocks: Data = Data()
+
+  /// transactions that replace the orderer, with the stamps so far
+  package var proposals: [Data] = []
+
+  /// the newest such transaction on the sender's ledger
+  package var decision: Data = Data()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
 
 fileprivate nonisolated let _protobuf_package = "cairn.v1"
@@ -714,6 +737,51 @@ nonisolated extension WireWriteReceipt: SwiftProtobuf.Message, SwiftProtobuf._Me
     if lhs.header != rhs.header {return false}
     if lhs.node != rhs.node {return false}
     if lhs.signature != rhs.signature {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireOutageReport: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".OutageReport"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}height\0\u{1}blocks\0\u{1}proposals\0\u{1}decision\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.height) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.blocks) }()
+      case 3: try { try decoder.decodeRepeatedBytesField(value: &self.proposals) }()
+      case 4: try { try decoder.decodeSingularBytesField(value: &self.decision) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.height != 0 {
+      try visitor.visitSingularUInt64Field(value: self.height, fieldNumber: 1)
+    }
+    if !self.blocks.isEmpty {
+      try visitor.visitSingularBytesField(value: self.blocks, fieldNumber: 2)
+    }
+    if !self.proposals.isEmpty {
+      try visitor.visitRepeatedBytesField(value: self.proposals, fieldNumber: 3)
+    }
+    if !self.decision.isEmpty {
+      try visitor.visitSingularBytesField(value: self.decision, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireOutageReport, rhs: WireOutageReport) -> Bool {
+    if lhs.height != rhs.height {return false}
+    if lhs.blocks != rhs.blocks {return false}
+    if lhs.proposals != rhs.proposals {return false}
+    if lhs.decision != rhs.decision {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -381,6 +381,45 @@ package nonisolated struct WireSetQuorum: Sendable {
   package init() {}
 }
 
+/// From version 7 on; decided by the majority.
+package nonisolated struct WireNameValidators: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var members: [Data] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// Valid only in the block after `height`, which the submitting node orders itself.
+package nonisolated struct WireReplaceOrderer: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// the submitting node
+  package var node: Data = Data()
+
+  /// where it listens for peers
+  package var url: String = String()
+
+  /// of the former orderer's last block
+  package var height: UInt64 = 0
+
+  /// 32 bytes: that block's hash
+  package var block: Data = Data()
+
+  /// if any, etcd orders from the next block on
+  package var endpoints: [String] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 package nonisolated struct WireMembersCommand: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -493,6 +532,22 @@ package nonisolated struct WireMembersCommand: Sendable {
     set {command = .setQuorum(newValue)}
   }
 
+  package var nameValidators: WireNameValidators {
+    get {
+      if case .nameValidators(let v)? = command {return v}
+      return WireNameValidators()
+    }
+    set {command = .nameValidators(newValue)}
+  }
+
+  package var replaceOrderer: WireReplaceOrderer {
+    get {
+      if case .replaceOrderer(let v)? = command {return v}
+      return WireReplaceOrderer()
+    }
+    set {command = .replaceOrderer(newValue)}
+  }
+
   package var setKind: WireSetKind {
     get {
       if case .setKind(let v)? = command {return v}
@@ -518,6 +573,8 @@ package nonisolated struct WireMembersCommand: Sendable {
     case role(WireOwnRole)
     case useEtcd(WireUseEtcd)
     case setQuorum(WireSetQuorum)
+    case nameValidators(WireNameValidators)
+    case replaceOrderer(WireReplaceOrderer)
     case setKind(WireSetKind)
 
   }
@@ -1096,6 +1153,55 @@ package nonisolated struct WireQuorumState: Sendable {
   // methods supported on all messages.
 
   package var changes: [WireQuorumChange] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct WireValidatorsChange: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// of the block that made it
+  package var height: UInt64 = 0
+
+  /// 16 bytes each, sorted
+  package var members: [Data] = []
+
+  package var quorum: WireFinalityQuorum = .majority
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// Absent: all members are validators.
+package nonisolated struct WireValidatorsState: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var changes: [WireValidatorsChange] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// Absent: the founder's node orders, unless etcd does.
+package nonisolated struct WireOrdererState: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var node: Data = Data()
+
+  /// height of the block with the decision
+  package var since: UInt64 = 0
+
+  package var url: String = String()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -2036,9 +2142,89 @@ nonisolated extension WireSetQuorum: SwiftProtobuf.Message, SwiftProtobuf._Messa
   }
 }
 
+nonisolated extension WireNameValidators: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".NameValidators"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}members\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedBytesField(value: &self.members) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.members.isEmpty {
+      try visitor.visitRepeatedBytesField(value: self.members, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireNameValidators, rhs: WireNameValidators) -> Bool {
+    if lhs.members != rhs.members {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireReplaceOrderer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ReplaceOrderer"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}url\0\u{1}height\0\u{1}block\0\u{1}endpoints\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.node) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.url) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.height) }()
+      case 4: try { try decoder.decodeSingularBytesField(value: &self.block) }()
+      case 5: try { try decoder.decodeRepeatedStringField(value: &self.endpoints) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.node.isEmpty {
+      try visitor.visitSingularBytesField(value: self.node, fieldNumber: 1)
+    }
+    if !self.url.isEmpty {
+      try visitor.visitSingularStringField(value: self.url, fieldNumber: 2)
+    }
+    if self.height != 0 {
+      try visitor.visitSingularUInt64Field(value: self.height, fieldNumber: 3)
+    }
+    if !self.block.isEmpty {
+      try visitor.visitSingularBytesField(value: self.block, fieldNumber: 4)
+    }
+    if !self.endpoints.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.endpoints, fieldNumber: 5)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireReplaceOrderer, rhs: WireReplaceOrderer) -> Bool {
+    if lhs.node != rhs.node {return false}
+    if lhs.url != rhs.url {return false}
+    if lhs.height != rhs.height {return false}
+    if lhs.block != rhs.block {return false}
+    if lhs.endpoints != rhs.endpoints {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension WireMembersCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MembersCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}admit\0\u{3}add_node\0\u{3}retire_node\0\u{1}activate\0\u{3}cancel_activation\0\u{1}pause\0\u{1}resume\0\u{3}replace_key\0\u{3}end_key\0\u{1}strike\0\u{1}role\0\u{3}use_etcd\0\u{3}set_quorum\0\u{4}\u{7}set_kind\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}admit\0\u{3}add_node\0\u{3}retire_node\0\u{1}activate\0\u{3}cancel_activation\0\u{1}pause\0\u{1}resume\0\u{3}replace_key\0\u{3}end_key\0\u{1}strike\0\u{1}role\0\u{3}use_etcd\0\u{3}set_quorum\0\u{3}name_validators\0\u{3}replace_orderer\0\u{4}\u{5}set_kind\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2215,6 +2401,32 @@ nonisolated extension WireMembersCommand: SwiftProtobuf.Message, SwiftProtobuf._
           self.command = .setQuorum(v)
         }
       }()
+      case 14: try {
+        var v: WireNameValidators?
+        var hadOneofValue = false
+        if let current = self.command {
+          hadOneofValue = true
+          if case .nameValidators(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.command = .nameValidators(v)
+        }
+      }()
+      case 15: try {
+        var v: WireReplaceOrderer?
+        var hadOneofValue = false
+        if let current = self.command {
+          hadOneofValue = true
+          if case .replaceOrderer(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.command = .replaceOrderer(v)
+        }
+      }()
       case 20: try {
         var v: WireSetKind?
         var hadOneofValue = false
@@ -2290,6 +2502,14 @@ nonisolated extension WireMembersCommand: SwiftProtobuf.Message, SwiftProtobuf._
     case .setQuorum?: try {
       guard case .setQuorum(let v)? = self.command else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+    }()
+    case .nameValidators?: try {
+      guard case .nameValidators(let v)? = self.command else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 14)
+    }()
+    case .replaceOrderer?: try {
+      guard case .replaceOrderer(let v)? = self.command else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
     }()
     case .setKind?: try {
       guard case .setKind(let v)? = self.command else { preconditionFailure() }
@@ -3460,6 +3680,116 @@ nonisolated extension WireQuorumState: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
   package static func ==(lhs: WireQuorumState, rhs: WireQuorumState) -> Bool {
     if lhs.changes != rhs.changes {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireValidatorsChange: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ValidatorsChange"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}height\0\u{1}members\0\u{1}quorum\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.height) }()
+      case 2: try { try decoder.decodeRepeatedBytesField(value: &self.members) }()
+      case 3: try { try decoder.decodeSingularEnumField(value: &self.quorum) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.height != 0 {
+      try visitor.visitSingularUInt64Field(value: self.height, fieldNumber: 1)
+    }
+    if !self.members.isEmpty {
+      try visitor.visitRepeatedBytesField(value: self.members, fieldNumber: 2)
+    }
+    if self.quorum != .majority {
+      try visitor.visitSingularEnumField(value: self.quorum, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireValidatorsChange, rhs: WireValidatorsChange) -> Bool {
+    if lhs.height != rhs.height {return false}
+    if lhs.members != rhs.members {return false}
+    if lhs.quorum != rhs.quorum {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireValidatorsState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ValidatorsState"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}changes\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.changes) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.changes.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.changes, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireValidatorsState, rhs: WireValidatorsState) -> Bool {
+    if lhs.changes != rhs.changes {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireOrdererState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".OrdererState"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}since\0\u{1}url\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.node) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.since) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.url) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.node.isEmpty {
+      try visitor.visitSingularBytesField(value: self.node, fieldNumber: 1)
+    }
+    if self.since != 0 {
+      try visitor.visitSingularUInt64Field(value: self.since, fieldNumber: 2)
+    }
+    if !self.url.isEmpty {
+      try visitor.visitSingularStringField(value: self.url, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireOrdererState, rhs: WireOrdererState) -> Bool {
+    if lhs.node != rhs.node {return false}
+    if lhs.since != rhs.since {return false}
+    if lhs.url != rhs.url {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -31,19 +31,20 @@ struct FinalCheckpointCheck {
         let leavesBefore = block.header.logSize - UInt64(block.header.acceptedCount)
         guard leavesBefore < checkpoint.size, checkpoint.size <= log.size else { return }
         let origin = Checkpoint.origin(network: block.header.network, channel: block.header.channel)
-        let members = try PeerDirectory(state: state).members().filter { $0.until == nil }
+        let rule = try Validators.rule(state.overlay)
+        let members = try PeerDirectory(state: state).members()
+            .filter { rule.validators.contains($0.id) }
         let signed = members.count {
             NoteKey(
                 name: "\(origin)/\($0.id)", algorithm: .cosignature, publicKey: $0.checkpointKey
             )
             .verify(checkpoint) != nil
         }
-        let quorum = try Consensus.quorum(state.overlay)
-        if signed < quorum.required(of: members.count) {
+        if signed < rule.required {
             report.warn(
                 "ledger", path,
                 "\(signed) of \(members.count) members cosigned the checkpoint, which is no "
-                    + "\(quorum.name) quorum; the members sign a new one")
+                    + "\(rule.quorum.name) quorum; the members sign a new one")
         } else if checkpoint.size != log.size || checkpoint.root != log.root {
             report.damage(
                 "ledger", path,

@@ -44,9 +44,16 @@ extension WireBridgeState {
 
     /// The other network's members.
     package var members: [(id: Identifier, name: String)] {
-        zip(remote.validators.members, remote.names).compactMap { member, name in
+        let ids = remote.validators.members + remote.others.members
+        return zip(ids, remote.names + remote.otherNames).compactMap { member, name in
             Identifier(member).map { ($0, name) }
         }
+    }
+
+    /// The checkpoint key of one of those members, whether or not it is a validator.
+    package func key(of member: Identifier) -> [UInt8]? {
+        [remote.validators, remote.others].flatMap { zip($0.members, $0.keys) }
+            .first { Identifier($0.0) == member }.map { [UInt8]($0.1) }
     }
 
     /// The keys that verify the other network's proof files.
@@ -101,8 +108,17 @@ extension StateOverlay {
         end.validators = try validators()
         end.isOpen = bridge.isActive
         if bridge.isConfirmed { end.seen = bridge.remote.digest.bytes.field }
-        end.names = try end.validators.members.compactMap { Identifier($0) }.map {
-            try value(.member($0), as: WireMemberState.self)?.description_p.name ?? ""
+        func names(_ set: WireValidatorSet) throws -> [String] {
+            try set.members.compactMap { Identifier($0) }.map {
+                try value(.member($0), as: WireMemberState.self)?.description_p.name ?? ""
+            }
+        }
+        end.names = try names(end.validators)
+        let others = try (value(.roll, as: WireMembersRoll.self)?.members ?? [])
+            .filter { !end.validators.members.contains($0) }
+        if !others.isEmpty {
+            end.others = try validators(among: others.compactMap { Identifier($0) })
+            end.otherNames = try names(end.others)
         }
         guard try value(.bridgeEnd(for: bridge.id)) != Wire.encode(end) else { return false }
         set(.bridgeEnd(for: bridge.id), end)

@@ -16,7 +16,8 @@ struct Delivery {
         throws -> Bool
     {
         var bridge = before
-        let entries = try bridge.follow(proof, at: context.network)
+        let entries = try bridge.follow(
+            proof, at: context.network, knowsOthers: Validators.areActive(state))
         state.set(.bridge(bridge.id), bridge)
         try state.publishEnd(of: bridge)
         guard let entries else {

@@ -6,15 +6,19 @@ import SwiftProtobuf
 extension WireBridgeState {
     /// Advances to a proof's checkpoint and validators, which a quorum of the present ones signed.
     ///
+    /// - Parameter knowsOthers: whether this ledger has validators. Releases without them cannot
+    ///   decode an end that lists other members.
     /// - Returns: its entries; `nil` if it only freezes the bridge, or puts members in doubt.
     /// - Throws: `Refusal`.
-    mutating func follow(_ proof: WireBridgeProof, at own: Digest) throws -> ProvenEntries? {
+    mutating func follow(_ proof: WireBridgeProof, at own: Digest, knowsOthers: Bool) throws
+        -> ProvenEntries?
+    {
         guard proof.entries.count <= 2 * WireBridgeProof.batchMax + 1 else {
             throw Refusal(.malformed)
         }
         let final: FinalState
         do { final = try verify(proof.head, by: remote.validators) } catch {
-            try doubt(proof, at: own)
+            try doubt(proof, at: own, knowsOthers)
             return nil
         }
         guard !isFrozen else { throw Refusal(.bridgeFrozen) }
@@ -25,7 +29,7 @@ extension WireBridgeState {
         }
         // An older state could bring a removed member back.
         guard final.height >= max(height, doubtedAt) else { throw Refusal(.proofStale) }
-        let (entries, proven) = try read(proof, final, at: own)
+        let (entries, proven) = try read(proof, final, at: own, knowsOthers)
         let end = proven.applying(keyChanges)
         guard isConfirmed || end.validators == remote.validators else {
             throw Refusal(.proofInvalid)
@@ -47,12 +51,15 @@ extension WireBridgeState {
         try signers.verify(head, network: id, channel: Execution.main)
     }
 
-    private func read(_ proof: WireBridgeProof, _ final: FinalState, at own: Digest) throws
+    private func read(
+        _ proof: WireBridgeProof, _ final: FinalState, at own: Digest, _ knowsOthers: Bool
+    ) throws
         -> (ProvenEntries, WireBridgeEnd)
     {
         let entries = try ProvenEntries(proof.entries, root: final.root, height: final.height)
         guard let end = try entries.value(.bridgeEnd(for: own), as: WireBridgeEnd.self),
-            end.validators.isWellFormed, end.names.count == end.validators.members.count
+            end.validators.isWellFormed, end.names.count == end.validators.members.count,
+            knowsOthers || !end.hasOthers && end.otherNames.isEmpty
         else { throw Refusal(.proofInvalid) }
         return (entries, end)
     }
@@ -60,7 +67,9 @@ extension WireBridgeState {
     /// Lets fewer than a quorum withdraw trust in a key, if no quorum can form without them: they
     /// could stop the bridge anyway. They cannot add a trusted key, so one of two members cannot
     /// take over the bridge.
-    private mutating func doubt(_ proof: WireBridgeProof, at own: Digest) throws {
+    private mutating func doubt(_ proof: WireBridgeProof, at own: Digest, _ knowsOthers: Bool)
+        throws
+    {
         let trusted = remote.validators
         guard isConfirmed, !isFrozen, let checkpoint = proof.head.unverifiedCheckpoint else {
             throw Refusal(.proofInvalid)
@@ -78,7 +87,8 @@ extension WireBridgeState {
             throw Refusal(.proofInvalid)
         }
         let final = try verify(proof.head, by: signers)
-        let kept = Set(try read(proof, final, at: own).1.applying(keyChanges).validators.keys)
+        let end = try read(proof, final, at: own, knowsOthers).1.applying(keyChanges)
+        let kept = Set(end.validators.keys + end.others.keys)
         let dropped = zip(trusted.members, trusted.keys)
             .filter { !kept.contains($0.1) && !doubted.contains($0.0) }
         guard final.height > height, final.header.timeMs >= thawedMs, !dropped.isEmpty else {

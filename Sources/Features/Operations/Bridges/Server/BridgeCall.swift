@@ -75,14 +75,13 @@ extension WireBridgeEnvelope {
         else { throw NodeError(.badRequest, "envelope must be a BridgeEnvelope in base64") }
         let bridge = try ledger.bridge(Digest(envelope.source))
         let signature = envelope.signature
-        let signers = bridge.remote.validators
         let now = ledger.clock()
         envelope.signature = Data()
         guard Digest(envelope.destination) == ledger.main.engine.network,
             max(now, envelope.timeMs) - min(now, envelope.timeMs) <= Self.skewMaxMs,
             !bridge.doubted.contains(envelope.sender),
-            let place = signers.members.firstIndex(of: envelope.sender),
-            try Curve25519.Signing.PublicKey(rawRepresentation: signers.keys[place])
+            let key = Identifier(envelope.sender).flatMap(bridge.key),
+            try Curve25519.Signing.PublicKey(rawRepresentation: key)
                 .isValidSignature(signature, for: Self.domain + Wire.encode(envelope))
         else { throw NodeError(.forbidden, "the call has no recent signature of a trusted member") }
         guard !bridge.isFrozen else { throw NodeError.bridgeFrozen }

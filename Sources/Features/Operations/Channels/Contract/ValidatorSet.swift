@@ -49,12 +49,13 @@ extension WireValidatorSet {
 }
 
 extension StateOverlay {
-    /// This ledger's validators, or those of them that are `among` some members.
+    /// This ledger's validators; or `members` under the quorum of private channels, on which every
+    /// member validates.
     package func validators(among members: [Identifier]? = nil) throws -> WireValidatorSet {
+        let rule = try Validators.rule(self)
         var set = WireValidatorSet()
-        set.quorum = try Consensus.quorum(self)
-        let roll = try value(.roll, as: WireMembersRoll.self)?.members ?? []
-        for id in members ?? roll.compactMap({ Identifier($0) }) {
+        set.quorum = try members == nil ? rule.quorum : Consensus.quorum(self)
+        for id in members ?? rule.validators {
             guard let member = try value(.member(id), as: WireMemberState.self), !member.isStruck
             else { continue }
             set.members.append(id.bytes.field)

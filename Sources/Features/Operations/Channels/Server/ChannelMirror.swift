@@ -207,6 +207,7 @@ extension ChannelMirror: BlockObserver {
         case "z":
             return write.key.starts(with: StateKey.channelPrefix)
                 || write.key == StateKey.quorum.bytes || write.key == StateKey.etcd.bytes
+                || write.key == StateKey.finality.bytes
         default: return false
         }
     }

@@ -259,11 +259,24 @@ package nonisolated struct WireBridgeEnd: Sendable {
   /// SHA-256 of the reader's end as known here, without its `seen`
   package var seen: Data = Data()
 
+  /// the members that are not validators, if any
+  package var others: LedgerCore.WireValidatorSet {
+    get {_others ?? LedgerCore.WireValidatorSet()}
+    set {_others = newValue}
+  }
+  /// Returns true if `others` has been explicitly set.
+  package var hasOthers: Bool {self._others != nil}
+  /// Clears the value of `others`. Subsequent reads from it will return its default value.
+  package mutating func clearOthers() {self._others = nil}
+
+  package var otherNames: [String] = []
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _validators: LedgerCore.WireValidatorSet? = nil
+  fileprivate var _others: LedgerCore.WireValidatorSet? = nil
 }
 
 package nonisolated struct WireBridgePacket: Sendable {
@@ -834,7 +847,7 @@ nonisolated extension WireBridgesCommand: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension WireBridgeEnd: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BridgeEnd"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}validators\0\u{1}names\0\u{3}is_open\0\u{1}seen\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}validators\0\u{1}names\0\u{3}is_open\0\u{1}seen\0\u{1}others\0\u{3}other_names\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -846,6 +859,8 @@ nonisolated extension WireBridgeEnd: SwiftProtobuf.Message, SwiftProtobuf._Messa
       case 2: try { try decoder.decodeRepeatedStringField(value: &self.names) }()
       case 3: try { try decoder.decodeSingularBoolField(value: &self.isOpen) }()
       case 4: try { try decoder.decodeSingularBytesField(value: &self.seen) }()
+      case 5: try { try decoder.decodeSingularMessageField(value: &self._others) }()
+      case 6: try { try decoder.decodeRepeatedStringField(value: &self.otherNames) }()
       default: break
       }
     }
@@ -868,6 +883,12 @@ nonisolated extension WireBridgeEnd: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if !self.seen.isEmpty {
       try visitor.visitSingularBytesField(value: self.seen, fieldNumber: 4)
     }
+    try { if let v = self._others {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    } }()
+    if !self.otherNames.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.otherNames, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -876,6 +897,8 @@ nonisolated extension WireBridgeEnd: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if lhs.names != rhs.names {return false}
     if lhs.isOpen != rhs.isOpen {return false}
     if lhs.seen != rhs.seen {return false}
+    if lhs._others != rhs._others {return false}
+    if lhs.otherNames != rhs.otherNames {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

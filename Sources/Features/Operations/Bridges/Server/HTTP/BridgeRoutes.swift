@@ -88,7 +88,7 @@ struct BridgeSummary: Codable, APIDescribed {
         name = bridge.name
         network = bridge.id
         urls = bridge.urls
-        members = bridge.remote.names
+        members = bridge.members.map(\.name)
         fingerprint = bridge.remote.validators.fingerprint
         height = bridge.height
         pending = bridge.pending.count
