@@ -19,7 +19,8 @@ extension ConsoleHandler {
         let head = try node.head()
         let directory = node.reader.directory
         let cosigners = head.checkpoint.cosigners(try directory.members())
-        let required = try Consensus.quorum(node.engine.state.overlay).required(of: cosigners.count)
+        let rule = try node.finality.rule()
+        let validators = cosigners.filter { rule.validators.contains($0.member.id) }
         let nodes = try directory.nodes()
         let newest = try newestBlocks(to: head.header.height)
         let behind = try node.finality.blocksBehind()
@@ -32,7 +33,7 @@ extension ConsoleHandler {
             page.html { html in
                 html.element("h1", body.name)
                 html.element("p", [("class", "lead"), ("data-live", "sentence")]) { html in
-                    html.text(NetworkPage.sentence(head, cosigners, required: required))
+                    html.text(NetworkPage.sentence(head, validators, required: rule.required))
                 }
                 if let status = node.follower?.status {
                     html.element(
@@ -44,7 +45,8 @@ extension ConsoleHandler {
                 }
                 for section in sections { section(&html) }
                 NetworkPage.members(
-                    &html, cosigners, nodes, own: node.identity.node, behind: behind)
+                    &html, cosigners, nodes, own: node.identity.node, behind: behind,
+                    validators: rule.validators)
                 NetworkPage.blocks(&html, newest)
                 NetworkPage.storage(&html, storage)
                 NetworkPage.facts(
@@ -103,7 +105,7 @@ enum NetworkPage {
 
     static func members(
         _ html: inout HTML, _ cosigners: [Cosigner], _ nodes: [PeerDirectory.Node],
-        own: Identifier, behind: [Identifier: UInt64]
+        own: Identifier, behind: [Identifier: UInt64], validators: [Identifier]
     ) {
         html.element("section", [("aria-labelledby", "h-members")]) { html in
             html.element("h2", [("id", "h-members")], "Members")
@@ -112,7 +114,8 @@ enum NetworkPage {
                 html.element("tbody") { html in
                     for cosigner in cosigners {
                         member(
-                            &html, cosigner, nodes, own: own, behind: behind[cosigner.member.id])
+                            &html, cosigner, nodes, own: own, behind: behind[cosigner.member.id],
+                            validates: validators.contains(cosigner.member.id))
                     }
                 }
             }
@@ -127,7 +130,7 @@ enum NetworkPage {
 
     private static func member(
         _ html: inout HTML, _ cosigner: Cosigner, _ nodes: [PeerDirectory.Node],
-        own: Identifier, behind: UInt64?
+        own: Identifier, behind: UInt64?, validates: Bool
     ) {
         let member = cosigner.member
         let here = nodes.filter { $0.member == member.id && !$0.isRetired }
@@ -143,6 +146,11 @@ enum NetworkPage {
                         html.text("\(node.id)".prefix(8) + (node.id == own ? " (this one)" : ""))
                     }
                 }
+            }
+            defer { html.element("td", [("class", "figures")], "\(member.since)") }
+            guard validates else {
+                return html.element(
+                    "td", [("class", "quiet"), ("colspan", "2")], "Not a validator")
             }
             html.element("td") { html in
                 html.element(
@@ -163,7 +171,6 @@ enum NetworkPage {
             html.element(
                 "td", [("class", "figures"), ("data-live", "lag")],
                 FollowWords.cosignature(behind))
-            html.element("td", [("class", "figures")], "\(member.since)")
         }
     }
 

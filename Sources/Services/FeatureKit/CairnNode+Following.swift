@@ -11,13 +11,11 @@ package import Replication
 
 /// The parts of a node that depend on whether it orders or follows.
 extension CairnNode {
-    /// Whether this node joined, and so never orders by itself.
+    /// Whether this node joined, and so orders only if it has replaced the founder's.
     package var follows: Bool { identity.membership != nil }
 
     /// The follower of the ordering node; `nil` if this node or etcd orders.
-    package var follower: Follower? {
-        leaderFollower.flatMap { consortium.isOrdering ? nil : $0 }
-    }
+    package var follower: Follower? { main.follower }
 
     /// This node's progress in following the ordering node or etcd; `nil` if it orders itself.
     package var followStatus: FollowStatus? { main.followStatus }

@@ -40,8 +40,6 @@ package final class CairnNode: Sendable {
     package let restored: RestoredLedger
     /// The invitations that this node has issued.
     package let invitations: Invitations
-    /// The follower of the founder's node; `nil` on that node itself.
-    let leaderFollower: Follower?
     /// Ordering on etcd, once the ledger says so, and the other nodes' addresses.
     package let consortium: Consortium
     /// Whether this node is the primary or a replica; `nil` if no feature provides roles.
@@ -166,7 +164,6 @@ package final class CairnNode: Sendable {
         feed = main.feed
         restored = main.restored
         consortium = main.consortium
-        leaderFollower = main.leaderFollower
         ledgers = Ledgers(main)
         services.add(ledgers, as: (any HealthSource).self)
         (publication, timestamps, witness) = try CairnNode.outside(

@@ -3,7 +3,7 @@ import Crypto
 package import FoundationEssentials
 package import Identity
 package import LedgerCore
-import NodeSupport
+package import NodeSupport
 import Synchronization
 package import struct LedgerCore.Digest
 
@@ -60,6 +60,17 @@ package struct PeerDirectory: Sendable {
 
     /// Whether etcd orders, and no member's node.
     package func isOrderedByEtcd() throws -> Bool { try Consensus.etcd(state.overlay) != nil }
+
+    /// Whether a node orders this ledger.
+    ///
+    /// - Parameter creator: the node that proposed a private channel; `nil` for `main`.
+    package func isOrdered(by identity: NodeIdentity, creator: Identifier?) throws -> Bool {
+        guard try !isOrderedByEtcd() else { return false }
+        return try OrdererReplacement.newest(state.overlay).map {
+            Identifier($0.node) == identity.node
+        }
+            ?? identity.isLeader(creator: creator)
+    }
 
     /// All nodes, retired ones too, the oldest first.
     package func nodes() throws -> [Node] {

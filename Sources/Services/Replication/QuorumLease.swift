@@ -4,7 +4,7 @@ package import LedgerRuntime
 package import NodeSupport
 import Synchronization
 
-/// When this node last heard from a majority of the members.
+/// When this node last heard from a majority of the validators.
 ///
 /// An isolated node does not learn from the ledger that a share has ended. It therefore serves
 /// copies only for a limited time after a majority last cosigned its ledger, which bounds reads
@@ -74,6 +74,9 @@ package final class QuorumLease: Sendable {
 
     /// Why copies of other members' records are unavailable; `nil` while the lease is valid.
     package var silence: NodeError? { silence(atMostMs: silenceMaxMs) }
+
+    /// An interval of at most `ms` at which the lease is renewed in good time.
+    func renewalMs(_ ms: Int) -> Int { min(ms, Int(clamping: silenceMaxMs / 8)) }
 
     /// Whether `silence(atMostMs:)` is `nil`.
     package func isValid(atMostMs ms: UInt64) -> Bool { !isSilent(forMs: durationMs(atMost: ms)) }

@@ -38,9 +38,7 @@ package final class RestoredLedger: Sendable {
         isMain = creator == nil
         self.members = members
         isDrill = FileSystem.exists(directory.drill)
-        if FileSystem.exists(path), identity.isLeader(creator: creator),
-            try !members.isOrderedByEtcd()
-        {
+        if FileSystem.exists(path), try members.isOrdered(by: identity, creator: creator) {
             try hold()
             if !isHeld, isMain, mayHaveGrown { state.withLock { $0.missing = [identity.member] } }
             // No other member can be ahead.
@@ -67,6 +65,9 @@ package final class RestoredLedger: Sendable {
         if !FileSystem.exists(path) { try FileSystem.writePrivate([], to: path) }
         state.withLock { if $0.missing.isEmpty { $0 = State(missing: others) } }
     }
+
+    /// Stops waiting, because another node has replaced this one as the orderer.
+    package func release() { state.withLock { $0 = State() } }
 
     /// Why records are not written or sent out yet; `nil` where they are. Something in them may
     /// have been erased since the backup was made.

@@ -43,7 +43,7 @@ function checkpoint(data) {
       : `It is not final yet: ${count}.`));
   for (const member of data.members) {
     const row = document.querySelector(`tr[data-member="${CSS.escape(member.id)}"]`);
-    if (!row) continue;
+    if (!row?.querySelector("[data-live=mark]")) continue;
     row.querySelector("[data-live=mark]").className = `mark ${member.atMs ? "full" : "hollow"}`;
     row.querySelector("[data-live=signed]").textContent =
       member.atMs ? ` ${moment(member.atMs)}` : " not yet";

@@ -127,9 +127,10 @@ struct LiveFollower: Sendable {
 
     private func checkpoint(_ head: ChannelHead) throws -> String {
         let checkpoint = head.checkpoint
-        let cosigners = checkpoint.cosigners(try ledger.reader.directory.members())
+        let rule = try ledger.finality.rule()
+        let cosigners = checkpoint.cosigners(
+            try ledger.reader.directory.members().filter { rule.validators.contains($0.id) })
         let behind = try ledger.finality.blocksBehind()
-        let quorum = try Consensus.quorum(ledger.engine.state.overlay)
         let members = cosigners.map { cosigner in
             JSONObject([
                 "id": "\(cosigner.member.id)", "name": JSONValue.keeping(cosigner.member.name),
@@ -139,7 +140,7 @@ struct LiveFollower: Sendable {
         }
         let event = JSONObject([
             "height": head.header.height, "size": checkpoint.size, "root": "\(checkpoint.root)",
-            "required": quorum.required(of: cosigners.count), "members": JSONValue.keeping(members),
+            "required": rule.required, "members": JSONValue.keeping(members),
         ])
         return "event: checkpoint\ndata: \(String(decoding: event.bytes, as: UTF8.self))\n\n"
     }

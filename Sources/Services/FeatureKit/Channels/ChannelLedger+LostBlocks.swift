@@ -22,10 +22,14 @@ extension ChannelLedger {
                 throw PeerRefusal(.otherLog, "these are not blocks that this node signed and lost")
             }
             if let halted = engine.halted { throw halted }
-            engine.ordering.replay(
-                OrderedBatch(
-                    height: tip.height + 1, timeMs: batch.timeMs, seal: SealMark(batch.seal),
-                    entries: batch.submissions, header: message.head.headerBytes))
+            let ordered = OrderedBatch(
+                height: tip.height + 1, timeMs: batch.timeMs, seal: SealMark(batch.seal),
+                entries: batch.submissions, header: message.head.headerBytes)
+            if engine.ordering.decidesElsewhere {
+                _ = await queue.deliver(ordered)
+            } else {
+                engine.ordering.replay(ordered)
+            }
             guard await engine.heads.wait(above: tip.height, atMostMs: Self.replayMsMax) else {
                 return
             }

@@ -19,8 +19,12 @@ package final class ChannelLedger: Sendable {
     let checkpoints: CheckpointSigner
     /// Whether other members may be ahead of it.
     package let restored: RestoredLedger
-    /// The follower of the ordering node; `nil` on that node itself.
-    let leaderFollower: Follower?
+    /// Replaces an ordering node that has vanished; `nil` on a private channel.
+    package let outage: OrdererOutage?
+    /// Runs while another node orders.
+    let leaderFollower: Follower
+    /// Hands the engine the batches that it does not cut itself.
+    let queue: FollowedOrdering
     let clock: @Sendable () -> UInt64
     private let forwarding = Forwarding()
 
@@ -81,8 +85,13 @@ package final class ChannelLedger: Sendable {
         consortium = Consortium(
             configuration, engine: engine, reader: reader, finality: finality, queue: queue,
             parent: parent, clock: clock)
+        self.queue = queue
         leaderFollower = try Self.follower(
             directory, ordering: queue, engine: engine, reader: reader, clock: clock)
+        outage =
+            parent != nil
+            ? nil
+            : OrdererOutage(consortium, follower: leaderFollower, finality: finality, clock: clock)
         if let problem = restored.problem { engine.hold(because: problem) }
         CheckpointFile(directory, finality).load()
     }
@@ -95,9 +104,11 @@ package final class ChannelLedger: Sendable {
     /// Its blocks, for other nodes.
     package var feed: BlockFeed { BlockFeed(reader: reader, engine: engine) }
     /// Whether this node orders it.
-    package var isLeader: Bool { leaderFollower == nil && !consortium.isOrdering }
+    package var isLeader: Bool { engine.isLeader && !consortium.isOrdering }
     /// The follower of the ordering node; `nil` if this node or etcd orders.
-    package var follower: Follower? { leaderFollower.flatMap { consortium.isOrdering ? nil : $0 } }
+    package var follower: Follower? {
+        consortium.isOrdering || engine.isLeader ? nil : leaderFollower
+    }
 
     /// This node's progress in following the ordering node or etcd; `nil` if it orders itself.
     package var followStatus: FollowStatus? {
@@ -120,13 +131,14 @@ package final class ChannelLedger: Sendable {
         _ transport: PeerTransport?, workers: @escaping @Sendable () async -> Void,
         publish: @escaping @Sendable ([ExecutedBlock]) async throws -> Void
     ) async throws {
-        forwarding.set { [consortium] bytes in
-            if consortium.isOrdering { return await consortium.forward(bytes) }
+        forwarding.set { [consortium, engine] bytes in
+            if consortium.isOrdering || engine.isLeader { return await consortium.forward(bytes) }
             return await transport?.submit(bytes) ?? .unreachable
         }
         defer { forwarding.set(nil) }
+        await outage?.prepare()
         try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { await self.consortium.run(following: self.following(transport)) }
+            group.addTask { await self.consortium.run { await self.orderOrFollow(transport) } }
             group.addTask(executorPreference: SerialThread("cairn.final")) {
                 await CheckpointFile(self.directory, self.finality).run()
             }
@@ -142,15 +154,6 @@ package final class ChannelLedger: Sendable {
         try engine.state.store.flush()
     }
 
-    /// Following the ordering node and cosigning its checkpoints, where there is one to follow.
-    private func following(_ transport: PeerTransport?) -> (@Sendable () async -> Void)? {
-        guard let follower, let transport else { return nil }
-        let cosigner = CheckpointCosigner(follower: follower, finality: finality)
-        return {
-            try? await race({ await follower.run(transport) }, { await cosigner.run(transport) })
-        }
-    }
-
     private static func ordering(
         isLeader: Bool, tip: LedgerTip, state: LedgerState, forwarding: Forwarding,
         clock: @escaping @Sendable () -> UInt64, isHeld: Bool
@@ -159,7 +162,9 @@ package final class ChannelLedger: Sendable {
         let followed = FollowedOrdering(
             startHeight: tip.height + 1, keepMs: try state.parameters().windowMaxMs, clock: clock,
             forward: { await forwarding.submit($0) })
-        guard isLeader, try Consensus.etcd(state.overlay) == nil else {
+        guard isLeader, try Consensus.etcd(state.overlay) == nil,
+            try OrdererReplacement.newest(state.overlay) == nil
+        else {
             return (followed, followed)
         }
         // A restored ledger that may not order yet must not even make an empty block to publish a
@@ -183,8 +188,7 @@ package final class ChannelLedger: Sendable {
     private static func follower(
         _ directory: DataDirectory, ordering: FollowedOrdering,
         engine: LedgerEngine, reader: LedgerReader, clock: @escaping @Sendable () -> UInt64
-    ) throws -> Follower? {
-        guard !engine.isLeader else { return nil }
+    ) throws -> Follower {
         try FileSystem.makeDirectory(directory.peer, mode: 0o700)
         return Follower(
             engine: engine, reader: reader, ordering: ordering,

@@ -1,3 +1,4 @@
+import LedgerCore
 package import NodeSupport
 import Synchronization
 
@@ -5,6 +6,8 @@ import Synchronization
 final class EngineHold: Sendable {
     private let reason = Mutex<NodeError?>(nil)
     let guards = Mutex(WriteGuards())
+    /// A replacement of the orderer that this node has verified, and may not have applied yet.
+    let replacement = Mutex<WireOrdererState?>(nil)
 
     var current: NodeError? {
         get { reason.withLock { $0 } }

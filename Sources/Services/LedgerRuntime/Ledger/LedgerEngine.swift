@@ -269,7 +269,9 @@ package final class LedgerEngine: Sendable {
     /// elsewhere are prepared ahead.
     private func nextBatch() async throws -> PreparedBatch? {
         let height = heads.height + 1
-        if !ordering.decidesElsewhere, try Consensus.etcd(state.overlay, ordering: height) != nil {
+        if !ordering.decidesElsewhere,
+            try replacement != nil || Consensus.etcd(state.overlay, ordering: height) != nil
+        {
             ordering.handOver(at: height)
             gate.close()
             handover.close()

@@ -2,6 +2,7 @@ import Contracts
 import Identity
 package import LedgerCore
 package import NodeSupport
+import Synchronization
 
 /// This node's signing keys: the newest, or those that it had at a ledger height.
 ///
@@ -53,7 +54,28 @@ extension LedgerEngine {
     }
 
     /// The node that orders this ledger, unless etcd does.
-    package var leader: Identifier? { creator ?? keys.identity.leader }
+    package var leader: Identifier? {
+        creator ?? replacement.flatMap { Identifier($0.node) } ?? keys.identity.leader
+    }
+
     /// Whether that is this one.
-    package var isLeader: Bool { keys.identity.isLeader(creator: creator) }
+    package var isLeader: Bool {
+        replacement.map { Identifier($0.node) == node } ?? keys.identity.isLeader(creator: creator)
+    }
+
+    /// The newest known replacement of the founder's node as the orderer.
+    package var replacement: WireOrdererState? {
+        let applied = FailureLog.attempt("reading which node orders") {
+            try OrdererReplacement.newest(state.overlay)
+        }
+        guard let told = holding.replacement.withLock({ $0 }), told.since > applied?.since ?? 0
+        else { return applied }
+        return told
+    }
+
+    /// Follows a replacement before the block with its decision has arrived.
+    package func expect(_ replacement: WireOrdererState) {
+        holding.replacement.withLock { $0 = replacement }
+        reconfigurations.step()
+    }
 }

@@ -31,22 +31,19 @@ struct AppliedLedger: OrderedLedger {
 
     func catchUp() async throws -> Bool {
         let heard = try await source.run().union(source.forks.recentlyAgreed)
-        let members = try members()
+        let rule = try finality.rule()
         let own = engine.keys.identity.member
-        let confirming = members.count { $0.id == own || heard.contains($0.id) }
-        return try confirming > members.count - finality.required()
+        return rule.validators.count { $0 == own || heard.contains($0) } >= rule.blocking
     }
 
     func isConfirmed(timeMs: UInt64, withinMs: UInt64) -> Bool {
-        let others = finality.othersLastSigned.map(CosignedTime.milliseconds).count {
-            max($0, timeMs) - min($0, timeMs) <= withinMs
-        }
-        guard others > 0, let members = FailureLog.attempt("listing members", { try members() })
-        else { return false }
-        return members.count < 2 * (others + 1)
-    }
-
-    private func members() throws -> [PeerDirectory.Member] {
-        try PeerDirectory(state: engine.state).members().filter { $0.until == nil }
+        FailureLog.attempt("listing the validators") {
+            let others = try finality.othersLastSigned().map(CosignedTime.milliseconds).count {
+                max($0, timeMs) - min($0, timeMs) <= withinMs
+            }
+            let validators = try finality.rule().validators
+            let own = validators.contains(engine.keys.identity.member) ? 1 : 0
+            return others > 0 && validators.count < 2 * (others + own)
+        } ?? false
     }
 }

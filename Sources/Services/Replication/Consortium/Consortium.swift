@@ -15,7 +15,8 @@ package final class Consortium: Sendable {
     private let finality: Finality
     private let settings: EtcdSettings
     private let clock: @Sendable () -> UInt64
-    private let catchUp: PeerCatchUp
+    let catchUp: PeerCatchUp
+    private let successor: SuccessorOrdering
     private let exchange: CosignatureExchange
     private let shared = Mutex(Shared())
     private let proxied: ProxiedOrdering
@@ -57,6 +58,7 @@ package final class Consortium: Sendable {
         exchange = CosignatureExchange(
             engine: engine, finality: finality, peers: peers, forks: forks)
         proxied = ProxiedOrdering(catchUp)
+        successor = SuccessorOrdering(catchUp, clock: clock)
     }
 
     /// Whether etcd orders the next block.
@@ -96,8 +98,18 @@ package final class Consortium: Sendable {
 
     private var prefix: String { "/cairn/\(engine.network)/\(engine.channel)/" }
 
-    /// Hands a submission to etcd.
+    /// Where the ordering node listens, as far as is known now.
+    package var ordererURL: String? {
+        let known = engine.leader.flatMap(peers.address)?.url ?? ""
+        return known.isEmpty ? engine.replacement?.url ?? peers.contact?.url : known
+    }
+
+    /// Orders on this node, which has replaced the orderer, until it is cancelled.
+    package func orderAsSuccessor() async throws { try await successor.run() }
+
+    /// Hands a submission to etcd, or to this node as the orderer's successor.
     package func forward(_ bytes: [UInt8]) async -> FollowedOrdering.Forwarded {
+        guard isOrdering else { return successor.forward(bytes) }
         if peers.isLinkSlow { return await proxied.forward(bytes) }
         return await shared.withLock { $0.ordering }?.forward(bytes) ?? .uncertain
     }
@@ -120,8 +132,8 @@ package final class Consortium: Sendable {
 
     /// Works until it is cancelled, the engine halts, or this node is out of service.
     ///
-    /// - Parameter follow: follows the ordering node, while there is one and it is another.
-    package func run(following follow: (@Sendable () async -> Void)?) async {
+    /// - Parameter follow: orders or follows, while a node orders.
+    package func run(following follow: @escaping @Sendable () async -> Void) async {
         do {
             try await waitForEtcd(following: follow)
             try await race({ try await self.order() }, { try await self.exchange.run() })
@@ -133,20 +145,20 @@ package final class Consortium: Sendable {
         catchUp.queue.disconnected()
     }
 
-    private func waitForEtcd(following follow: (@Sendable () async -> Void)?) async throws {
+    private func waitForEtcd(following follow: @escaping @Sendable () async -> Void) async throws {
         let moved: @Sendable () async throws -> Void = { [self] in
             try await engine.reconfigurations.until {
                 isOrdering && engine.ordering.decidesElsewhere
             }
         }
-        guard let follow else { return try await moved() }
         while !isOrdering {
             try await race(follow, moved)
-            guard !isOrdering else { return }
+            guard !isOrdering else { break }
             // The other node is not the founder's, and has blocks that etcd ordered.
             try await catchUp.run()
             try await Task.sleep(for: Consortium.pause)
         }
+        try await moved()
     }
 
     /// The operator's endpoints, or else the ledger's.

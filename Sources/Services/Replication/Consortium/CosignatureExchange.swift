@@ -6,8 +6,8 @@ import NodeSupport
 import Ordering
 import Synchronization
 
-/// Offers this node's checkpoints to its peers, which cosign them and answer with the signatures
-/// that they know. One round trip to enough of them makes a checkpoint final.
+/// Offers this node's checkpoints to the validators, which cosign them and answer with the
+/// signatures that they know. One round trip to enough of them makes a checkpoint final.
 final class CosignatureExchange: Sendable {
     private let engine: LedgerEngine
     private let finality: Finality
@@ -20,8 +20,10 @@ final class CosignatureExchange: Sendable {
 
     /// Heartbeat interval, so that peers show they are alive when nothing is written.
     private var heartbeat: Duration {
-        peers.parent == nil
-            ? .seconds(peers.isLinkSlow ? 10 : 1) : .milliseconds(CheckpointCosigner.channelIdleMs)
+        guard peers.parent == nil else { return .milliseconds(CheckpointCosigner.channelIdleMs) }
+        if peers.isLinkSlow { return .seconds(10) }
+        let observerMs = finality.hearing.renewalMs(CheckpointCosigner.observerIdleMs)
+        return finality.isCosigner ? .seconds(1) : .milliseconds(observerMs)
     }
     /// Between two requests to one peer.
     private static let pause = Duration.milliseconds(10)
@@ -60,6 +62,12 @@ final class CosignatureExchange: Sendable {
         defer { responsive.withLock { $0.removeAll { $0 == node } } }
         var cosigned: UInt64 = 0
         while peers.isInService(node) {
+            let seen = engine.reconfigurations.height
+            guard try cosigns(node) else {
+                responsive.withLock { $0.removeAll { $0 == node } }
+                try await engine.reconfigurations.wait(above: seen)
+                continue
+            }
             let asked = ContinuousClock.now
             let size = callsItself(node) ? nil : try? await exchange(with: node)
             responsive.withLock { nodes in
@@ -72,6 +80,12 @@ final class CosignatureExchange: Sendable {
             try await waitForTurn(
                 of: node, cosigned, until: asked + heartbeat)
         }
+    }
+
+    private func cosigns(_ node: Identifier) throws -> Bool {
+        // A channel may not know one of its members' nodes yet.
+        guard let member = try finality.reader.directory.node(node)?.member else { return true }
+        return try finality.cosigners().contains(member)
     }
 
     func noteCall(of node: Identifier, isSlow: Bool) {
@@ -110,7 +124,13 @@ final class CosignatureExchange: Sendable {
                 }
                 continue
             }
-            let needed = try finality.required() - 1
+            let demand = finality.demand.height
+            let isCosigner = finality.isCosigner
+            if !isCosigner, !finality.isAwaited {
+                let pauseMs = CheckpointCosigner.observerPause.wholeMilliseconds
+                _ = await finality.demand.wait(above: demand, atMostMs: pauseMs)
+            }
+            let needed = try finality.rule().required - (isCosigner ? 1 : 0)
             if responsive.withLock({ $0.prefix(needed).contains(node) }) { return }
             let final = finality.finals.height
             try await Task.sleep(for: reserve)
@@ -141,10 +161,10 @@ final class CosignatureExchange: Sendable {
             answer.final.isEmpty
             ? nil : try Checkpoint(note: String(decoding: answer.final, as: UTF8.self))
         if peers.isLinkSlow, try await !catchesUp(with: final) { return nil }
-        try take(newest, from: node)
         if let final, final.size > finality.finals.height, final.size <= engine.head.tip.log.size {
             try take(final, from: node)
         }
+        try take(newest, from: node)
         guard newest.size == offered.size else { return nil }
         try forks.note(node, agrees: true)
         return newest.size
@@ -165,7 +185,7 @@ final class CosignatureExchange: Sendable {
         forks.noteOffer(of: node, isKnown: newest.size == offered.size)
         var answer = WireCheckpointAnswer()
         answer.newest = Array(newest.note.utf8).field
-        if let final = finality.newestFinal, final.size > newest.size {
+        if let final = finality.confirmed(), final.size > newest.size {
             answer.final = Array(final.note.utf8).field
         }
         return answer

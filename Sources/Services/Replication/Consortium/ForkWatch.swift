@@ -4,9 +4,9 @@ import LedgerRuntime
 import NodeSupport
 import Synchronization
 
-/// The members whose ledger differs from this node's. When they are most, this node is the one that
-/// left the history, and halts. With half, nothing can become final on either side, so it refuses
-/// writes. Fewer only raise a warning, or a liar could stop the others.
+/// The members whose ledger differs from this node's. When they are most of the validators, this
+/// node is the one that left the history, and halts. With half, nothing can become final on either
+/// side, so it refuses writes. Fewer only raise a warning, or a liar could stop the others.
 final class ForkWatch: Sendable {
     private let engine: LedgerEngine
     private let differing = Mutex<Set<Identifier>>([])
@@ -47,11 +47,12 @@ final class ForkWatch: Sendable {
         guard !agrees || !members.isEmpty,
             let member = try PeerDirectory(state: engine.state).node(node)?.member
         else { return }
-        let voters = try PeerDirectory(state: engine.state).members().filter { $0.until == nil }
+        let all = try PeerDirectory(state: engine.state).members().filter { $0.until == nil }
+        let voters = try Validators.rule(engine.state.overlay).validators
         let count = differing.withLock { differing in
             if agrees { differing.remove(member) } else { differing.insert(member) }
-            differing.formIntersection(voters.map(\.id))
-            return differing.count
+            differing.formIntersection(all.map(\.id))
+            return voters.count(where: differing.contains)
         }
         let isSplit =
             try count * 2 == voters.count && PeerDirectory(state: engine.state).isOrderedByEtcd()

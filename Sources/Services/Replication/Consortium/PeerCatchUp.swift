@@ -81,7 +81,8 @@ struct PeerCatchUp: Sendable {
         }
     }
 
-    private func take(
+    /// Delivers a peer's blocks up to a height.
+    func take(
         through end: UInt64, from address: PeerAddress, _ dialer: PeerDialer
     ) async throws {
         try await stream(from: address, dialer, isProxied: false) { message, height in

@@ -2,9 +2,11 @@ import Contracts
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import Ordering
 
 /// Compares the checkpoints of the node that orders with this node's own log, and cosigns those
-/// that agree.
+/// that agree. A member that is no validator only fetches the final ones, and seldom unless
+/// somebody waits.
 package struct CheckpointCosigner: Sendable {
     private let follower: Follower
     private let finality: Finality
@@ -25,6 +27,10 @@ package struct CheckpointCosigner: Sendable {
     private static let pauseMs = 100
     /// Added to it on a slow link: a poll takes about 3 kB.
     private static let slowPauseMs = 3_000
+    /// The same as `idleMs` for a member that is no validator, once the head is final.
+    static let observerIdleMs = 10_000
+    /// How long such a member lets new blocks gather, unless somebody waits for them.
+    static let observerPause = Duration.milliseconds(500)
 
     /// Works until it is cancelled, or the engine is halted.
     package func run(_ transport: PeerTransport) async {
@@ -32,21 +38,36 @@ package struct CheckpointCosigner: Sendable {
         let pauseMs = Self.pauseMs + (transport.isSlow ? Self.slowPauseMs : 0)
         while !Task.isCancelled, engine.halted == nil {
             var idleMs = Self.idleMs
+            let demand = finality.demand.height
             if follower.status.isConnected {
-                height = engine.heads.height
+                let tip = engine.head.tip
+                height = tip.height
                 // A failure is the connection's, and shows in the follower's status.
-                if (try? await once(transport)) != nil, engine.channel != NodeIdentity.channel,
-                    finality.finals.height == engine.head.tip.log.size
-                {
-                    idleMs = Self.channelIdleMs
+                let offered = try? await once(transport)
+                if let offered, offered < tip.log.size, finality.isCosigner {
+                    idleMs = Self.pauseMs
+                } else if offered != nil, finality.finals.height == engine.head.tip.log.size {
+                    if !finality.isCosigner {
+                        idleMs = finality.hearing.renewalMs(Self.observerIdleMs)
+                    }
+                    if engine.channel != NodeIdentity.channel { idleMs = Self.channelIdleMs }
                 }
             }
             try? await Task.sleep(for: .milliseconds(pauseMs))
-            _ = await engine.heads.wait(above: height, atMostMs: idleMs)
+            guard !finality.isAwaited else { continue }
+            try? await race(
+                { try await finality.demand.wait(above: demand) },
+                { [height, idleMs] in
+                    let isNews = await engine.heads.wait(above: height, atMostMs: idleMs)
+                    if isNews, !finality.isCosigner {
+                        try await Task.sleep(for: Self.observerPause)
+                    }
+                })
         }
     }
 
-    private func once(_ transport: PeerTransport) async throws {
+    /// - Returns: the size of the checkpoint that the ordering node offered.
+    private func once(_ transport: PeerTransport) async throws -> UInt64 {
         let asked = ContinuousClock.now
         let notes = try await transport.checkpoints()
         let checkpoint = try Checkpoint(note: notes.newest)
@@ -56,12 +77,15 @@ package struct CheckpointCosigner: Sendable {
         }
         guard try await agrees(checkpoint, leader),
             let height = try reader.height(sealedBySize: checkpoint.size)
-        else { return }
+        else { return checkpoint.size }
         let waitedMs = (ContinuousClock.now - asked) / .milliseconds(1)
+        // It may end a handover, which comes before cosigning anything later.
+        let final = try notes.final.map { try Checkpoint(note: $0) }
+        if let final, try await agrees(final, leader) { try finality.add(final) }
         var cosigned = checkpoint
         // A time outside the network's bound is applied, but not cosigned.
         let drift = try engine.state.parameters().driftMaxMs
-        if signer.isTimely(engine.unconfirmedTimeMs, driftMaxMs: drift),
+        if try finality.mayCosign(size: checkpoint.size),
             !isNewestMisdated(byMs: drift + UInt64(waitedMs))
         {
             cosigned.signatures.append(try signer.cosign(checkpoint, height: height))
@@ -70,9 +94,11 @@ package struct CheckpointCosigner: Sendable {
         } else {
             try finality.add(checkpoint)
         }
-        guard let final = notes.final else { return }
-        let other = try Checkpoint(note: final)
-        if try await agrees(other, leader) { try finality.add(other) }
+        // An ordering node that has lost its final checkpoint would repeat every handover.
+        if let own = finality.newestFinal, own.size > checkpoint.size {
+            try await transport.cosign(own.note)
+        }
+        return checkpoint.size
     }
 
     /// Whether the newest block arrived older than `boundMs`, which includes the time that its

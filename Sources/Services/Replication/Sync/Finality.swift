@@ -1,12 +1,12 @@
 import CivilTime
-import Contracts
+package import Contracts
 package import LedgerCore
 package import LedgerRuntime
 import NodeSupport
 import Synchronization
 
 /// Checkpoints with the members' cosignatures on them: which is the newest, and which the newest
-/// that is final, cosigned by the quorum of the members that the log up to it names.
+/// that is final, cosigned by the quorum of the validators that the log up to it names.
 package final class Finality: Sendable {
     let signer: CheckpointSigner
     let reader: LedgerReader
@@ -15,41 +15,15 @@ package final class Finality: Sendable {
     private let isOnEtcd = Atomic(false)
     /// The size of the newest final checkpoint, for those who wait for a larger one.
     let finals = HeadSignal(height: 0)
-    /// When a majority of the members was last heard.
+    /// Counts the calls of `wait` that found no final checkpoint at first.
+    let demand = HeadSignal(height: 0)
+    private let waiters = Atomic(0)
+    /// When a majority of the validators was last heard.
     package let hearing: QuorumLease
-    private let shared = Mutex(Shared())
+    private let shared = Mutex(CheckpointPool())
 
-    private struct Shared {
-        /// By size of the log, the newest few.
-        var checkpoints: [UInt64: Checkpoint] = [:]
-        var newest: Checkpoint?
-        var final: Checkpoint?
-        /// The largest checkpoint that each key cosigned, by the key's name.
-        var cosigned: [String: UInt64] = [:]
-        /// When each key last signed, in seconds since 1970, and the largest checkpoint with those
-        /// latest signatures.
-        var heard: [String: UInt64] = [:]
-        var youngest: Checkpoint?
-        /// The size of the checkpoint offered for cosigning, and since when.
-        var shown: (size: UInt64, since: ContinuousClock.Instant)?
-        /// This node's newest signatures, which need no verification.
-        var own: (checkpoint: Checkpoint, lines: [Line], at: ContinuousClock.Instant)?
+    private typealias Line = CheckpointPool.Line
 
-        /// The offered checkpoint, until it is final or its time is up.
-        var stillShown: Checkpoint? {
-            guard let shown, shown.size > final?.size ?? 0, shown.since + Finality.shownFor > .now
-            else { return nil }
-            return checkpoints[shown.size]
-        }
-    }
-
-    /// A valid signature and its time in seconds since 1970.
-    private typealias Line = (signature: NoteSignature, seconds: UInt64)
-
-    /// Checkpoints kept that are not yet final: at ten a second, some seconds of them.
-    private static let kept = 64
-    /// How long one checkpoint is offered unless it becomes final; distant nodes need a second.
-    private static let shownFor = Duration.seconds(5)
     /// Polling interval of a waiter when this node's own signature may suffice.
     private static let pollMs = 10
     /// How long this node reuses its signatures before signing again to show that it is alive.
@@ -83,20 +57,58 @@ package final class Finality: Sendable {
     /// The newest final checkpoint that is known, without signing a newer one.
     var newestFinal: Checkpoint? { shared.withLock { $0.final } }
 
-    /// When each other member last cosigned, by its own clock, in seconds since 1970.
-    var othersLastSigned: [UInt64] {
-        let own = [signer.origin, signer.memberKey.name]
-        return shared.withLock { $0.heard.filter { !own.contains($0.key) }.map(\.value) }
+    /// The newest checkpoint that is final, or that lets new validators begin.
+    package func confirmed() -> Checkpoint? { shared.withLock { $0.confirmed } }
+
+    /// Whether somebody waits for a final checkpoint.
+    var isAwaited: Bool { waiters.load(ordering: .relaxed) > 0 }
+
+    /// When each other validator last cosigned, by its own clock, in seconds since 1970.
+    func othersLastSigned() throws -> [UInt64] {
+        let others = try rule().validators.filter { $0 != member }.map(voters.name)
+        return shared.withLock { shared in others.compactMap { shared.heard[$0] } }
     }
 
-    /// How many members make the newest checkpoint final.
-    func required() throws -> Int {
-        try voters.quorum(size: .max).required(of: try voters.keys(size: .max).count)
+    /// Who makes the newest checkpoint final.
+    package func rule() throws -> FinalityRule { try voters.rule(size: .max) }
+
+    /// The members that cosign: the validators, and former ones for a while.
+    func cosigners() throws -> Set<Identifier> {
+        try voters.cosigners().union(handover()?.former.validators ?? [])
+    }
+
+    /// Whether this node's member is one of them.
+    var isCosigner: Bool {
+        FailureLog.attempt("reading the validators") { try cosigners().contains(member) } ?? true
+    }
+
+    private var member: Identifier { engine.keys.identity.member }
+
+    /// The oldest change of rule that the former validators are not known to have confirmed.
+    private func handover() throws -> CheckpointVoters.Handover? {
+        let confirmed = confirmed()?.size ?? 0
+        return try voters.handovers().first { $0.size > confirmed }
+    }
+
+    /// The checkpoint that they must cosign, with this node's signatures.
+    private func signedHandover() throws -> Checkpoint? {
+        guard let size = try handover()?.size, let root = try root(size: size) else { return nil }
+        let checkpoint = Checkpoint(origin: signer.origin, size: size, root: root)
+        return try merge(checkpoint, own: ownLines(on: checkpoint))
+    }
+
+    /// Whether this member cosigns a checkpoint of that size. It does not while the newest block is
+    /// dated ahead of its clock, nor beyond a handover that is still open.
+    func mayCosign(size: UInt64) throws -> Bool {
+        let drift = try engine.state.parameters().driftMaxMs
+        return try signer.isTimely(engine.unconfirmedTimeMs, driftMaxMs: drift)
+            && size <= handover()?.size ?? .max && isCosigner
     }
 
     /// What peers are asked to cosign where etcd orders. As with `toCosign`, it stays the same
     /// until it is final.
     func offer() throws -> Checkpoint {
+        if let handover = try signedHandover() { return try cosign(handover) }
         let log = engine.head.tip.log
         let held = shared.withLock { shared -> Checkpoint? in
             if let known = shared.stillShown { return known }
@@ -120,8 +132,7 @@ package final class Finality: Sendable {
         return known
     }
 
-    /// This node's signatures on a checkpoint of its log: as the log, and as a member unless the
-    /// newest block is dated ahead of its clock.
+    /// This node's signatures on a checkpoint of its log: as the log, and as a member if it may.
     private func ownLines(on checkpoint: Checkpoint) throws -> [Line] {
         if let own = shared.withLock({ $0.own }), own.checkpoint.size == checkpoint.size,
             own.at + Finality.signedFor > .now
@@ -135,10 +146,8 @@ package final class Finality: Sendable {
         guard let height, try reader.header(height)?.logSize == checkpoint.size - 1 else {
             throw MalformedBytes("checkpoint", .badField)
         }
-        let drift = try engine.state.parameters().driftMaxMs
         let lines = try signer.sign(
-            checkpoint, height: height,
-            isTimely: signer.isTimely(engine.unconfirmedTimeMs, driftMaxMs: drift))
+            checkpoint, height: height, isTimely: mayCosign(size: checkpoint.size))
         shared.withLock { $0.own = (checkpoint, lines, .now) }
         return lines
     }
@@ -148,8 +157,7 @@ package final class Finality: Sendable {
     package func newest() throws -> Checkpoint {
         let tip = engine.head.tip
         let tree = tip.log
-        let drift = try engine.state.parameters().driftMaxMs
-        let isTimely = signer.isTimely(engine.unconfirmedTimeMs, driftMaxMs: drift)
+        let isTimely = try mayCosign(size: tree.size)
         if orders {
             let own = try signer.checkpoint(
                 of: tree, height: tip.height, isTimely: isTimely)
@@ -171,6 +179,7 @@ package final class Finality: Sendable {
     /// It stays the same until it is final, even as the log grows. Nodes ask at different times, so
     /// otherwise too few would cosign the same one.
     package func toCosign() throws -> Checkpoint {
+        if orders, let handover = try signedHandover() { return handover }
         let newest = try newest()
         let name = signer.memberKey.name
         let tip = engine.head.tip
@@ -179,7 +188,8 @@ package final class Finality: Sendable {
         if orders, newest.size == tip.log.size,
             newest.signatures.contains(where: { $0.name == name })
         {
-            try add(newest.with(try signer.cosign(newest, height: tip.height)))
+            let bare = Checkpoint(origin: newest.origin, size: newest.size, root: newest.root)
+            _ = try merge(bare, own: ownLines(on: bare))
         }
         return shared.withLock { shared in
             if let known = shared.stillShown, known.size < newest.size { return known }
@@ -190,11 +200,14 @@ package final class Finality: Sendable {
     }
 
     /// The size of the newest final checkpoint, and when it was cosigned: the median of its
-    /// members' times, in seconds since 1970, which no single clock decides. `nil` where none is
+    /// validators' times, in seconds since 1970, which no single clock decides. `nil` where none is
     /// known.
     package func cosignedTime() throws -> (size: UInt64, seconds: UInt64)? {
         guard let final = try final() else { return nil }
-        let times = try voters.keys(size: final.size).compactMap { $0.verify(final) }
+        let validators = try voters.rule(size: final.size).validators
+        let times = try voters.keys(size: final.size, of: validators).compactMap {
+            $0.verify(final)
+        }
         return CosignedTime.median(times).map { (final.size, $0) }
     }
 
@@ -214,18 +227,18 @@ package final class Finality: Sendable {
         }
     }
 
-    /// How many blocks the newest one is ahead of what each member has cosigned; a member of whom
+    /// How many blocks the newest one is ahead of what each validator has cosigned; one of whom
     /// no cosignature has come since the start is missing.
     package func blocksBehind() throws -> [Identifier: UInt64] {
         if orders { _ = try newest() }
         let head = engine.head.tip.height
         let cosigned = shared.withLock { $0.cosigned }
         var behind = [Identifier: UInt64]()
-        for member in try PeerDirectory(state: engine.state).members() where member.until == nil {
-            guard let size = cosigned["\(signer.origin)/\(member.id)"],
+        for member in try rule().validators {
+            guard let size = cosigned[voters.name(member)],
                 let height = try reader.height(sealedBySize: size)
             else { continue }
-            behind[member.id] = head - min(height, head)
+            behind[member] = head - min(height, head)
         }
         return behind
     }
@@ -234,7 +247,11 @@ package final class Finality: Sendable {
     package func wait(covering leaf: UInt64, atMostMs ms: Int) async throws -> Checkpoint? {
         let end = ContinuousClock.now + .milliseconds(ms)
         // Where peers are asked anyway, signing for each waiter would only add checkpoints.
-        let isExchanged = try isSignedByAll && required() > 1
+        let isExchanged = try isSignedByAll && rule().required > 1
+        if let final = isExchanged ? newestFinal : try final(), final.size > leaf { return final }
+        waiters.add(1, ordering: .relaxed)
+        defer { waiters.subtract(1, ordering: .relaxed) }
+        demand.step()
         while true {
             if let final = isExchanged ? newestFinal : try final(), final.size > leaf {
                 return final
@@ -274,14 +291,11 @@ package final class Finality: Sendable {
 
     /// - Returns: the checkpoint with all known signatures.
     private func merge(_ checkpoint: Checkpoint, own: [Line]) throws -> Checkpoint {
-        let voters = try self.voters.keys(size: checkpoint.size)
-        let required = try self.voters.quorum(size: checkpoint.size).required(of: voters.count)
-        // An old checkpoint may predate some current members.
-        let members = try self.voters.keys(size: .max)
+        let members = try voters.keys(size: checkpoint.size)
         let logKeys = try logKeys(size: checkpoint.size)
         let drift = try engine.state.parameters().driftMaxMs
         let known = Set(shared.withLock { $0.checkpoints[checkpoint.size]?.signatures } ?? [])
-        let lines = (logKeys + voters).compactMap { key -> Line? in
+        let lines = (logKeys + members).compactMap { key -> Line? in
             let hash = key.hash
             let isOfKey = { (line: NoteSignature) in line.name == key.name && line.keyHash == hash }
             if let line = own.first(where: { isOfKey($0.signature) }) { return line }
@@ -295,83 +309,32 @@ package final class Finality: Sendable {
             else { return nil }
             return (signature, seconds)
         }
-        let signatures = lines.map(\.signature)
+        let rule = try voters.rule(size: checkpoint.size)
+        let former = try voters.handovers().first { $0.size == checkpoint.size }?.former
+        let open = try handover()?.size
+        // An old checkpoint may predate some current validators.
+        let current = try self.rule().validators.map(voters.name)
         let (merged, seconds) = shared.withLock { shared in
-            var merged =
-                shared.checkpoints[checkpoint.size]
-                ?? Checkpoint(
-                    origin: checkpoint.origin, size: checkpoint.size, root: checkpoint.root)
-            for key in voters where signatures.contains(where: { $0.name == key.name }) {
-                shared.cosigned[key.name] = max(
-                    shared.cosigned[key.name] ?? 0, checkpoint.size)
+            let merged = shared.add(lines, on: checkpoint)
+            let names = Set(merged.signatures.map(\.name))
+            func meets(_ rule: FinalityRule) -> Bool {
+                rule.validators.count { names.contains(voters.name($0)) } >= rule.required
             }
-            for signature in signatures {
-                // The log's key changes when etcd takes over from the founder's node.
-                merged.signatures.removeAll {
-                    $0.name == signature.name && $0.keyHash != signature.keyHash
-                }
-                if !merged.signatures.contains(where: { $0.name == signature.name }) {
-                    merged.signatures.append(signature)
-                }
-            }
-            keep(merged, voters: voters, required: required, &shared)
-            refresh(checkpoint, lines, &shared)
-            return (merged, majorityHeard(members, shared))
+            let isConfirmed = meets(former ?? rule)
+            shared.note(
+                merged, isConfirmed: isConfirmed, isFinal: isConfirmed && meets(rule),
+                handover: open)
+            return (merged, shared.majorityHeard(current, own: voters.name(member)))
         }
         if let final = newestFinal, final.size > finals.height { finals.move(to: final.size) }
         if let seconds { hearing.note(atMs: CosignedTime.milliseconds(seconds)) }
         return merged
     }
 
-    /// Keeps each signer's latest signature and time.
-    private func refresh(_ checkpoint: Checkpoint, _ lines: [Line], _ shared: inout Shared) {
-        if checkpoint.size > shared.youngest?.size ?? 0 {
-            shared.youngest = Checkpoint(
-                origin: checkpoint.origin, size: checkpoint.size, root: checkpoint.root)
-        }
-        for (signature, seconds) in lines {
-            let isYoungest = seconds >= shared.heard[signature.name] ?? 0
-            if isYoungest { shared.heard[signature.name] = seconds }
-            guard checkpoint.size == shared.youngest?.size else { continue }
-            let isThere = shared.youngest?.signatures.contains { $0.name == signature.name }
-            guard isYoungest || isThere == false else { continue }
-            shared.youngest?.signatures.removeAll { $0.name == signature.name }
-            shared.youngest?.signatures.append(signature)
-        }
-    }
-
-    /// The newest moment at which so many others had signed that they are a majority together with
-    /// this node's member, in seconds since 1970.
-    private func majorityHeard(_ voters: [NoteKey], _ shared: Shared) -> UInt64? {
-        let others = voters.filter { $0.name != signer.memberKey.name }
-        let times = others.compactMap { shared.heard[$0.name] }.sorted(by: >)
-        // A lone member is a majority by itself; a removed one does not count.
-        let isStruck = others.count == voters.count
-        let needed = voters.count / 2 + (isStruck ? 1 : 0)
-        guard needed > 0 else { return shared.heard[signer.memberKey.name] }
-        return times.count >= needed ? times.prefix(needed).last : nil
-    }
-
-    private func keep(
-        _ merged: Checkpoint, voters: [NoteKey], required: Int, _ shared: inout Shared
-    ) {
-        shared.checkpoints[merged.size] = merged
-        if merged.size >= shared.newest?.size ?? 0 { shared.newest = merged }
-        let signed = voters.count { key in merged.signatures.contains { $0.name == key.name } }
-        if signed >= required, merged.size >= shared.final?.size ?? 0 {
-            shared.final = merged
-        }
-        let oldest = shared.final?.size ?? 0
-        shared.checkpoints = shared.checkpoints.filter { $0.key >= oldest }
-        while shared.checkpoints.count > Finality.kept, let first = shared.checkpoints.keys.min() {
-            shared.checkpoints[first] = nil
-        }
-    }
-
     /// The keys with which this log's newest checkpoints are checked: the log's own, of the node
-    /// that orders, and every member's.
+    /// that orders, and every validator's.
     package func keys() throws -> [NoteKey] {
-        let members = try voters.keys(size: .max)
+        let members = try voters.keys(size: .max, of: rule().validators)
         if orders { return [signer.logKey] + members }
         let newest = shared.withLock { $0.newest }
         let log = try logKeys(size: .max).first { key in newest.flatMap { key.verify($0) } != nil }

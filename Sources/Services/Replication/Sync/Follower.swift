@@ -12,7 +12,7 @@ package final class Follower: Sendable {
     private let engine: LedgerEngine
     private let reader: LedgerReader
     private let ordering: FollowedOrdering
-    private let signatures: SignatureLog
+    let signatures: SignatureLog
     /// `DIR/evidence`: contradictions that other nodes signed.
     private let evidenceFolder: String
     private let clock: @Sendable () -> UInt64
@@ -79,14 +79,11 @@ package final class Follower: Sendable {
     /// Follows until it is cancelled, the engine is halted, or the other node turns out to be
     /// another member's on a ledger that has moved to etcd.
     package func run(_ transport: PeerTransport) async {
-        // Other peers may have brought blocks since the last run.
-        last.withLock {
-            if $0.height < engine.head.tip.height {
-                $0 = (engine.head.tip.height, engine.head.tip.hash)
-            }
-        }
         var pause = Follower.pauseMsMin
         while !Task.isCancelled, engine.halted == nil {
+            // Other peers may have brought blocks since the last connection.
+            let tip = engine.head.tip
+            last.withLock { if $0.height < tip.height { $0 = (tip.height, tip.hash) } }
             let before = clock()
             shared.withLock { $0.connectionHeardMs = before }
             do {
@@ -114,7 +111,8 @@ package final class Follower: Sendable {
             if let lost = lost() {
                 try? await transport.showLost(lost)
                 await FailureLog.attempt("returning lost blocks to the ordering node") {
-                    try await transport.returnBlocks?(lostBlocks(isSlow: transport.isSlow))
+                    try await transport.returnBlocks?(
+                        blocks(after: status.leaderHeight, isSlow: transport.isSlow))
                 }
             }
             // A connection that held for a while is tried again at once.
@@ -133,9 +131,9 @@ package final class Follower: Sendable {
         return signatures.read(tip.height, headerBytes: headerBytes)
     }
 
-    /// The next blocks that the ordering node lacks, with its signatures: a few seconds' transfer.
-    private func lostBlocks(isSlow: Bool) throws -> [UInt8] {
-        var height = status.leaderHeight + 1
+    /// The next blocks with the ordering node's signatures: a few seconds' transfer.
+    func blocks(after known: UInt64, isSlow: Bool) throws -> [UInt8] {
+        var height = min(known, engine.heads.height) + 1
         var bytes = [UInt8]()
         while let block = try reader.block(height),
             let head = signatures.read(height, headerBytes: block.headerBytes)

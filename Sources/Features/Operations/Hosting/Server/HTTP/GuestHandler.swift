@@ -20,14 +20,16 @@ struct GuestHandler: RouteHandler {
         for guest in try Guest.all(of: node.configuration.directory) {
             entries.append(await entry(guest))
         }
-        let members = try node.peers.members().filter { $0.until == nil }.map { "\($0.id)" }
+        let rule = try node.finality.rule()
+        let members = rule.validators.map { "\($0)" }
         let own = entries.compactMap(\.member) + ["\(node.identity.member)"]
         let held = members.count(where: own.contains)
-        let required = try Consensus.quorum(node.engine.state.overlay).required(of: members.count)
+        let all = try node.peers.members().count { $0.until == nil }
+        let noun = members.count == all ? "member" : "validator"
         var summary =
-            "This machine holds the keys of \(held) of \(Counted.text(members.count, "member")), "
-            + "and finality needs \(required)."
-        if held >= required { summary += " It can make a block final alone." }
+            "This machine holds the keys of \(held) of \(Counted.text(members.count, noun)), "
+            + "and finality needs \(rule.required)."
+        if held >= rule.required { summary += " It can make a block final alone." }
         return GuestReport(guests: entries, summary: summary)
     }
 
