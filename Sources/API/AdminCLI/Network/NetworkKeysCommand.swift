@@ -9,10 +9,10 @@ import NodeSupport
 struct NetworkKeysCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "keys",
-        abstract: "Print the members' checkpoint keys, for `cairn verify --trust`.",
+        abstract: "Print the validators' checkpoint keys, for `cairn verify --trust`.",
         discussion: """
             Prints one key per line, named after its member's id. Verifying proofs with these keys \
-            relies on a majority of these members, not on any server. A node could return false \
+            relies on a quorum of these members, not on any server. A node could return false \
             keys, so compare the output of several members' nodes, or confirm each key with its \
             member. If the network's quorum is two thirds, the last line is `quorum two-thirds`, \
             which requires more than two thirds of the keys.

@@ -7,16 +7,20 @@ import LedgerCore
 
 struct NetworkOrderingCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        "network ordering", "Show what orders transactions, or move ordering to etcd.",
+        "network ordering",
+        "Show what orders transactions, move ordering to etcd, or replace the orderer.",
         examples: "", "etcd --endpoints https://etcd.example.org:2379",
-        subcommands: [OrderingShowCommand.self, OrderingEtcdCommand.self],
+        subcommands: [
+            OrderingShowCommand.self, OrderingEtcdCommand.self, OrderingReplaceCommand.self,
+            OrderingApproveCommand.self,
+        ],
         defaultSubcommand: OrderingShowCommand.self)
 }
 
 struct OrderingShowCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network ordering show",
-        "Show what orders transactions, since which block, and the finality quorum.",
+        "Show what orders transactions, since which block, and who makes blocks final.",
         examples: "--json")
 
     @OptionGroup var channel: ChannelOptions
@@ -27,14 +31,27 @@ struct OrderingShowCommand: AsyncParsableCommand {
         try await server.withClient { client, _ in
             let rules = try await client.ordering(channel: channel.channel)
             guard !output.json else { return Output.json(Self.json(rules)) }
-            let what = rules.endpoints.isEmpty ? "local (the founder's node)" : "etcd"
+            func names(_ ids: [Identifier]) async throws -> String {
+                let roll = try await client.contracts(channel: channel.channel).roll
+                let names = roll.filter { ids.contains($0.id) }.map(\.name)
+                return TerminalText.escaped(names.sorted().joined(separator: ", "))
+            }
+            var what = rules.endpoints.isEmpty ? "local (the founder's node)" : "etcd"
+            if let orderer = rules.orderer, rules.since > 0 {
+                what = "local (the node of \(try await names([orderer])))"
+            }
             Output.line("ordering   \(what), since block \(rules.since)")
             if !rules.endpoints.isEmpty {
                 Output.line(
                     TerminalText.escaped("endpoints  \(rules.endpoints.joined(separator: ","))"))
             }
-            let required = rules.quorum.required(of: rules.members)
-            Output.line("quorum     \(rules.quorum.name), \(required) of \(rules.members) members")
+            let count = rules.validatorCount
+            let share = "\(rules.quorum.required(of: count)) of \(count)"
+            guard count < rules.members else {
+                return Output.line("quorum     \(rules.quorum.name), \(share) members")
+            }
+            Output.line("quorum     \(rules.quorum.name), \(share) validators")
+            Output.line("validators \(try await names(rules.validators))")
         }
     }
 
@@ -42,7 +59,8 @@ struct OrderingShowCommand: AsyncParsableCommand {
         JSONObject.report([
             "ordering": rules.endpoints.isEmpty ? "local" : "etcd", "since": rules.since,
             "endpoints": rules.endpoints, "quorum": rules.quorum.name,
-            "required": rules.quorum.required(of: rules.members), "members": rules.members,
+            "required": rules.quorum.required(of: rules.validatorCount), "members": rules.members,
+            "validators": rules.validators.map(\.description),
         ]).bytes
     }
 }
@@ -80,11 +98,11 @@ struct OrderingEtcdCommand: AsyncParsableCommand {
 struct NetworkQuorumCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "network quorum",
-        "Set how many members must cosign to make a block final, by majority decision.",
+        "Set the finality quorum of two or three members, by majority decision.",
         discussion: """
-            With two-thirds, more than two thirds of the members must cosign. A lying ordering \
-            service and fewer than a third of the members then cannot make two histories final. \
-            With three members or fewer, finality then needs all of them.
+            With two-thirds, all of them must cosign a block to make it final, so that a lying \
+            orderer cannot make two histories final. From four members on, the quorum is always two \
+            thirds of the validators; see `cairn network validators`.
             """, examples: "two-thirds")
 
     @Argument(
@@ -103,10 +121,56 @@ struct NetworkQuorumCommand: AsyncParsableCommand {
         let contract = ("members", Consensus.membersVersion)
         try await acting.decide(of: contract, "the quorum is \(quorum.name)") { status, client in
             try status.requireConsensusCommands()
-            guard try await client.ordering(channel: acting.channel.channel).quorum != quorum else {
+            let rules = try await client.ordering(channel: acting.channel.channel)
+            guard rules.quorum != quorum else {
                 throw CommandFailure.unchanged("the quorum is already \(quorum.name)")
             }
+            guard
+                rules.members < Validators.seats.lowerBound
+                    || !status.runs("members", Validators.membersVersion)
+            else {
+                throw CommandFailure(
+                    .refused, "quorum-fixed", "from four members on, the quorum is two thirds",
+                    hint: "`cairn network validators` chooses the members that cosign")
+            }
             return Act.setQuorum(quorum)
+        }
+    }
+}
+
+struct NetworkValidatorsCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        "network validators",
+        "Name the members whose cosignatures make a block final, by majority decision.",
+        discussion: """
+            More than two thirds of the validators must cosign: three of four, or five of seven. \
+            Choose independent members whose nodes are always on, and no hosted guests. The \
+            present validators cosign the change before it takes effect. \
+            `cairn network ordering` shows them.
+            """, examples: "Hospital Clinic Pharmacy Insurer")
+
+    @Argument(help: "Four to seven members, by name or id.") var members: [String]
+    @OptionGroup var acting: Acting
+
+    func run() async throws {
+        let version = Validators.membersVersion
+        try await acting.decide(of: ("members", version), "named the validators") {
+            status, client in
+            try status.requireConsensusCommands(version)
+            var named = Set<Identifier>()
+            for member in members {
+                named.insert(try await MemberLookup.find(member, client, acting.channel.channel).id)
+            }
+            guard Validators.seats.contains(named.count) else {
+                throw CommandFailure.usage(
+                    "expected four to seven different members, not \(named.count)",
+                    hint: "four validators tolerate one that fails, and seven tolerate two")
+            }
+            let seated = try await client.ordering(channel: acting.channel.channel).validators
+            guard named != Set(seated) else {
+                throw CommandFailure.unchanged("these members are the validators already")
+            }
+            return Act.nameValidators(Array(named))
         }
     }
 }
@@ -135,8 +199,7 @@ struct EtcdCheck: ParsableArguments {
 extension ContractsStatus {
     /// Throws, with a hint on which commands to run, unless the ledger supports votes on ordering
     /// and quorum.
-    fileprivate func requireConsensusCommands() throws {
-        let version = Consensus.membersVersion
+    func requireConsensusCommands(_ version: UInt32 = Consensus.membersVersion) throws {
         guard !runs("members", version) else { return }
         var hint =
             "upgrade every member's node, run `cairn network activate` (on a busy ledger with "
