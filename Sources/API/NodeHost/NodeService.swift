@@ -6,8 +6,8 @@ import ServiceLifecycle
 package struct NodeService: Service {
     package let node: CairnNode
     package let logger: Logger
-    /// Connections to the ordering node; `nil` if this node orders.
-    private let client: LeaderClients?
+    /// Connections to the ordering node, made once another node orders.
+    private let client: LeaderClients
     /// The addresses that `--partner` names.
     private let partners: [HTTPURL]
     /// Connections to all other nodes.
@@ -63,7 +63,7 @@ package struct NodeService: Service {
                 // failed.
                 try await withTaskCancellationOrGracefulShutdownHandler {
                     try await node.run(
-                        client.map(PeerWiring.transport), outside: OutsideTransport(outside),
+                        PeerWiring.transport(client), outside: OutsideTransport(outside),
                         dialer: dialer)
                 } onCancelOrGracefulShutdown: {
                     node.stop()
@@ -78,7 +78,7 @@ package struct NodeService: Service {
     }
 
     private func shutdown() async {
-        await client?.shutdown()
+        await client.shutdown()
         await peers.shutdown()
         await outside.shutdown()
     }

@@ -274,7 +274,10 @@ package struct PeerResponder: Sendable {
         var answer = WireKnockAnswer()
         answer.member = member.bytes.field
         answer.state = isAdmitted ? .admitted : .pending
-        if node.follower != nil { answer.orderingURL = node.identity.membership?.url ?? "" }
+        // After a replacement, the joining node learns from this one who orders.
+        if node.follower != nil, node.engine.replacement == nil {
+            answer.orderingURL = node.identity.membership?.url ?? ""
+        }
         return Response.bytes(Wire.encode(answer), mediaType: Response.protobuf)
     }
 
@@ -297,7 +300,7 @@ package struct PeerResponder: Sendable {
     private func checkpoint(of ledger: ChannelLedger) throws -> Response {
         var answer = WireCheckpointAnswer()
         answer.newest = Array(try ledger.finality.toCosign().note.utf8).field
-        if let final = try ledger.finality.final() { answer.final = Array(final.note.utf8).field }
+        if let final = ledger.finality.confirmed() { answer.final = Array(final.note.utf8).field }
         return Response.bytes(Wire.encode(answer), mediaType: Response.protobuf)
     }
 }

@@ -14,8 +14,8 @@ enum MemberRemoval {
         guard let entry = try state.value(.member(id), as: WireMemberState.self), !entry.isStruck
         else { throw Refusal(.unknownSubject) }
         if try Consensus.etcd(state) == nil {
-            // Under local ordering, a founder cannot be removed, because its node orders.
-            guard entry.since > 0 else { throw Refusal(.memberOrders) }
+            // Under local ordering, the member whose node orders cannot be removed.
+            guard try !OrdererReplacement.orders(entry, state) else { throw Refusal(.memberOrders) }
         } else if try state.value(.roll, as: WireMembersRoll.self)?.members.count == 1 {
             throw Refusal(.lastMember)
         }

@@ -21,7 +21,7 @@ struct NetworkCommand: ParsableCommand {
               cairn network contracts
               cairn network activate
               cairn network ordering etcd --endpoints https://etcd.example.org:2379
-              cairn network quorum two-thirds
+              cairn network validators Hospital Clinic Pharmacy Insurer
               cairn network pause records --policy "role:privacy-officer within 2 days"
               cairn network approve 9ac1…
             """,
@@ -34,6 +34,7 @@ struct NetworkCommand: ParsableCommand {
             NetworkKeysCommand.self, NetworkAuthoritiesCommand.self, NetworkStrikeCommand.self,
             NetworkRoleCommand.self, NetworkOrderingCommand.self, NetworkQuorumCommand.self,
             NetworkAddNodeCommand.self, NetworkRetireNodeCommand.self, NetworkKindCommand.self,
+            NetworkValidatorsCommand.self,
         ])
 }
 

@@ -48,6 +48,15 @@ package enum ActWords {
             return "retire an older \(kind(end.key)) key of node \(Hex.encode(end.node))"
         case .useEtcd(let use): return "order on etcd at \(use.endpoints.joined(separator: ", "))"
         case .setQuorum(let set): return "set the finality quorum to \(set.quorum.name)"
+        case .nameValidators(let name):
+            let members = name.members.map { "member \(Hex.encode($0))" }
+            return "name as validators \(members.joined(separator: ", "))"
+        case .replaceOrderer(let replace):
+            let orderer =
+                replace.endpoints.isEmpty
+                ? "node \(Hex.encode(replace.node)) at \(replace.url)"
+                : "etcd at \(replace.endpoints.joined(separator: ", "))"
+            return "replace the orderer after block \(replace.height) with \(orderer)"
         case nil: return nil
         }
     }

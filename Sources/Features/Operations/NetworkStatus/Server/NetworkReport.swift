@@ -105,8 +105,9 @@ struct OrderingHealth: Codable, Sendable {
         let status = node.consortium.status
         let engine = node.engine
         let name = { (id: Identifier?) in members.first { $0.id == id }?.name ?? "another member" }
-        let leader = try node.identity.leader.flatMap { try node.peers.node($0)?.member }
-        let orderer = status != nil ? "etcd" : node.follows ? "\(name(leader))'s node" : "this node"
+        let leader = try engine.leader.flatMap { try node.peers.node($0)?.member }
+        let orderer =
+            status != nil ? "etcd" : engine.isLeader ? "this node" : "\(name(leader))'s node"
         let space = engine.isWaitingForSpace ? "no disk space is left for the next block" : nil
         let refusal = engine.halted?.message ?? engine.held?.message ?? space
         let follows = node.followStatus
@@ -158,19 +159,24 @@ struct FinalityHealth: Codable, Sendable {
     let summary: String
 
     init(_ node: CairnNode, _ all: [PeerDirectory.Member]) throws {
-        let rule = try Consensus.quorum(node.engine.state.overlay)
-        quorum = rule.name
+        let rule = try node.finality.rule()
+        quorum = rule.quorum.name
         members = all.count { $0.until == nil }
-        required = rule.required(of: members)
+        required = rule.required
         let head = node.engine.head.tip.height
         let final = try node.finality.final().flatMap {
             try node.reader.height(sealedBySize: $0.size)
         }
         blocksBehind = head - min(final ?? 0, head)
-        let words = rule == .majority ? "a majority" : "more than two thirds"
+        let words = rule.quorum == .majority ? "a majority" : "more than two thirds"
+        let noun = rule.validators.count == members ? "member" : "validator"
+        // With two members, a majority is both.
+        let limit =
+            rule.quorum == .majority && members > 2
+            ? " A majority guards against failures, but not against a lying orderer." : ""
         let open = Counted.text(Int(clamping: blocksBehind), "block")
         summary =
-            "Finality needs \(required) of \(Counted.text(members, "member")) (\(words)). "
-            + (blocksBehind == 0 ? "All blocks are final." : "Not final yet: \(open).")
+            "Finality needs \(required) of \(Counted.text(rule.validators.count, noun)) (\(words)). "
+            + (blocksBehind == 0 ? "All blocks are final." : "Not final yet: \(open).") + limit
     }
 }

@@ -28,7 +28,7 @@ final class StatusExchange: Sendable {
     /// the ordering node reported.
     func own(_ consortium: Consortium) -> NodeStatus {
         let height = engine.head.tip.height
-        let leader = engine.keys.identity.leader
+        let leader = engine.leader
         let newest =
             consortium.status.map { $0.height ?? 0 }
             ?? leader.flatMap { table.entries[$0]?.status.height } ?? 0

@@ -71,7 +71,8 @@ extension VoteHandler {
         let contracts = try state.contracts().contracts
             .filter { !["members", "emergency"].contains($0.name) }
         let quorum = try Consensus.quorum(state.overlay)
-        let quorums = [WireFinalityQuorum.majority, .twoThirds].filter { $0 != quorum }
+        let isFixed = try Validators.fixQuorum(state.overlay)
+        let quorums = [WireFinalityQuorum.majority, .twoThirds].filter { $0 != quorum && !isFixed }
         let others = try node.peers.members()
             .filter { $0.until == nil && $0.id != node.identity.member }
         // `approvals` cannot be paused, since the vote to resume it would need that contract.
@@ -86,6 +87,7 @@ extension VoteHandler {
                 "quorum", "Change the finality quorum", Consensus.membersVersion,
                 "Members that must cosign a block", quorums.map { ($0.name, words([$0.name])) }
             ) { WireFinalityQuorum(name: $0).map(Act.setQuorum) },
+            try validatorsMotion(),
             choice("pause", "Pause a contract", 2, "Contract", running.map { ($0.name, $0.name) }) {
                 Act.pause($0)
             },
