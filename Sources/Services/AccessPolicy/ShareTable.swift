@@ -5,6 +5,7 @@ package import FoundationEssentials
 package import LedgerCore
 package import LedgerRuntime
 package import Ordering
+package import RecordStore
 import Synchronization
 package import Vault
 
@@ -18,6 +19,8 @@ package final class ShareTable: Sendable {
         var hasHad = false
         /// Incoming shares by local patient id, where known.
         var bases: [Identifier: Set<Digest>] = [:]
+        /// Incoming shares that return the answer to an order, by the answer's record.
+        var answers: [Identifier: Set<Digest>] = [:]
         /// Shares suspended because the patient objects to this member.
         var withheld: Set<Digest> = []
         /// Patients' partial objections to this member, by share.
@@ -229,9 +232,33 @@ package final class ShareTable: Sendable {
     /// Takes note of whose records another member's share is about.
     package func note(_ id: Digest, _ terms: WireShareTerms, _ keystore: Keystore) throws {
         named.note(id, terms)
-        guard !terms.isOfOne, let patient = Identifier(terms.patient) else { return }
+        guard let patient = Identifier(terms.patient) else { return }
+        guard !terms.isOfOne else { return try note(id, terms, ofOne: patient) }
         let subject = try keystore.patient(named: "\(patient)") { nil }
         state.withLock { _ = $0.bases[subject, default: []].insert(id) }
+    }
+
+    /// An answer is addressed to its requester. A disclosure, unlike it, has a legal ground.
+    private func note(_ id: Digest, _ terms: WireShareTerms, ofOne record: Identifier) throws {
+        guard !terms.provision.person.isEmpty, terms.legal.isEmpty,
+            try ledger.basis(id)?.opened.kind == AccessRule.Kind.order.rawValue
+        else { return }
+        state.withLock { _ = $0.answers[record, default: []].insert(id) }
+    }
+
+    /// Whether a copy answers an order of this member, whichever share brought it first.
+    package func isAnswer(_ copy: AccessedData, atMs now: UInt64) -> Bool {
+        state.withLock { state in
+            guard let custodian = copy.share.flatMap({ state.shares[$0]?.custodian }) else {
+                return false
+            }
+            return (state.answers[copy.record] ?? []).contains { id in
+                guard let share = state.shares[id], !state.withheld.contains(id) else {
+                    return false
+                }
+                return share.custodian == custodian && !share.isOver(atMs: now)
+            }
+        }
     }
 
     /// Takes note of what the patient behind a share forbids this member.

@@ -75,3 +75,12 @@ package enum OrderMark: String {
         }
     }
 }
+
+extension RecordIndex {
+    /// The orders and prescriptions here that a record answers. Safe in a scope.
+    package func orders(of answer: Identifier) throws -> [FoundRecord] {
+        try ["based-on", "basedon", "prescription"].flatMap { try references($0, of: answer) }
+            .filter { OrderMark.isOrder($0.type) }
+            .compactMap { try found(type: $0.type, fhirID: $0.id) }
+    }
+}

@@ -52,8 +52,8 @@ import Testing
                 order, for: "Preliminary result", "6.50 mmol/L", "Critical high", ">Low<", "De Wit")
             try await doctor.wait("/home", for: order, "Critical · Preliminary")
             try await doctor.wait("/inbox", for: order, "A critical result awaits")
-            #expect(try await !colleague.get(order).shows("6.50"))
-            #expect(try await colleague.post(order + "/acknowledge").status == 409)
+            #expect(try await colleague.get(order).shows("6.50"))
+            #expect(try await !colleague.get("/home").shows(order))
             #expect(try await doctor.get(order + "/cancel").status == 409)
 
             // Nobody acknowledges what they have not seen.
@@ -130,10 +130,10 @@ import Testing
             try await stage.network.pass(ms: 12 * 60_000)
             #expect(try await supervisor.get("/home").shows("Escalated", order, "Dr. Solberg"))
             #expect(try await head.get("/escalations").shows("Nothing is escalated"))
-            #expect(try await mailed() == [supervisor.id])
+            #expect(try await mailed() == [supervisor.id, site.administrator.id])
             let listener = try #require(try node.access.listener(supervisor.id, .treat))
             let news = try await node.access.news(after: place, for: listener).news
-            #expect(news.map(\.notice.kind) == [.resultEscalated])
+            #expect(Set(news.map(\.notice.kind)) == [.criticalResult, .resultEscalated])
 
             try await stage.network.pass(ms: 30 * 60_000)
             let told = try await head.get("/escalations")

@@ -14,7 +14,7 @@ import struct LedgerCore.Digest
 /// Orders to another member, and what comes back.
 @Suite("Orders", .features, .timeLimit(.minutes(5)))
 struct OrderTests {
-    @Test func aResultReachesWhoOrderedItAndNotTheirColleague() async throws {
+    @Test func aResultBelongsToTheChartInWhichItWasOrdered() async throws {
         let nodes = try await TwoNodes()
         let (hospital, laboratory) = try await nodes.parties()
         let patient = try await hospital.put("Patient", "41")
@@ -58,9 +58,8 @@ struct OrderTests {
         let late = try await laboratory.put("Observation", "x", Self.finding("Patient/\(patient)"))
         try await arrives("Observation/\(late)")
         let colleague = Viewer(hospital.node, [.practitioner])
-        #expect(try await colleague.refusal("Observation/\(result)")?.code == .notFound)
-        #expect(try await colleague.search("Observation", "patient=41").total == 1)
-        #expect(try await hospital.served("Observation", "\(result)") == nil)
+        #expect(try await colleague.refusal("Observation/\(result)") == nil)
+        #expect(try await colleague.search("Observation", "patient=41").total == 3)
 
         _ = try await Self.order("hiv", "revoked", at: hospital)
         try await TwoNodes.eventually("nobody there has the order") {
@@ -119,8 +118,7 @@ struct OrderTests {
         }
         #expect(try await doctor.search("MedicationDispense", "patient=41").total == 1)
         let colleague = Viewer(hospital.node, [.practitioner])
-        #expect(
-            try await colleague.refusal("MedicationDispense/\(dispensed)")?.code == .notFound)
+        #expect(try await colleague.refusal("MedicationDispense/\(dispensed)") == nil)
         _ = try await prescribe("stopped")
         try await Self.eventually("nobody there has the prescription") {
             try await pharmacy.served("MedicationRequest", "\(prescription)") == nil

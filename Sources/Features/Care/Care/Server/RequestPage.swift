@@ -76,7 +76,7 @@ struct RequestPage: CareHandler {
                     empty: localized("Nothing is attached."))
             }
             if hasAnswers || !isRecipient(request) && !request.isOnPaper {
-                Self.answers(all, isVisible: isOwn || request.isCopy, &html)
+                Self.answers(all, &html)
             }
             if let letter {
                 letter(&html)
@@ -252,7 +252,7 @@ struct RequestPage: CareHandler {
         }
     }
 
-    private static func answers(_ all: [Consultation], isVisible: Bool, _ html: inout HTML) {
+    private static func answers(_ all: [Consultation], _ html: inout HTML) {
         html.section(localized("Answers"), id: "answers") { html in
             html.element("div", [("class", "sides")]) { html in
                 for one in all {
@@ -263,10 +263,7 @@ struct RequestPage: CareHandler {
                         let state =
                             one.isOpen
                             ? localized("No answer yet.") : localized("Closed without an answer.")
-                        html.paragraph(
-                            isVisible || one.colleague != nil
-                                ? state : localized("Answers go only to the doctor who asked."),
-                            style: "quiet")
+                        html.paragraph(state, style: "quiet")
                     }
                 }
             }

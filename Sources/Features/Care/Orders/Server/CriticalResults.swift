@@ -83,9 +83,9 @@ final class CriticalResults: ResultSource {
         return (all, sifted.isComplete, sifted.isCut)
     }
 
-    /// This member's recent critical results that are on no doctor's or nurse's own list. It
-    /// includes those that a correction has made harmless, because somebody may have acted on the
-    /// first value.
+    /// The recent critical results, this member's and the answers to its orders, that are on no
+    /// doctor's or nurse's own list. It includes those that a correction has made harmless, because
+    /// somebody may have acted on the first value.
     ///
     /// - Parameters:
     ///   - reader: `nil` to search with the node's own rights.
@@ -95,16 +95,24 @@ final class CriticalResults: ResultSource {
     {
         let recent = DateMatch.within(days: Self.recentDays, of: access.clock())
         let clauses: [IndexClause] = [
-            .lastUpdated(anyOf: [recent]), CopyMark.absent,
+            .lastUpdated(anyOf: [recent]),
             .not(.date(parameter: "date", anyOf: [.before(recent.lowMs - Self.historyMs)])),
         ]
-        let found = try ResultPart.types.map { type in
-            let clauses =
-                clauses + [.not(type == "Observation" ? Self.anyVitalSign : Self.vitalSigns)]
+        func latest(_ type: String, _ origin: IndexClause) throws -> [FoundRecord] {
+            let signs = type == "Observation" ? Self.anyVitalSign : Self.vitalSigns
+            let clauses = clauses + [origin, .not(signs)]
             let latest = try newest(type, clauses, reader)
             guard latest.count == Self.siftedMax, !known.isEmpty else { return latest }
             let displaced = Array(Set(known).subtracting(latest.map(\.row.record)))
             return try latest + newest(type, clauses + [.record(anyOf: displaced)], reader)
+        }
+        var found = try ResultPart.types.map { try latest($0, CopyMark.absent) }
+        if access.shares.mayHaveCopies {
+            found += try ResultPart.types.map { type in
+                try latest(type, .not(CopyMark.absent)).filter {
+                    access.shares.isAnswer($0.data, atMs: access.clock())
+                }
+            }
         }
         let revised = try found.joined().filter {
             try $0.row.version > 1 && wasAcknowledged($0.row)

@@ -1,7 +1,7 @@
 import CairnKit
 
 extension Notice.Kind {
-    /// A result of one's order awaits acknowledgement: the ServiceRequest's id.
+    /// A result of one's order or a colleague's awaits acknowledgement: the ServiceRequest's id.
     static let resultAwaits = Notice.Kind(
         "result-awaits", isAwaited: true, headline: "A result awaits your acknowledgement",
         aboutType: "ServiceRequest"
@@ -32,8 +32,8 @@ extension Notice.Kind {
     ) { _ in "a colleague has not acknowledged a critical result; see /escalations in the console" }
 }
 
-/// Notifies requesters of their results, and their superiors of critical results that stay
-/// unacknowledged.
+/// Notifies requesters of their results, and the other doctors and superiors of those that a
+/// requester leaves unacknowledged.
 final class ResultNotices: RecordNoticeSource {
     /// A critical result that has been escalated to one of its requester's superiors.
     struct Escalation: Sendable {
@@ -67,10 +67,54 @@ final class ResultNotices: RecordNoticeSource {
     func awaiting(_ reader: RecordReader) async throws -> [PendingResult] {
         let caller = reader.request.caller
         guard caller.roles.contains(where: OrdersFeature.acknowledging.contains) else { return [] }
+        let nowMs = reader.access.clock()
         return try await tracker.pending().filter { pending in
-            try pending.requester == caller.person && reader.mayRead(pending.order)
-                && pending.results.contains(where: reader.mayRead)
+            try dueMs(of: pending, for: caller).map { $0 <= max(nowMs, pending.reportedMs) } == true
+                && pending.isReadable(by: reader)
         }
+    }
+
+    /// When a result reaches somebody who may read it; `nil` if it never does.
+    private func dueMs(of pending: PendingResult, for caller: Caller) throws -> UInt64? {
+        if pending.requester == caller.person { return pending.criticalMs ?? pending.reportedMs }
+        guard caller.holds(.practitioner), let roles = try requesterRoles(of: pending) else {
+            return nil
+        }
+        guard let criticalMs = pending.criticalMs else {
+            let hasLeft = roles.isSubset(of: [.patient, .guardian])
+            return hasLeft ? pending.reportedMs : nil
+        }
+        // Until then, `CriticalResults` lists it as a result without a requester.
+        let unrequestedMs = Duration.days(CriticalResults.recentDays).ms
+        let isAttended = !roles.isDisjoint(with: OrdersFeature.acknowledging)
+        return criticalMs + (isAttended ? ResultNotices.escalationMs : unrequestedMs)
+    }
+
+    /// The requester's roles today; `nil` for another member's order.
+    private func requesterRoles(of pending: PendingResult) throws -> Set<Role>? {
+        try pending.requester.map {
+            try PeopleDirectory(state: tracker.access.state).person($0)?.knownRoles ?? []
+        }
+    }
+
+    /// The doctors whom critical results have reached because their requesters did not act.
+    private func coveringDoctors(of critical: [PendingResult], atMs nowMs: UInt64) throws
+        -> [(Identifier, PendingResult)]
+    {
+        let due = try critical.filter { pending in
+            guard let roles = try requesterRoles(of: pending) else { return false }
+            return roles.isDisjoint(with: OrdersFeature.acknowledging)
+                || pending.criticalMs.map { $0 + ResultNotices.escalationMs <= nowMs } == true
+        }
+        guard !due.isEmpty else { return [] }
+        let access = tracker.access
+        return try PeopleDirectory(state: access.state).staff(and: [])
+            .filter { $0.member == access.member && $0.knownRoles.contains(.practitioner) }
+            .compactMap { try access.listener($0.id, .treat) }
+            .flatMap { reader in
+                try due.filter { try $0.isReadable(by: reader) }
+                    .map { (reader.request.caller.person, $0) }
+            }
     }
 
     /// All that is escalated at a moment.
@@ -104,7 +148,8 @@ final class ResultNotices: RecordNoticeSource {
         let own = try await awaiting(reader).prefix(ResultNotices.noticesMax).map { result in
             Notice(
                 kind: result.criticalMs == nil ? .resultAwaits : .criticalResult,
-                atMs: result.criticalMs ?? result.reportedMs, about: result.order.row.fhirID)
+                atMs: try dueMs(of: result, for: reader.request.caller) ?? nowMs,
+                about: result.order.row.fhirID)
         }
         let others = try await escalations(to: reader.request.caller, atMs: nowMs)
         return own
@@ -125,11 +170,12 @@ final class ResultNotices: RecordNoticeSource {
     func takeUrgentRecipients(atMs nowMs: UInt64) async throws -> Set<Identifier> {
         let lastMs = mailed.withLock { $0.atMs }
         guard nowMs >= lastMs + ResultNotices.mailPauseMs || nowMs < lastMs else { return [] }
-        let requesters = try await tracker.pending().filter { $0.criticalMs != nil }
-            .compactMap { result in result.requester.map { ($0, result) } }
+        let critical = try await tracker.pending().filter { $0.criticalMs != nil }
+        let requesters = critical.compactMap { result in result.requester.map { ($0, result) } }
+        let doctors = try coveringDoctors(of: critical, atMs: nowMs)
         let superiors = try await escalations(atMs: nowMs).map { ($0.person, $0.result) }
         let mails = Set(
-            (requesters + superiors).map { person, result in
+            (requesters + doctors + superiors).map { person, result in
                 Mail(person: person, order: result.order.row.record, criticalMs: result.criticalMs)
             })
         return mailed.withLock { mailed in

@@ -11,6 +11,10 @@ struct PendingResult: Sendable {
 
     /// When the newest one was written.
     var reportedMs: UInt64 { UInt64(clamping: results.map(\.row.lastUpdatedMs).max() ?? 0) }
+
+    func isReadable(by reader: RecordReader) throws -> Bool {
+        try reader.mayRead(order) && results.contains(where: reader.mayRead)
+    }
 }
 
 /// Finds the results that await acknowledgement.

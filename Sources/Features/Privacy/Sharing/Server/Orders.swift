@@ -3,7 +3,7 @@ import Erasure
 import FoundationEssentials
 
 /// Shares an order with the member that is to perform it, for as long as it is valid, and shares
-/// its results with the requester alone. Neither needs a consent on file.
+/// its results with the member that ordered. Neither needs a consent on file.
 final class Orders: Sendable {
     private struct State {
         /// The writes already handled within the period that is scanned again.
@@ -240,7 +240,8 @@ final class Orders: Sendable {
 
     // MARK: Results
 
-    /// Shares a result with the order's requester, together with a report's Observations.
+    /// Shares a result, together with a report's Observations. The terms name the requester, who
+    /// reads it in any case; their member's node lets others read it as part of the chart.
     ///
     /// - Returns: the ids of the Observations that have not arrived yet.
     private func bringBack(_ row: OrderMark.Row) async throws -> [String] {
@@ -343,27 +344,5 @@ extension WireShareTerms {
     fileprivate func isAbout(_ other: WireShareTerms?) -> Bool {
         patient == other?.patient && records == other?.records
             && provision.sensitivity == other?.provision.sensitivity
-    }
-}
-
-extension ShareSender {
-    /// Whether a share sent a result to a requester, and the result is no longer linked to their
-    /// order.
-    func isUnlinkedResult(_ given: Given) throws -> Bool {
-        guard given.rule.kind == .order, given.terms.disclosureGround == nil,
-            given.records.count == 1,
-            let row = try records.index.current(record: given.records[0]), !row.deleted,
-            ["DiagnosticReport", "Observation"].contains(row.type)
-        else { return false }
-        let naming = IndexClause.reference(
-            parameter: "result", anyOf: [ReferenceMatch(type: row.type, id: row.fhirID)])
-        let reports = try records.index.rows(
-            IndexQuery(type: "DiagnosticReport", clauses: [naming], limit: .max), in: .whole
-        ).map(\.row)
-        return try !([row] + reports).contains { one in
-            try records.index.ask { try $0.entries(one.record) }.contains {
-                $0.parameter == "based-on"
-            }
-        }
     }
 }

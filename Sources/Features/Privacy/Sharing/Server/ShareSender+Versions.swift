@@ -125,7 +125,8 @@ extension ShareSender {
         if segment > 0, !isHeldBack { isHeldBack = try await !isMeant(records.open(one.row)) }
         if !isHeldBack,
             let version = try await version(
-                one, under: given.ring, segment: segment, adding: billed, where: isMeant,
+                one, under: given.ring, segment: segment, adding: billed,
+                about: orderersPatient(of: one.row, given), where: isMeant,
                 naming: { given.mayReach(one.row.record, as: $0) })
         {
             return Part(version: version, isWhole: segment == count - 1)
@@ -258,12 +259,14 @@ extension ShareSender {
     /// One version with one segment of its content; the sidecar goes with the first segment.
     ///
     /// - Parameters:
+    ///   - patient: the grantee's own Patient, under which it files the version.
     ///   - isMeant: whether to send the version, asked with the first segment. Somebody at the
     ///     grantee must be able to read it, and it must be about the patient: a record may once
     ///     have been misfiled.
     ///   - maySay: whether to include the name of a referenced Medication with these classes.
     func version(
         _ found: Found, under ring: Ring, segment: Int, adding classes: Choice<Sensitivity> = .none,
+        about patient: Identifier? = nil,
         where isMeant: (StoredVersion) throws -> Bool = { _ in true },
         naming maySay: (Choice<Sensitivity>) -> Bool = { _ in true }
     ) async throws -> WireSharedVersion? {
@@ -278,8 +281,9 @@ extension ShareSender {
             if segment == 0 {
                 let stored = try await records.open(row)
                 guard try isMeant(stored) else { return nil }
-                let beside = Wire.encode(try await beside(stored, adding: classes, naming: maySay))
-                wire.beside = try vault.sealBeside(beside, row.locator).field
+                var beside = try await beside(stored, adding: classes, naming: maySay)
+                if let patient { try file(&beside, of: stored, under: patient) }
+                wire.beside = try vault.sealBeside(Wire.encode(beside), row.locator).field
             }
             wire.segments = [try await vault.segment(segment, of: row.locator)]
         } catch {

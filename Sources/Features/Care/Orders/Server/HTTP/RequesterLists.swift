@@ -7,7 +7,9 @@ extension OrderHandler {
 
     /// The caller's results to acknowledge, critical ones first.
     func awaiting() async throws -> [WorkItem] {
-        try await lines(try await notices.awaiting(reader).map(\.order)) { order in
+        let pending = try await notices.awaiting(reader)
+        let others = Set(pending.filter { $0.requester != caller.person }.map(\.order.row.record))
+        return try await lines(pending.map(\.order)) { order in
             let result = try await reader.orders.result(of: order)
             let parts = result.unacknowledged
             guard
@@ -22,11 +24,14 @@ extension OrderHandler {
                 parts.allSatisfy(\.isWithdrawn)
                     ? "Withdrawn" : result.isFinal ? nil : "Preliminary",
             ].compactMap { $0 }
-            let detail = [
+            var detail = [
                 try await patientLabel(of: order),
                 name(ofMember: newest.stored.sidecar.origin?.custodian),
                 age(newest.stored.row.lastUpdatedMs),
             ]
+            if others.contains(order.stored.row.record) {
+                detail.append("ordered by \(try await requesterLabel(of: order))")
+            }
             return WorkItem(
                 order.title, path: order.path, detail: detail.joined(separator: " · "),
                 badge: states.isEmpty ? nil : states.joined(separator: " · "), isUrgent: isCritical)
