@@ -238,11 +238,20 @@ enum PatientPage {
                         """
                     ))
             }
-            for member in missing where silent.count <= 2 || member.reason != .unreachable {
+            let unasked = missing.filter { $0.reason == .notAsked }.map(\.name)
+            if !unasked.isEmpty {
+                let names = Local.joined(unasked)
+                html.element("li", localized("Not asked for records of this patient: \(names)."))
+            }
+            for member in missing
+            where member.reason != .notAsked && (silent.count <= 2 || member.reason != .unreachable)
+            {
                 html.element("li") { html in
                     html.element("span", translated(member.sentence))
                     guard member.reason != .unreachable, !member.isLost else { return }
-                    if isOwn {
+                    if member.reason == .unlinked, let other = member.patient {
+                        html.linkButton(localized("Open that record"), "/patients/\(other)")
+                    } else if isOwn {
                         html.linkButton(
                             localized("Connect \(member.name)"), "/patients/\(patient)/sharing")
                     } else {

@@ -40,6 +40,12 @@ package struct MissingMember: Sendable, Hashable {
         /// The reader has some records, such as an order, but no access to the whole.
         case partlyShared
         case unreachable
+        /// Nothing is known of it, because the reader may not ask it about this patient.
+        case notAsked
+        /// It has left the network, and its copies here no longer change.
+        case left
+        /// The reader's emergency opened a Patient there too, which is not linked to this one.
+        case unlinked
         /// See ``RecordLossSource``.
         case lost(sinceMs: UInt64)
     }
@@ -51,7 +57,7 @@ package struct MissingMember: Sendable, Hashable {
     package let patient: Identifier?
 
     /// Whether the records are gone, so that no request for access helps.
-    package var isLost: Bool { if case .lost = reason { true } else { false } }
+    package var isLost: Bool { if case .lost = reason { true } else { reason == .left } }
 
     /// What is missing and why.
     package var sentence: String {
@@ -60,6 +66,9 @@ package struct MissingMember: Sendable, Hashable {
         case .partlyShared: "\(name) has shared only part of its records with you."
         case .unreachable:
             "\(name) did not answer in time. Its records may be missing or out of date."
+        case .notAsked: "\(name) was not asked. It may hold records of this patient."
+        case .left: "\(name) has left the network. Its records here are no longer updated."
+        case .unlinked: "\(name) has a separate record that also matches your emergency."
         case .lost(0): "\(name) has lost records. Entries may be missing or out of date."
         case .lost(let sinceMs):
             """
@@ -71,9 +80,8 @@ package struct MissingMember: Sendable, Hashable {
 
     /// The same as an OperationOutcome issue.
     package var issue: Issue {
-        Issue(
-            isLost || reason == .unreachable ? .transient : .suppressed, severity: .warning,
-            sentence)
+        let isTransient = isLost && reason != .left || reason == .unreachable
+        return Issue(isTransient ? .transient : .suppressed, severity: .warning, sentence)
     }
 }
 
@@ -106,25 +114,60 @@ package struct MissingMemberFinder: Sendable {
     private func members(
         of person: CombinedPatient, asks: Bool
     ) async throws -> [MissingMember] {
-        var gaps: [Identifier: Gap] = [:]
-
-        if asks, mayKnowMembers(of: person) {
-            for source in access.services.all((any PatientLinkSource).self) {
-                let (holders, unreached) = try await source.locate(person.record, for: reader)
-                for member in unreached { gaps[member] = (.unreachable, nil) }
-                for holder in holders { gaps[holder.member] = (.notShared, holder.record) }
-            }
-        }
+        let inquiries = try await inquiries(about: person, asks: asks)
+        var gaps = try gaps(after: inquiries, about: person)
         // A copy that the caller may not read names no member: the patient may have objected.
-        let copies = try person.links.filter(\.rank.isCopy).compactMap(\.found).filter(
+        var copies = try person.links.filter(\.rank.isCopy).compactMap(\.found).filter(
             reader.heard.mayReadCurrent)
+        if person.links.isEmpty { copies = person.patients }
         for case (let member?, let patients) in Dictionary(grouping: copies, by: access.custodian) {
-            gaps[member] = try gap(in: patients, of: member)
+            let gap = try gap(in: patients, of: member)
+            // A copy that stands alone does not pass for the whole record.
+            gaps[member] = person.links.isEmpty && gap?.reason == .partlyShared ? nil : gap
+        }
+        for other in inquiries.flatMap(\.opened)
+        where !person.patients.contains(where: { $0.row.record == other.record }) {
+            gaps[other.member] = (.unlinked, other.record)
         }
         let losses = try await losses { person.patients }
         guard !gaps.isEmpty || !losses.isEmpty else { return [] }
         if let patient = person.patients.first { _ = try reader.note(.listing, patient) }
         return try losses + named(gaps)
+    }
+
+    /// Those that the reader has made before, and then a new one.
+    private func inquiries(about person: CombinedPatient, asks: Bool) async throws
+        -> [MemberInquiry]
+    {
+        var inquiries = try access.services.all((any MemberInquirySource).self).map {
+            try $0.inquiry(
+                about: person.patients.compactMap(\.data.subject), by: reader.caller.person)
+        }
+        guard asks, mayKnowMembers(of: person) else { return inquiries }
+        for source in access.services.all((any PatientLinkSource).self) {
+            inquiries.append(try await source.locate(person.record, for: reader))
+        }
+        return inquiries
+    }
+
+    /// What is known of each member, apart from its copies. Later answers overrule earlier ones.
+    private func gaps(after inquiries: [MemberInquiry], about person: CombinedPatient) throws
+        -> [Identifier: Gap]
+    {
+        var gaps: [Identifier: Gap] = [:]
+        if isTreating, !person.patients.isEmpty {
+            for source in access.services.all((any PatientLinkSource).self) {
+                for member in try source.careMembers() { gaps[member] = (.notAsked, nil) }
+            }
+        }
+        for inquiry in inquiries {
+            for member in inquiry.asked { gaps[member] = nil }
+            for member in inquiry.unreached { gaps[member] = (.unreachable, nil) }
+        }
+        for holder in inquiries.flatMap(\.holders) {
+            gaps[holder.member] = (.notShared, holder.record)
+        }
+        return gaps
     }
 
     private func named(_ gaps: [Identifier: Gap]) throws -> [MissingMember] {
@@ -173,13 +216,18 @@ package struct MissingMemberFinder: Sendable {
         guard !local.isEmpty, local.allSatisfy({ reader.request.unseen[$0] == nil }) else {
             return false
         }
-        return local.contains(where: reader.request.own.contains)
-            || reader.caller.member == access.member && reader.caller.isStaff
-                && [.treat, .etreat].contains(reader.request.purpose)
+        return local.contains(where: reader.request.own.contains) || isTreating
+    }
+
+    /// Whether one of this member's staff reads for treatment.
+    private var isTreating: Bool {
+        reader.caller.member == access.member && reader.caller.isStaff
+            && [.treat, .etreat].contains(reader.request.purpose)
     }
 
     /// What is lacking of the Patients that a member shares with the caller.
     private func gap(in patients: [FoundRecord], of member: Identifier) throws -> Gap? {
+        if try access.state.member(member)?.isStruck == true { return (.left, nil) }
         let sources = access.services.all((any MemberLivenessSource).self)
         let isSilent = try sources.contains { try $0.isSilent(member: member) }
         if isSilent || reader.withheldCopies != nil {

@@ -25,9 +25,29 @@ package protocol PatientLinkSource: Sendable {
     func linked(to record: Identifier) throws -> [LinkedPatient]
 
     /// Asks the members of which the reader sees no copy whether they hold this patient.
-    ///
-    /// - Returns: the Patients that they reveal to this reader, and the members that did not
-    ///   answer.
-    func locate(_ record: Identifier, for reader: RecordReader) async throws
-        -> (holders: [LinkedPatient], unreached: [Identifier])
+    func locate(_ record: Identifier, for reader: RecordReader) async throws -> MemberInquiry
+
+    /// The other members that may hold patients' records, and have not left.
+    func careMembers() throws -> [Identifier]
+}
+
+/// What came of asking other members about a patient.
+package struct MemberInquiry: Sendable {
+    /// The members that were asked, whether or not they answered.
+    package var asked: [Identifier] = []
+    /// Those that did not answer.
+    package var unreached: [Identifier] = []
+    /// The Patients that they revealed, and do not share.
+    package var holders: [LinkedPatient] = []
+    /// The Patients that it opened to the reader, at any member.
+    package var opened: [LinkedPatient] = []
+
+    /// Nobody was asked.
+    package init() {}
+}
+
+/// A service that has already asked other members about a patient, as an emergency does.
+package protocol MemberInquirySource: Sendable {
+    /// What came of a person's current inquiry about any of these subjects.
+    func inquiry(about subjects: [Identifier], by person: Identifier) throws -> MemberInquiry
 }

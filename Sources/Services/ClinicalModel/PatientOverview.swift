@@ -42,13 +42,20 @@ package struct PatientOverview {
         try await readAllergies(stored.row.record, reader)
         try await readWeight(stored.row.record, reader)
         let silent = missing.filter { $0.reason == .unreachable }.map(\.name)
-        let unshared = missing.filter { $0.reason != .unreachable && !$0.isLost }.map(\.name)
+        let unasked = missing.filter { $0.reason == .notAsked }.map(\.name)
+        let unshared = missing.filter {
+            [.notShared, .partlyShared, .unlinked].contains($0.reason)
+        }
+        .map(\.name)
         gaps += missing.filter(\.isLost).map { translated($0.sentence) }
         if !silent.isEmpty {
             gaps.append(localized("\(silent.joined(separator: ", ")) did not answer in time"))
         }
         if !unshared.isEmpty {
             gaps.append(localized("Records from \(unshared.joined(separator: ", ")) are missing"))
+        }
+        if !unasked.isEmpty {
+            gaps.append(localized("Not asked: \(unasked.joined(separator: ", "))"))
         }
         if reader.withheldCopies != nil {
             gaps.append(localized("Other members' records are unavailable"))

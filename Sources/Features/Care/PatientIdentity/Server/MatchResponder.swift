@@ -4,6 +4,7 @@ import CairnKit
 struct Disclosure: Sendable {
     private let access: AccessControl
     private let subjects: [Identifier]
+    private let sensitive: [FoundRecord]
     private let isSensitiveOnly: Bool
 
     /// - Parameter patients: all of that person's. Copies do not count.
@@ -12,7 +13,7 @@ struct Disclosure: Sendable {
         subjects = Set(patients.filter { !$0.isCopy }.compactMap(\.found.data.subject)).sorted()
         let records = try subjects.flatMap { try access.records.index.found(ofSubject: $0) }
             .filter { $0.data.share == nil }
-        let sensitive = records.filter { !$0.data.sensitivity.isEmpty }
+        sensitive = records.filter { !$0.data.sensitivity.isEmpty }
         // Visits and appointments carry no label, and say nothing of what the care was for.
         let hasOrdinaryCare = records.contains {
             !$0.row.deleted && $0.data.sensitivity.isEmpty
@@ -26,10 +27,20 @@ struct Disclosure: Sendable {
     /// Any objection that speaks to the member's staff, or to the person who asks, forbids it,
     /// however little it covers.
     func isPermitted(to member: Identifier, asker: AccessCaller? = nil) throws -> Bool {
-        guard !isSensitiveOnly, access.shares.lost.isEmpty else { return false }
+        try !isSensitiveOnly && !isOpposed(to: member, asker: asker)
+    }
+
+    /// Whether it is forbidden for a reason that tells the reader of no hidden record.
+    func isEvidentlyForbidden(to member: Identifier, for reader: RecordReader) throws -> Bool {
+        try isOpposed(to: member, asker: nil)
+            || isSensitiveOnly && sensitive.allSatisfy(reader.mayRead)
+    }
+
+    private func isOpposed(to member: Identifier, asker: AccessCaller?) throws -> Bool {
+        guard access.shares.lost.isEmpty else { return true }
         let staff = AccessCaller(
             person: member, member: member, roles: [.practitioner], attributes: [])
-        return try !subjects.contains { subject in
+        return try subjects.contains { subject in
             try [staff, asker].compactMap { $0 }
                 .flatMap { try access.rules.rules(of: subject, for: $0) }
                 .contains { $0.kind == .objection && $0.isInForce(atMs: access.clock()) }

@@ -177,15 +177,19 @@ extension PatientLinks: PatientLinkSource {
             .map { LinkedPatient(member: $0.member, record: $0.record) }
     }
 
-    func locate(_ record: Identifier, for reader: RecordReader) async throws
-        -> (holders: [LinkedPatient], unreached: [Identifier])
-    {
+    func careMembers() throws -> [Identifier] { try locator.careMembers() }
+
+    func locate(_ record: Identifier, for reader: RecordReader) async throws -> MemberInquiry {
         let found = try await locator.locate(record, for: reader, isExplicit: false)
         // Until staff decide, a likely match must not look like an absence of records.
         let queued = try access.services[ReviewQueue.self].copies(like: record, for: reader)
             .filter(\.comparison.isPlausible)
             .map { LinkedPatient(member: $0.other.member, record: $0.other.record) }
         let answered = found.holders.map(\.patient)
-        return (queued.filter { !answered.contains($0) } + answered, found.unreached)
+        var inquiry = MemberInquiry()
+        inquiry.asked = found.asked
+        inquiry.unreached = found.unreached
+        inquiry.holders = queued.filter { !answered.contains($0) } + answered
+        return inquiry
     }
 }

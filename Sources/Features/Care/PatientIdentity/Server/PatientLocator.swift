@@ -28,6 +28,8 @@ struct Whereabouts: Sendable {
     }
 
     var holders: [Holder] = []
+    /// The members that the reader is told were asked.
+    var asked: [Identifier] = []
     /// The members that did not answer.
     var unreached: [Identifier] = []
 }
@@ -90,10 +92,7 @@ final class PatientLocator: Sendable {
     func locate(
         _ record: Identifier, for reader: RecordReader, isExplicit: Bool
     ) async throws -> Whereabouts {
-        var members = try otherMembers()
-        if !isExplicit, !members.isEmpty {
-            members.removeAll(where: try membersWithoutCare().contains)
-        }
+        var members = try isExplicit ? otherMembers() : careMembers()
         guard !members.isEmpty else { return Whereabouts() }
         let around = try reader.access.links.neighbourhood(of: [record])
         let person = around.graph.person(of: record)
@@ -104,7 +103,13 @@ final class PatientLocator: Sendable {
         guard let local = readable.first(where: { !$0.isCopy && !$0.isReplaced }),
             try refusal(of: local, for: reader) == nil
         else { return Whereabouts() }
-        let keys = members.map {
+        // The question reveals the patient just as an answer does.
+        let disclosure = try Disclosure(of: person.compactMap { around.patients[$0] }, access)
+        var found = Whereabouts()
+        found.asked = try members.filter {
+            try !disclosure.isEvidentlyForbidden(to: $0, for: reader)
+        }
+        let keys = try members.filter { try disclosure.isPermitted(to: $0) }.map {
             Key(patient: local.found.row, member: $0, person: reader.caller.person)
         }
         let now = ContinuousClock.now
@@ -112,9 +117,8 @@ final class PatientLocator: Sendable {
             keys.filter { isExplicit || answers[$0]?.until ?? now <= now }
         }
         try await ask(
-            stale, about: local, of: person.compactMap { around.patients[$0] }, for: reader,
+            stale, about: local, for: reader,
             within: isExplicit ? Self.explicitWait : Self.pageWait)
-        var found = Whereabouts()
         for key in keys {
             guard let answer = answers.withLock({ $0[key]?.answer }) else {
                 found.unreached.append(key.member)
@@ -130,6 +134,19 @@ final class PatientLocator: Sendable {
                     patient: LinkedPatient(member: key.member, record: theirs), match: match))
         }
         return found
+    }
+
+    /// The other members that may hold patients' records.
+    func careMembers() throws -> [Identifier] {
+        let members = try otherMembers()
+        guard !members.isEmpty else { return [] }
+        let without = try membersWithoutCare()
+        return try members.filter { member in
+            guard let kind = try access.state.overlay.kind(of: member), kind != .unspecified else {
+                return !without.contains(member)
+            }
+            return kind.hasPatients
+        }
     }
 
     /// Members such as manufacturers, insurers and research institutes that neither were voted in
@@ -150,24 +167,16 @@ final class PatientLocator: Sendable {
         return offices.subtracting(caring)
     }
 
-    /// The members that are expected to answer. By default, two followers of an ordering node have
-    /// no connection to each other.
     private func otherMembers() throws -> [Identifier] {
-        let directory = PeerDirectory(state: access.state)
-        let reachesAll =
-            try directory.isOrderedByEtcd() || access.identity.leader == access.identity.node
-        return try directory.members().filter { $0.until == nil }.map(\.id).filter {
-            $0 != access.member && (reachesAll || calls.isReachable($0))
-        }
+        try PeerDirectory(state: access.state).members()
+            .filter { $0.until == nil && $0.id != access.member }.map(\.id)
     }
 
     private func ask(
-        _ keys: [Key], about local: IndexedPatient, of person: [IndexedPatient],
+        _ keys: [Key], about local: IndexedPatient,
         for reader: RecordReader, within limit: Duration
     ) async throws {
         guard !keys.isEmpty else { return }
-        // The question reveals the patient just as an answer does.
-        let disclosure = try Disclosure(of: person, access)
         let demographics = local.registration.demographics.forOtherMembers
         let (decision, subject) = try reader.judge(local.found, .read)
         var note = AccessNote(.listing, of: subject, decision)
@@ -178,11 +187,7 @@ final class PatientLocator: Sendable {
                 let question = MatchQuestion(person: "\(key.person)", demographics: demographics)
                 group.addTask { [self, note, request = reader.request] in
                     let answer: MatchAnswer? = await FailureLog.attempt("sending a patient match") {
-                        guard try disclosure.isPermitted(to: key.member) else {
-                            return MatchAnswer()
-                        }
-                        return try await send(
-                            question, to: key.member, note, request, within: limit)
+                        try await send(question, to: key.member, note, request, within: limit)
                     }
                     let lifetime = answer == nil ? Self.silenceLifetime : Self.answerLifetime
                     answers.withLock { $0[key] = (answer, .now + lifetime) }

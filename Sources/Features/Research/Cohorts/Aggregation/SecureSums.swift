@@ -8,7 +8,7 @@ package struct SumRound: Sendable {
 
     let study: Identifier
     let offers: [(member: Identifier, offer: SumOffer)]
-    /// The members that have approved the study and did not answer.
+    /// The members that have approved the study, have not left, and did not answer.
     package let missing: [Identifier]
 
     package var members: [Identifier] { offers.map(\.member) }
@@ -64,9 +64,13 @@ package final class SecureSums: Sendable {
                 ? try await self.services[SumResponder.self].offer(opening, to: member)
                 : try await self.services[MemberCalls.self].ask(member, SumOpening.call, opening)
         }
+        let left = study.approvers.filter { member in
+            FailureLog.attempt("reading a member") { try engine.state.member(member)?.isStruck }
+                == true
+        }
         return SumRound(
             study: study.id, offers: offers.sorted { $0.key < $1.key }.map { ($0.key, $0.value) },
-            missing: study.approvers.filter { offers[$0] == nil })
+            missing: study.approvers.filter { offers[$0] == nil && !left.contains($0) })
     }
 
     /// Runs `body` with a round, and again without the members that dropped out of it.

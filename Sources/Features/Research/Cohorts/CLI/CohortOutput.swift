@@ -13,6 +13,7 @@ extension CohortResult {
             lines = [([about] + mark(withinNoise)).joined(separator: ", ")]
         }
         if !missing.isEmpty { lines.append("not counted: " + missing.joined(separator: ", ")) }
+        if let notAsked { lines.append("not asked: " + notAsked.joined(separator: ", ")) }
         if let first = groups.first {
             let head = first.labels.map(\.by.rawValue) + ["patients", "interval"]
             let rows = groups.map { group -> [String] in

@@ -40,8 +40,10 @@ struct CohortResult: Codable, Sendable {
     var measure: Measure?
     var mean: Mean?
     var histogram: [Bin]?
-    /// The names of the members that are counted, and of those that are not.
+    /// The names of the members that are counted, and of those that did not answer.
     let members, missing: [String]
+    /// The names of the care providers that have not approved the study; `nil` for none.
+    var notAsked: [String]?
     let privacy: QueryPrivacy
 }
 

@@ -119,6 +119,11 @@ final class CohortService: Sendable {
             privacy: QueryPrivacy(
                 spent: payments.spent, of: try studies.study(study.id), in: answers.round))
         for estimate in answers.estimates { result.add(estimate) }
+        let state = records.state
+        let others = try (CareProviders.all(state.overlay) ?? state.members()).filter {
+            try !study.approvers.contains($0) && state.member($0)?.isStruck == false
+        }
+        if !others.isEmpty { result.notAsked = try studies.names(of: others) }
         return result
     }
 

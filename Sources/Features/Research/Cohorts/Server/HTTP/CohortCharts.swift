@@ -33,6 +33,10 @@ extension HTML {
                 "No answer from \(result.missing.joined(separator: ", ")). "
                     + "Patients there are not counted.")
         }
+        if let names = result.notAsked?.joined(separator: ", ") {
+            paragraph(
+                "Not asked, because they have not approved the study: \(names).", style: "quiet")
+        }
         guard let total = result.total, let interval = result.interval else { return }
         element("div", [("class", "cohort-total"), ("id", "result"), ("role", "status")]) { html in
             let about = "About \(total) \(total == 1 ? "patient" : "patients")"
