@@ -26,6 +26,42 @@ extension Index {
         }
     }
 
+    /// The codes of a parameter, in any system, that differ from `code` only in the case of ASCII
+    /// letters and by separators. It follows the prefixes that exist, so it scans nothing.
+    ///
+    /// - Parameter code: without separators.
+    package func spellings(
+        of code: String, separators: [UInt8], parameter: String, type: String
+    ) throws -> Set<String> {
+        try read { db in
+            guard let parameter = try names.number(.parameter, parameter, db),
+                let type = try names.number(.type, type, db)
+            else { return [] }
+            let postings = try Postings(db)
+            let wanted = Array(code.utf8)
+            var waiting = try db.all(
+                "SELECT system FROM token_systems WHERE type = ? AND parameter = ?",
+                [.integer(type), .integer(parameter)]
+            ) { (all: PostingKey(.token, type, parameter, $0.integer(0)), text: [UInt8](), at: 0) }
+            var found = Set<String>()
+            while let (all, text, place) = waiting.popLast() {
+                var next = separators.map { (byte: $0, place: place) }
+                if place < wanted.count {
+                    let byte = wanted[place]
+                    let isLetter = (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte | 0x20)
+                    next += (isLetter ? [byte, byte ^ 0x20] : [byte]).map { ($0, place + 1) }
+                } else if try postings.first(all.text(text), { $0 }) != nil {
+                    found.insert(String(decoding: text, as: UTF8.self))
+                }
+                for (byte, place) in next
+                where try postings.first(all.textPrefix(text + [byte]), { $0 }) != nil {
+                    waiting.append((all, text + [byte], place))
+                }
+            }
+            return found
+        }
+    }
+
     /// A parameter's system-less codes in the byte range `low..<high`, sorted, each with its
     /// record. May be called from an `IndexScope`.
     package func codes(

@@ -247,7 +247,7 @@ import Testing
                 headers: [
                     ("content-type", "application/x-www-form-urlencoded"),
                     ("cairn-workstation", "ward-7"),
-                ], body: Array("identifier=\(identifier)&reason=unconscious".utf8))
+                ], body: Array("identifier=\(identifier)&name=Ada&reason=unconscious".utf8))
         }
         // That nobody is found is something to know, too.
         let log = server.node.access.log

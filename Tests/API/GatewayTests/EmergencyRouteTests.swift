@@ -88,7 +88,7 @@ import Testing
                 headers: [
                     ("cookie", browser.cookie), ("x-cairn-guard", browser.guardToken),
                     ("cairn-own-key", "\(made).\(Hex.encode(Wire.encode(stamp.wire)))"),
-                ], body: Array("identifier=nobody&reason=unconscious".utf8))
+                ], body: Array("identifier=nobody&name=Ada&reason=unconscious".utf8))
             #expect(opened.status == 201, "\(opened.text)")
         }
     }

@@ -186,7 +186,7 @@ import Testing
                 "POST", path, as: TestServer.Credential.none,
                 headers: [("cookie", browser.cookie), ("x-cairn-guard", browser.guardToken)]
                     + (stamp.map { [("cairn-own-key", $0)] } ?? []),
-                body: Array("identifier=nobody&reason=unconscious".utf8)
+                body: Array("identifier=nobody&name=Ada&reason=unconscious".utf8)
             ).status
         }
         func stamp(_ key: WalletKey, on path: String = "/api/v1/emergencies") throws -> String {

@@ -30,7 +30,8 @@ import Testing
             try #require(stored.status == 201, "\(stored)")
         }
         for _ in 0..<3 { try await run("get", "Patient/41", "--wallet", wallet) }
-        try await run("emergency", "4711", "--reason", "unconscious", "--wallet", wallet)
+        try await run(
+            "emergency", "4711", "--name", "Ada", "--reason", "unconscious", "--wallet", wallet)
         try await run("get", "Patient/41", "--wallet", wallet)
 
         let name = #"Ada\u{9b}2J\u{202e}B (\#(nurse.prefix(8)))"#

@@ -107,6 +107,7 @@ struct ConsoleTests {
         try await browser.run(
             """
             document.querySelector('#emergency [name=identifier]').value = '4711';
+            document.querySelector('#emergency [name=name]').value = 'ngozi';
             document.querySelector('#emergency button').click()
             """)
     }
@@ -136,16 +137,18 @@ struct ConsoleTests {
     @Test func anEmergencyAsksWhichOfSeveralIsMeant() async throws {
         let console = try await ConsoleBench.start("several")
         let other =
-            #"{"resourceType":"Patient","name":[{"family":"Quist"}],"#
-            + #""identifier":[{"system":"urn:elsewhere","value":"4711"}]}"#
+            #"{"resourceType":"Patient","name":[{"text":"Ngozi Quist"}],"#
+            + #""identifier":[{"system":"urn:elsewhere","value":"47-11"}]}"#
         let stored = try await console.bench.client.send("POST", "/fhir/Patient", Data(other.utf8))
         #expect(stored.status == 201, "\(stored)")
         let browser = try await console.browser(width: 1_280)
         try await Self.breakGlass(console, browser)
-        let links = "[...document.querySelectorAll('#emergency [role=status] a')]"
+        let links = "[...document.querySelectorAll('#emergency [role=status] button')]"
         try await browser.wait("\(links).length === 2")
-        let names = try await browser.text("\(links).map((a) => a.textContent).sort().join('; ')")
-        #expect(names == "Ngozi Okafor, born 1979-03-14; Quist")
+        let names = try await browser.text("\(links).map((b) => b.textContent).sort().join('; ')")
+        #expect(names.hasPrefix("Ngozi Okafor, female, born 1979-03-14") && names.contains("Quist"))
+        try await browser.run("\(links).find((b) => b.textContent.includes('Okafor')).click()")
+        try await browser.wait("location.pathname === '/patients/\(console.patient)'")
         try await browser.quit()
     }
 

@@ -165,7 +165,9 @@ struct DiskFullTests {
             let read = try await client.get(stranger)
             return (read.status == 507, "\(read)")
         }
-        let opened = try await server.run(["emergency", "4711", "--reason", "unconscious"])
+        let opened = try await server.run([
+            "emergency", "4711", "--name", "Ada", "--reason", "unconscious",
+        ])
         #expect(opened.exit == 0 && "/fhir/\(opened.stdout)" == wanted + "\n", "\(opened)")
         let waiting = server.data + "/emergency/reads"
         try await Network.eventually("who broke the glass reads, and the receipt waits") {

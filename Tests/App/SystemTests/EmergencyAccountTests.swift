@@ -85,6 +85,7 @@ struct EmergencyAccountTests {
         try await browser.run(
             """
             document.querySelector('#emergency [name=identifier]').value = '4711';
+            document.querySelector('#emergency [name=name]').value = 'ngozi';
             document.querySelector('#emergency button').click()
             """)
         try await browser.wait("location.pathname === '/patients/\(console.patient)'")

@@ -15,7 +15,8 @@ struct EmergencyTests {
         _ server: RunningServer, _ number: String, at member: String = "Laboratory"
     ) async throws -> [String: Any] {
         let opened = try await server.run([
-            "emergency", number, "--reason", "unconscious", "--at", member, "--json",
+            "emergency", number, "--name", "Ada", "--reason", "unconscious", "--at", member,
+            "--json",
         ])
         #expect(opened.exit == 0, "\(opened)")
         let answer = try JSONSerialization.jsonObject(with: Data(opened.stdout.utf8))

@@ -200,7 +200,7 @@ struct MailTests {
         let queue = node.data + "/notice-mail"
         for (arguments, isQueued) in [
             (["person", "grant", "privacy-officer", try await Self.id(client)], false),
-            (["emergency", "open", "4711", "--reason", "unconscious"], true),
+            (["emergency", "open", "4711", "--name", "Ada", "--reason", "unconscious"], true),
             (["erase", "Patient/ann", "--ground", "unlawful", "--out", folder.path + "/c"], false),
         ] {
             let result = try await node.run(arguments)

@@ -40,7 +40,8 @@ struct NetworkEscrowTests {
     ) async throws -> [String: Any] {
         let start = ContinuousClock.now
         let opened = try await server.run([
-            "emergency", number, "--reason", "unconscious", "--at", custodian, "--json",
+            "emergency", number, "--name", "Ada", "--reason", "unconscious", "--at", custodian,
+            "--json",
         ])
         print("an emergency without the custodian took \(ContinuousClock.now - start)")
         #expect(opened.exit == 0, "\(opened)")

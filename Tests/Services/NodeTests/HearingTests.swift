@@ -80,6 +80,7 @@ struct HearingTests {
         // An emergency does not wait for that.
         var wanted = WireWantedPatient()
         wanted.value = "4711"
+        wanted.setName("Quetzal")
         _ = try await again.node.access.emergencies.breakGlass(
             wanted, reason: "unconscious", at: nil,
             by: AccessRequest(again.caller, purpose: .etreat, workstation: ""))

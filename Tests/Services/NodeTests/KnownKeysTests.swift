@@ -125,6 +125,7 @@ struct KnownKeysTests {
         nodes.link.isUp = false
         var wanted = WireWantedPatient()
         wanted.value = "4711"
+        wanted.birthDate = "1980-05-17"
         let opened = try await hospital.node.access.emergencies.breakGlass(
             wanted, reason: "unconscious", at: clinic.member,
             by: AccessRequest(hospital.caller, purpose: .etreat, workstation: ""))

@@ -56,6 +56,7 @@ struct ReplacedPatientTests {
         try await nodes.agree()
         var wanted = WireWantedPatient()
         wanted.value = "4711"
+        wanted.birthDate = "1980-05-17"
         let opened = try await clinic.node.access.emergencies.breakGlass(
             wanted, reason: "unconscious", at: hospital.member,
             by: AccessRequest(clinic.caller, purpose: .etreat, workstation: ""))

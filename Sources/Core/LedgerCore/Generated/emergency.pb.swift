@@ -28,6 +28,7 @@ fileprivate nonisolated struct _GeneratedWithProtocGenSwiftVersion: SwiftProtobu
   typealias Version = _2
 }
 
+/// Events of one person with the same at_ms are one emergency, whose review is that of the lowest number.
 package nonisolated struct WireBreakGlass: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -140,7 +141,7 @@ package nonisolated struct WireEmergencyState: Sendable {
   fileprivate var _event: WireBreakGlass? = nil
 }
 
-/// Who is wanted: the node that is asked looks for them.
+/// Who is wanted: the node that is asked looks for them. Releases up to 0.8.0 refuse one with a name.
 package nonisolated struct WireWantedPatient: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -153,6 +154,12 @@ package nonisolated struct WireWantedPatient: Sendable {
 
   /// must be the patient's, where it is given
   package var birthDate: String = String()
+
+  /// 2 bytes each: of a salted digest of a word of the name; the patient must have each
+  package var name: [Data] = []
+
+  /// 16 bytes, with a name
+  package var salt: Data = Data()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -469,7 +476,7 @@ nonisolated extension WireEmergencyState: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension WireWantedPatient: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WantedPatient"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}system\0\u{1}value\0\u{3}birth_date\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}system\0\u{1}value\0\u{3}birth_date\0\u{1}name\0\u{1}salt\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -480,6 +487,8 @@ nonisolated extension WireWantedPatient: SwiftProtobuf.Message, SwiftProtobuf._M
       case 1: try { try decoder.decodeSingularStringField(value: &self.system) }()
       case 2: try { try decoder.decodeSingularStringField(value: &self.value) }()
       case 3: try { try decoder.decodeSingularStringField(value: &self.birthDate) }()
+      case 4: try { try decoder.decodeRepeatedBytesField(value: &self.name) }()
+      case 5: try { try decoder.decodeSingularBytesField(value: &self.salt) }()
       default: break
       }
     }
@@ -495,6 +504,12 @@ nonisolated extension WireWantedPatient: SwiftProtobuf.Message, SwiftProtobuf._M
     if !self.birthDate.isEmpty {
       try visitor.visitSingularStringField(value: self.birthDate, fieldNumber: 3)
     }
+    if !self.name.isEmpty {
+      try visitor.visitRepeatedBytesField(value: self.name, fieldNumber: 4)
+    }
+    if !self.salt.isEmpty {
+      try visitor.visitSingularBytesField(value: self.salt, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -502,6 +517,8 @@ nonisolated extension WireWantedPatient: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.system != rhs.system {return false}
     if lhs.value != rhs.value {return false}
     if lhs.birthDate != rhs.birthDate {return false}
+    if lhs.name != rhs.name {return false}
+    if lhs.salt != rhs.salt {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -9,12 +9,14 @@ package enum BreakGlassFeature: NodeFeature {
         (any ServingFeature.Type).self, (any SignInConfirmation.Type).self,
         (any StoreOwner.Type).self,
     ]
+    package static let requiredServices: [any Sendable.Type] = [MemberCalls.self]
 
     package static func open(_ context: NodeContext) throws {
         context.services.add(
             try BreakGlassService(context), as: (any AccessRuleSource).self,
             (any BackgroundWorker).self, (any BlockObserver).self, (any ClosableService).self,
-            (any HealthSource).self, (any NoticeSource).self)
+            (any HealthSource).self, (any MemberCallHandler).self, (any MemberInquirySource).self,
+            (any NoticeSource).self)
         context.services.add(try ReviewNotes(context))
         context.services.add(EmergencyPatients())
     }
@@ -27,7 +29,7 @@ extension BreakGlassFeature: BackupParticipant {
 }
 
 extension BreakGlassFeature: StoreOwner {
-    package static let stores = [ReviewNotes.formerFolder]
+    package static let stores = [OpenedHere.declaration, ReviewNotes.formerFolder]
 }
 
 extension AccessControl {

@@ -75,7 +75,8 @@ struct ConsortiumFailoverTests {
         #expect(try await client.get("/fhir/Patient/\(own)").status == 200)
         #expect(try await client.get("/fhir/Patient/\(other)").status == 404)
         let opened = try await clinic.output([
-            "emergency", "4712", "--reason", "unconscious", "--at", laboratory.name, "--json",
+            "emergency", "4712", "--name", "Ada", "--reason", "unconscious", "--at",
+            laboratory.name, "--json",
         ])
         let event = try JSONSerialization.jsonObject(with: Data(opened.utf8)) as? [String: Any]
         #expect(event?["provisional"] as? Bool == true, "\(opened)")

@@ -41,6 +41,7 @@ struct EscalationTests {
     private static func breakGlass(_ test: TestNode) async throws -> Digest {
         var wanted = WireWantedPatient()
         wanted.value = "nobody"
+        wanted.birthDate = "1980-05-17"
         return try await test.node.access.emergencies.breakGlass(
             wanted, reason: "unconscious", at: nil,
             by: AccessRequest(test.caller, purpose: .etreat, workstation: "")

@@ -84,6 +84,7 @@ extension SubscriptionTests {
         #expect(mails.withLock { $0 } == [])
         var wanted = WireWantedPatient()
         wanted.value = "\(ada.person)"
+        wanted.birthDate = "1980-05-17"
         _ = try await test.node.access.emergencies.breakGlass(
             wanted, reason: "unconscious", at: nil,
             by: AccessRequest(test.caller, purpose: .etreat, workstation: ""))
@@ -104,6 +105,7 @@ extension SubscriptionTests {
             ada.identifier + #","telecom":[{"system":"email","value":"ada@home.example"}]"#)
         var wanted = WireWantedPatient()
         wanted.value = "\(ada.person)"
+        wanted.birthDate = "1980-05-17"
         _ = try await test.node.access.emergencies.breakGlass(
             wanted, reason: "unconscious", at: nil,
             by: AccessRequest(test.caller, purpose: .etreat, workstation: ""))

@@ -353,6 +353,7 @@ struct EmergencySetTests {
         event.number = 1
         var wanted = WireWantedPatient()
         wanted.value = "4711"
+        wanted.birthDate = "1980-05-17"
         let glass = try BrokenGlass(
             event, wanted, by: wallet.person, evidence: .zero, tier: 2, at: breaking.identity,
             breaking.engine)

@@ -88,7 +88,8 @@ struct OfflineDayTests {
             ])
         #expect(try await doctor.get(order).shows("Not sent"))
         let glass = try await doctor.byOwnKey.post(
-            "/api/v1/emergencies", form: ["identifier": "4711", "reason": "unconscious"])
+            "/api/v1/emergencies",
+            form: ["identifier": "4711", "name": "Reed", "reason": "unconscious"])
         #expect(glass.status / 100 == 2, "\(glass.text)")
         #expect(try await doctor.get("/patients/ada").shows("Latex", "records are unavailable"))
         let check = try await doctor.post(

@@ -25,6 +25,7 @@ struct EmergencySpaceTests {
 
         var wanted = WireWantedPatient()
         wanted.value = "4721"
+        wanted.birthDate = "1980-05-17"
         let opened = try await again.node.access.emergencies.breakGlass(
             wanted, reason: "unconscious", at: hospital.member,
             by: AccessRequest(again.caller, purpose: .etreat, workstation: ""))

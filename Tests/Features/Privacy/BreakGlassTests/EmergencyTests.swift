@@ -64,9 +64,9 @@ struct EmergencyTests {
 
     static func breakGlass(
         _ party: SharingParty, _ number: String, at custodian: Identifier? = nil
-    ) async throws -> (id: Digest, patients: [String], isProvisional: Bool) {
+    ) async throws -> EmergencyOutcome {
         try await party.node.access.emergencies.breakGlass(
-            wanted(number), reason: "unconscious", at: custodian,
+            wanted(number), reason: "unconscious", at: custodian ?? party.member,
             by: AccessRequest(party.caller, purpose: .etreat, workstation: ""))
     }
 
@@ -311,10 +311,9 @@ struct EmergencyTests {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let patient = try await hospital.create("Patient", Self.named("AB4718"))
-        // What was typed just so goes before what may have been meant.
-        let other = try await hospital.create("Patient", Self.named("aB4718"))
+        let other = try await hospital.create("Patient", Self.named("cd-47.18"))
         try await nodes.agree()
-        let own = try await Self.breakGlass(hospital, "aB4718")
+        let own = try await Self.breakGlass(hospital, "CD4718")
         #expect(own.patients == ["Patient/\(other)"])
         let opened = try await Self.breakGlass(clinic, "ab 47 18 ", at: hospital.member)
         #expect(opened.patients == ["Patient/\(patient)"])

@@ -113,7 +113,8 @@ struct WholePatientStage {
     /// She objects to something, and a doctor breaks the glass; gives the objection's id.
     func objectAndBreakGlass() async throws -> Digest {
         let opened = try await hospital.administrator.byOwnKey.post(
-            "/api/v1/emergencies", form: ["identifier": "4711", "reason": "unconscious"])
+            "/api/v1/emergencies",
+            form: ["identifier": "4711", "name": "Reed", "reason": "unconscious"])
         try #require(opened.status == 201, "\(opened.text)")
         var draft = ConsentDraft()
         draft.forbids = true

@@ -137,7 +137,7 @@ struct Participant: Sendable {
         ) { try await $0.reportCases() },
         .init(PeerSupportFeature.self) { try await $0.writeToPeer() },
         .init(SurveysFeature.self, stores: ["surveys"]) { try await $0.getSurveyToken() },
-        .init(BreakGlassFeature.self) { try await $0.breakGlass() },
+        .init(BreakGlassFeature.self, stores: ["emergencies-opened"]) { try await $0.breakGlass() },
         .init(ReleasesFeature.self) { try await $0.askForRelease() },
         .init(
             InboxFeature.self,

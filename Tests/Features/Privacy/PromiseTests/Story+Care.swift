@@ -273,7 +273,8 @@ extension Story {
     func breakGlass() async throws {
         let marker = marker("a review note")
         let opened = try await hospital.enrol(.practitioner).byOwnKey.post(
-            "/api/v1/emergencies", form: ["identifier": Self.number, "reason": "unconscious"])
+            "/api/v1/emergencies",
+            form: ["identifier": Self.number, "name": "Reed", "reason": "unconscious"])
         let page = "/emergencies/\(try #require(try opened.json.at("id"), "\(opened.text)"))"
         let officer = self[.privacyOfficer]
         try await officer.wait(page, for: "Justified")

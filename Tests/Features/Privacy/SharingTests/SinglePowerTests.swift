@@ -33,7 +33,10 @@ import Testing
             try await net.agree()
             let refused = try await other.byOwnKey.post(
                 "/api/v1/emergencies",
-                form: ["identifier": "4711", "reason": "coma", "custodian": "\(net[0].id)"])
+                form: [
+                    "identifier": "4711", "name": "Reed", "reason": "coma",
+                    "custodian": "\(net[0].id)",
+                ])
             #expect(refused.status == 403 && refused.shows("care provider"))
 
             let consent = try await patient.consent(

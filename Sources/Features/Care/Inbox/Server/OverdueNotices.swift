@@ -11,7 +11,8 @@ extension AccessControl {
     ) throws -> [Notice] {
         let escalated = try escalations(to: caller, after: beforeMs, upTo: nowMs)
         guard caller.reviewsEmergencies else { return escalated }
-        let silent = try emergencies.unannounced()
+        let opened = try emergencies.openings(after: beforeMs, upTo: nowMs)
+        let silent = try (emergencies.unannounced() + opened)
             .filter { $0.sinceMs > beforeMs && $0.sinceMs <= nowMs }
             .map { Notice(kind: .emergency, atMs: $0.sinceMs, about: "\($0.id)") }
         let overdue = emergencies.overdue(after: beforeMs, upTo: nowMs)
@@ -25,11 +26,23 @@ extension AccessControl {
     func reviewers(of one: LedgerEventCache.One) throws -> [Identifier] {
         guard case .entry(let id, let source) = one.what, source.contract == .emergency,
             id == one.transaction,
-            let entry = try state.emergency(id),
+            let entry = try state.emergency(id), emergencies.groups.isFirst(id, entry),
             [Identifier(entry.member), Identifier(entry.event.custodian)].contains(member)
         else { return [] }
-        let person = Identifier(entry.person)
-        return try PeopleDirectory(state: state).staff(and: []).filter { other in
+        return try reviewers(besides: Identifier(entry.person))
+    }
+
+    /// Others' emergencies that asked all care providers and opened records here, after one moment
+    /// and up to another, with who is told.
+    func openings(
+        after beforeMs: UInt64, upTo nowMs: UInt64
+    ) throws -> [(id: Digest, told: Set<Identifier>, dueMs: UInt64)] {
+        try emergencies.openings(after: beforeMs, upTo: nowMs)
+            .map { ($0.id, Set(try reviewers(besides: nil)), $0.sinceMs) }
+    }
+
+    private func reviewers(besides person: Identifier?) throws -> [Identifier] {
+        try PeopleDirectory(state: state).staff(and: []).filter { other in
             other.member == member && other.id != person
                 && (other.knownRoles.contains(.privacyOfficer)
                     || other.knownRoles.contains(.administrator))

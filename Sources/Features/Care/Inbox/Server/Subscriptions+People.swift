@@ -47,7 +47,9 @@ extension Subscriptions {
                 people.formUnion(whose)
             }
         }
-        let escalated = try access.escalated(after: progress.escalatedMs, upTo: now)
+        let escalated =
+            try access.escalated(after: progress.escalatedMs, upTo: now)
+            + access.openings(after: progress.escalatedMs, upTo: now)
         for event in escalated { people.formUnion(event.told) }
         progress.escalatedMs = escalated.map(\.dueMs).max() ?? progress.escalatedMs
         for (number, source) in access.recordNoticeSources.enumerated() {

@@ -13,22 +13,25 @@ struct EmergencySetOpener: EmergencySetSource {
 
     private typealias Answer = (url: String, bytes: Result<[UInt8], any Error>)
 
-    /// Opens the sets that the identifier leads to, until one is of who is wanted.
+    /// Opens the sets that the identifier leads to, and keeps those that match.
     func open(
         _ glass: BrokenGlass, of custodian: Identifier, at start: ContinuousClock.Instant,
-        unless isAnswered: () throws -> Bool, willStore: () async throws -> Void
+        unless isAnswered: () throws -> Bool, willStore: (Bool) async throws -> Void
     ) async throws {
-        var problem: NodeError?
-        for id in try holdings.sets(of: glass.terms.wanted, at: custodian) {
+        let all = try holdings.sets(of: glass.terms.wanted, at: custodian)
+        var problems: [NodeError] = []
+        for id in all {
             do {
-                return try await open(
-                    id, glass, of: custodian, at: start, unless: isAnswered, willStore: willStore)
+                try await open(id, glass, of: custodian, at: start, unless: isAnswered) {
+                    try await willStore(all.count > 1)
+                }
             } catch let error as NodeError {
                 // One that does not open yet is tried again, and keeps no other back.
-                if problem == nil || error.code != .notFound { problem = error }
+                problems.append(error)
             }
         }
-        if let problem { throw problem }
+        if let problem = problems.last(where: { $0.code != .notFound }) { throw problem }
+        if let problem = problems.first, problems.count == all.count { throw problem }
     }
 
     /// Asks all holders at once, and goes on with the first that suffice. Does nothing where this

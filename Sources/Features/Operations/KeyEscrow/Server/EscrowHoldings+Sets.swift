@@ -1,4 +1,5 @@
 import Backup
+import BreakGlass
 package import CairnKit
 import FoundationEssentials
 import Glibc
@@ -118,12 +119,10 @@ extension EscrowHoldings {
     }
 
     private func ids(of wanted: WireWantedPatient, at owner: Identifier) throws -> [Identifier] {
-        for value in wanted.values {
-            let name = EscrowHoldings.name(of: value, at: owner)
-            let all = try ids(at: "\(sets(owner))/\(name)")
-            if !all.isEmpty { return all.reversed() }
-        }
-        return []
+        var known: Set<Identifier> = []
+        return try wanted.values.flatMap { value in
+            try ids(at: "\(sets(owner))/\(EscrowHoldings.name(of: value, at: owner))").reversed()
+        }.filter { known.insert($0).inserted }
     }
 
     /// The set that this node holds for a member's patient; `nil` if there is none.

@@ -22,6 +22,11 @@ async function send(path, headers = {}) {
 
 /** Opens the records, or leads to who asks for the person; whether this page is left. */
 async function openRecords(isByAccount) {
+  const { identifier, name, birthdate } = Object.fromEntries(new FormData(form));
+  // The node would say so only after the device has been asked.
+  if (!name.trim() && !birthdate && !identifier.trim().startsWith("Patient/")) {
+    throw new Error(localized("With a number, give the name, the date of birth or both."));
+  }
   if (isByAccount) {
     status.textContent = localized("Redirecting to your work account…");
     location.assign((await send("/console/account")).location);

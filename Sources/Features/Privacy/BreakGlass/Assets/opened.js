@@ -1,41 +1,62 @@
-// Leads to the records that an emergency has opened, or says what is missing.
+// Leads to the records that an emergency has opened, or asks which patient is meant.
 
 import { ask, nodePath, sentence } from "./ask.js";
-
-/** Whose a record is; two houses may give out the same number. */
-async function whose(reference) {
-  const { name, birthDate } = await (await ask(`/fhir/${reference}`)).json();
-  const { text, given = [], family } = name?.[0] ?? {};
-  return [text ?? [...given, family].filter(Boolean).join(" "), birthDate && `born ${birthDate}`]
-    .filter(Boolean).join(", ");
-}
+import { localized } from "./localized.js";
+import { fail } from "./stamp.js";
 
 /** Where whoever comes back from their work account finds what the node said. */
 const told = document.querySelector("[data-opened]");
 
-/** Goes to the patient who was found, or has somebody choose in `status`; whether it goes. */
-export async function show(status, { patients, problem }) {
-  const page = (patient) => nodePath(`/patients/${patient.split("/")[1]}`);
-  if (patients.length === 1 && !problem) {
+const page = (patient) => nodePath(`/patients/${patient.split("/")[1]}`);
+
+/** The session's token against forged requests. The page after a work account has none. */
+async function guard() {
+  const read = (from) => from.querySelector("meta[name=guard]")?.content;
+  return read(document) ?? read(new DOMParser().parseFromString(await (await ask("/keys")).text(), "text/html"));
+}
+
+/** An element with text. */
+function element(name, text, properties = {}) {
+  return Object.assign(document.createElement(name), { textContent: text }, properties);
+}
+
+/** A button that opens one of the matches, or without one looks at what has arrived. */
+function button(label, status, id, record) {
+  const one = element("button", label, { type: "button" });
+  one.addEventListener("click", async () => {
+    one.disabled = true;
+    try {
+      const headers = { "content-type": "application/json", "x-cairn-guard": await guard() };
+      const answer = await ask(`/api/v1/emergencies/${id}/patient`, { method: "POST", headers, body: JSON.stringify({ record }) });
+      show(status, await answer.json(), record);
+    } catch (error) {
+      fail(status, error);
+    }
+  });
+  return one;
+}
+
+/** Goes to the patient who was found or chosen, or lists the matches in `status`; whether it goes. */
+export function show(status, { id, matches, isOnePerson, unanswered, notAsked, problem }, chosen) {
+  const next = matches.find(({ record }) => record === chosen) ?? (isOnePerson && !problem ? matches[0] : null);
+  if (next?.patient) {
     // Nobody comes back to a page that works once.
-    if (told) location.replace(page(patients[0]));
-    else location.assign(page(patients[0]));
+    if (told) location.replace(page(next.patient));
+    else location.assign(page(next.patient));
     return true;
   }
-  const isOne = patients.length === 1;
-  const names = isOne ? ["Open the available records"]
-    : await Promise.all(patients.map((one) => whose(one).catch(() => "")));
-  status.textContent = isOne ? "Some of the requested records may not have arrived yet."
-    : patients.length ? "Several records have this identifier. Which patient do you need?"
-      : "No patient with this identifier is available yet. The request was logged; retry shortly.";
-  if (problem) status.append(` ${sentence(problem)}`);
-  patients.forEach((patient, number) => {
-    const link = document.createElement("a");
-    link.href = page(patient);
-    link.textContent = names[number] || "No name";
-    status.append(number ? " · " : " ", link);
-  });
+  status.textContent = !matches.length ? localized("No matching patient was found. The request was logged.")
+    : isOnePerson ? localized("Some of the requested records may not have arrived yet.")
+      : localized("Several records match. Which patient do you need?");
+  const line = (...parts) => status.append(document.createElement("br"), ...parts);
+  for (const { record, member, description, patient } of matches) {
+    const label = `${description} · ${member}`;
+    line(patient ? element("a", label, { href: page(patient), className: "button" }) : button(label, status, id, record));
+  }
+  if (unanswered.length) line(localized("No answer from {0}.", unanswered.join(", ")));
+  if (notAsked.length) line(localized("Not asked: {0}.", notAsked.join(", ")));
+  if (problem) line(sentence(problem), " ", button(localized("Look again"), status, id));
   return false;
 }
 
-if (told) await show(told, JSON.parse(told.dataset.opened));
+if (told) show(told, JSON.parse(told.dataset.opened));

@@ -12,21 +12,24 @@ struct EmergencyCommand: ParsableCommand {
 
             """,
         examples: """
-              cairn emergency 4711 --reason unconscious
-              cairn emergency 4711 --born 1980-05-17 --reason unconscious --at Clinic
+              cairn emergency 4711 --born 1980-05-17 --reason unconscious
+              cairn emergency 4711 --name 'Ada Example' --reason unconscious --at Clinic
+              cairn emergency choose 07be… 5c1f…
               cairn emergency list
               cairn emergency review 07be… --finding justified
             """,
         subcommands: [
-            EmergencyOpenCommand.self, EmergencyListCommand.command, EmergencyReviewCommand.self,
+            EmergencyOpenCommand.self, EmergencyChooseCommand.self, EmergencyListCommand.command,
+            EmergencyReviewCommand.self,
         ],
         defaultSubcommand: EmergencyOpenCommand.self)
 }
 
 struct EmergencyOpenCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        "emergency open", "Open a patient's records by identifier.",
-        examples: "4711 --reason unconscious --at Clinic")
+        "emergency open", "Open a patient's records at all care providers.",
+        discussion: "A number needs the patient's name or date of birth with it.",
+        examples: "4711 --born 1980-05-17 --reason unconscious")
 
     @Argument(
         help: """
@@ -38,10 +41,11 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
     @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
     var reason: String
     @Option(help: "The patient's date of birth, such as 1980-05-17.") var born: String?
+    @Option(help: "The patient's name, or some of its words.") var name: String?
 
     @Option(
         name: .customLong("at"),
-        help: "The name or id of another member whose records you need.")
+        help: "The name or id of the only member to ask, instead of all.")
     var member: String?
 
     @OptionGroup var signing: SigningOptions
@@ -53,6 +57,7 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
         var form = [("identifier", parts.last ?? ""), ("reason", reason)]
         if parts.count == 2 { form.append(("system", parts[0])) }
         if let born { form.append(("birthdate", born)) }
+        if let name { form.append(("name", name)) }
         try await signing.server.withClient { client, _ in
             var fields = form
             if let member {
@@ -64,20 +69,62 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
             var call = try GrantedAccess.route.call()
             call.request.headers.append(("Content-Type", "application/x-www-form-urlencoded"))
             call.request.body = .bytes(Array(body.utf8), digest: nil)
-            var note: String?
-            try await client.show(call, signing.output) { granted in
-                note = "emergency \(granted.id)" + (granted.problem.map { ": \($0)" } ?? "")
-                return granted.lines
-            }
-            if let note { Output.error(TerminalText.escaped(note) + "\n") }
+            try await GrantedAccess.show(call, client, signing.output)
+        }
+    }
+}
+
+struct EmergencyChooseCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        "emergency choose", "Open one of several patients who match your emergency.",
+        discussion:
+            "Without a record, it shows what has arrived since. Neither needs a new review.",
+        examples: "07be… 5c1f…")
+
+    @Argument(help: "The access's id, as `cairn emergency` printed it.") var id: String
+    @Argument(help: "The id of the patient's record, from the same list.") var record: String?
+    @OptionGroup var signing: SigningOptions
+
+    func run() async throws {
+        let call = try GrantedAccess.choiceRoute.call(
+            "\(try LedgerArgument.id(id))", body: GrantedAccess.Choice(record: record))
+        try await signing.server.withClient { client, _ in
+            try await GrantedAccess.show(call, client, signing.output)
         }
     }
 }
 
 extension GrantedAccess {
-    fileprivate var lines: [String] {
-        let found =
-            patients.isEmpty ? ["no patient with this identifier is available yet"] : patients
+    /// Prints the Patients that are open, and to standard error who they are and what is missing.
+    fileprivate static func show(
+        _ call: APICall<GrantedAccess>, _ client: CairnHTTPClient, _ output: OutputOptions
+    ) async throws {
+        var notes: [String] = []
+        try await client.show(call, output) { granted in
+            notes = granted.notes
+            return granted.lines
+        }
+        for note in notes { Output.error(TerminalText.escaped(note) + "\n") }
+    }
+
+    private var notes: [String] {
+        var notes = ["emergency \(id)" + (problem.map { ": \($0)" } ?? "")]
+        notes += matches.map { match in
+            let way = match.patient ?? "to open: cairn emergency choose \(id) \(match.record)"
+            return "\(match.description), at \(match.member); \(way)"
+        }
+        if !unanswered.isEmpty {
+            notes.append(
+                "no answer from \(unanswered.joined(separator: ", ")); "
+                    + "to look again: cairn emergency choose \(id)")
+        }
+        return notes + (notAsked.isEmpty ? [] : ["not asked: \(notAsked.joined(separator: ", "))"])
+    }
+
+    private var lines: [String] {
+        var found = patients
+        if matches.isEmpty { found = ["no matching patient is available yet"] }
+        if matches.count > patients.count { found.append("several patients match: choose one") }
         guard let set = emergencySet else { return found }
         return found + [
             "that member's node is not responding: using its emergency set, as of "

@@ -12,7 +12,9 @@ extension BreakGlassService: NoticeSource {
     }
 
     package func lastNoticeMs(of id: Digest) throws -> UInt64? {
-        try ledger.emergency(id).map { $0.reviewer.isEmpty ? UInt64.max : $0.reviewedMs }
+        try ledger.emergency(id).map(groups.reviewed).map {
+            $0.reviewer.isEmpty ? UInt64.max : $0.reviewedMs
+        }
     }
 
     package func notice(of id: Digest, to caller: Caller) throws -> Notice? {
@@ -20,6 +22,8 @@ extension BreakGlassService: NoticeSource {
     }
 
     private func notice(_ id: Digest, _ entry: WireEmergencyState, _ caller: Caller) -> Notice? {
+        // A member that was asked among others hears of it by `openings`, if it opened anything.
+        guard groups.isFirst(id, entry) else { return nil }
         let isOwn = Identifier(entry.person) == caller.person
         if isOwn, !entry.reviewer.isEmpty {
             return Notice(kind: .emergencyReviewed, atMs: entry.reviewedMs, about: "\(id)")

@@ -12,14 +12,24 @@ extension BreakGlassService {
     func openSet(_ glass: BrokenGlass) async {
         guard let custodian = glass.custodian else { return }
         let start = ContinuousClock.now
+        // They may have been opened before a restart.
+        let isOpened = FailureLog.attempt("reading a break-glass share") {
+            try records.emergencyNote(of: glass.id) != nil
+                && isHere(glass.terms.wanted, of: custodian)
+        }
+        guard isOpened != true else { return }
         await openings.retry(glass.id) {
             guard glass.untilMs > clock() else { return }
+            defer {
+                if state.withLock({ $0.hasMoreSets.remove(glass.id) }) != nil { arrivals.step() }
+            }
             do {
                 guard let opener = opener.withLock({ $0 }) else { return }
                 try await opener.open(
                     glass, of: custodian, at: start + BreakGlassService.custodianFirst,
-                    unless: { try isAnswered(glass, by: custodian) }
-                ) {
+                    unless: { try isGiven(glass.id) || isDeclined(glass.id) }
+                ) { isOneOfSeveral in
+                    if isOneOfSeveral { state.withLock { _ = $0.hasMoreSets.insert(glass.id) } }
                     // Copies lie under the share, which waits for the ledger.
                     _ = try await settle(glass, since: start)
                 }
@@ -32,24 +42,16 @@ extension BreakGlassService {
             }
         }
     }
-
-    /// Whether copies have come under the event: from the custodian's node, or out of a set.
-    private func isAnswered(_ glass: BrokenGlass, by custodian: Identifier) throws -> Bool {
-        if try isGiven(glass.id) { return true }
-        return try records.emergencyNote(of: glass.id) != nil
-            && isHere(glass.terms.wanted, of: custodian)
-    }
-
-    // MARK: At a holder
 }
 
 /// Opens the emergency sets that other members keep for a custodian whose node is away.
 package protocol EmergencySetSource: Sendable {
-    /// Opens the wanted patient's set from `start` on, and stores it as copies.
+    /// Opens the sets of all who match from `start` on, and stores them as copies.
     ///
-    /// - Parameter willStore: called before a set that was opened is stored.
+    /// - Parameter willStore: called before a set that was opened is stored, with whether the
+    ///   identifier leads to several.
     func open(
         _ glass: BrokenGlass, of custodian: Identifier, at start: ContinuousClock.Instant,
-        unless isAnswered: () throws -> Bool, willStore: () async throws -> Void
+        unless isAnswered: () throws -> Bool, willStore: (Bool) async throws -> Void
     ) async throws
 }

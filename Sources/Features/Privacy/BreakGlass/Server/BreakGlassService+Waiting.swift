@@ -56,7 +56,7 @@ extension BreakGlassService {
     ) async throws -> Bool {
         let isFinal = try await isFinal(
             glass.id, since: start, within: BreakGlassService.finalWithin)
-        if try ledger.emergency(glass.id) == nil { expect(glass) }
+        for one in events(with: glass) where try ledger.emergency(one.id) == nil { expect(one) }
         return isFinal
     }
 

@@ -15,11 +15,15 @@ package final class BreakGlassService: Sendable {
     package let clock: @Sendable () -> UInt64
     /// The folder for evidence that other nodes signed.
     let evidence: String
-    private let journal: EmergencyJournal
+    let journal: EmergencyJournal
+    let log: AccessLog
+    let calls: MemberCalls
+    package let groups: EmergencyGroups
+    let openedHere: OpenedHere
     /// Events that the ledger does not have yet, or that may still open something elsewhere.
     let waiting = AsyncStream.makeStream(of: BrokenGlass.self)
 
-    private struct State {
+    struct State {
         /// This node's break-glass events that have not expired.
         var events: [Digest: BrokenGlass] = [:]
         /// The access rules of those events, by patient. They are not in the index, whose disk may
@@ -33,8 +37,12 @@ package final class BreakGlassService: Sendable {
         var whole: Set<Digest> = []
         /// The events for which more records will come with this node's next request.
         var awaited: Set<Digest> = []
+        /// By event: what the member that it asks has replied.
+        var replies: [Digest: EmergencyReply] = [:]
+        /// The events for which a further emergency set is being opened.
+        var hasMoreSets: Set<Digest> = []
     }
-    private let state = Mutex(State())
+    let state = Mutex(State())
     /// When other members' nodes first asked for records under events that the ledger lacks. Each
     /// member has its own table, so that none can crowd out another's.
     let heard = Mutex<[Identifier: [Digest: ContinuousClock.Instant]]>([:])
@@ -56,10 +64,6 @@ package final class BreakGlassService: Sendable {
     package static let reviewMs = Duration.days(3).ms
     /// The time after which a missing review is escalated to a superior.
     package static let escalationMs: UInt64 = 2 * reviewMs
-    /// Most patients matched by one identifier.
-    private static let patientsMax = 16
-    /// The combined size limit of the system, the identifier and the birth date.
-    private static let wantedBytesMax = 512
 
     init(_ context: NodeContext) throws {
         let identity = context.identity
@@ -79,14 +83,20 @@ package final class BreakGlassService: Sendable {
         finality = context.finality
         clock = context.clock
         evidence = directory.evidence
-        let own = try context.records.state.emergencies()
-            .filter { Identifier($0.entry.member) == identity.member }
+        log = context.access.log
+        calls = services[MemberCalls.self]
+        groups = EmergencyGroups(context.records.state)
+        openedHere = try OpenedHere(context)
+        let all = try context.records.state.emergencies()
+        let own = all.filter { Identifier($0.entry.member) == identity.member }
         journal = try EmergencyJournal(
             folders: journals.map { ($0, RealDisk()) }, network: identity.genesis.digest,
             known: UInt64(own.count)
         ) {
             [identity.keys.storageRoot] + identity.keys.earlierStorageRoots
         }
+        for (id, entry) in all { groups.note(id, entry.event, by: Identifier(entry.person)) }
+        for glass in journal.found { groups.note(glass.id, glass.event, by: glass.person) }
         for (id, _) in own { try look(id) }
         for glass in journal.found {
             let isKnown = try records.state.emergency(glass.id) != nil
@@ -95,83 +105,20 @@ package final class BreakGlassService: Sendable {
             if isOver { continue }
             state.withLock { $0.events[glass.id] = glass }
             if !isKnown { expect(glass) }
-            _ = try open(glass)
+        }
+        for glass in journal.found where events(with: glass).first?.id == glass.id {
+            try open(events(with: glass))
         }
     }
 
     var ledger: LedgerState { records.state }
     /// Whether this member is a care provider. Any other opens only its own patients' records.
-    private var isCareProvider: Bool {
+    var isCareProvider: Bool {
         get throws { try CareProviders.include(identity.member, ledger.overlay) }
     }
     var engine: LedgerEngine { records.committer.engine }
     /// Why a journal cannot be written; `nil` if all can.
     package var problem: String? { journal.problem }
-
-    /// Opens a patient's records to the caller for a day.
-    ///
-    /// - Parameters:
-    ///   - reason: a code, `[a-z0-9-]`, that is recorded on the ledger.
-    ///   - custodian: another member to ask for records; `nil` opens only those that are here.
-    /// - Returns: the event's id; the patients who can be read here now; and whether the event is
-    ///   not yet final on the ledger.
-    /// - Throws: `NodeError`: `badRequest`, or `storageFull` if no journal can store the event.
-    package func breakGlass(
-        _ wanted: WireWantedPatient, reason: String, at custodian: Identifier?,
-        by request: AccessRequest
-    ) async throws -> (id: Digest, patients: [String], isProvisional: Bool) {
-        let caller = request.caller
-        let other = custodian == identity.member ? nil : custodian
-        guard caller.member == identity.member else {
-            throw NodeError(.forbidden, "request break-glass access at your own member's node")
-        }
-        guard try other == nil || isCareProvider else {
-            throw NodeError(
-                .forbidden, "the network has not admitted your organisation as a care provider",
-                hint: "telephone the other member; a majority admits one under Votes")
-        }
-        try BreakGlassService.require(wanted, reason: reason)
-        let start = ContinuousClock.now
-        let glass = try await journal.write { [self] number in
-            var event = WireBreakGlass()
-            event.reason = reason
-            event.custodian = (other?.bytes ?? []).field
-            event.atMs = clock()
-            event.number = number
-            return try BrokenGlass(
-                event, wanted, by: caller.person, evidence: caller.evidence,
-                tier: UInt32(caller.tier.rawValue), at: identity, engine)
-        }
-        state.withLock { $0.events[glass.id] = glass }
-        waiting.continuation.yield(glass)
-        // Start asking that member's node for records under the event just stored.
-        if let other { shares.expect(partner: other) }
-        // Notify patients before any waiting: after a crash the journal opens the records again.
-        let own = identity.member.bytes.field
-        for row in try find(wanted) where try ledger.record(row.record)?.custodian == own {
-            note(opened: row.record)
-        }
-        let isFinal = try await settle(glass, since: start)
-        if let other, try ledger.member(other) != nil {
-            _ = try await wait(for: arrivals, until: start + BreakGlassService.givenWithin) {
-                try isHere(wanted, of: other) && isWhole(glass.id)
-            }
-        }
-        let patients = try open(glass)
-        return (glass.id, patients, !isFinal)
-    }
-
-    /// Refuses an incomplete request before the user is asked to confirm it.
-    ///
-    /// - Throws: `NodeError.badRequest`.
-    package static func require(_ wanted: WireWantedPatient, reason: String) throws {
-        guard LedgerCore.Name.isValid(reason) else {
-            throw NodeError(
-                .badRequest, "the reason is not a valid code",
-                hint: "lower-case letters, digits and hyphens, such as unconscious")
-        }
-        _ = try clauses(wanted)
-    }
 
     /// Notifies the patient outside this node, since a patient in an emergency checks no inbox.
     ///
@@ -184,29 +131,6 @@ package final class BreakGlassService: Sendable {
         shares.expect(glass.share(with: identity.member, nowMs: clock()), glass.id)
     }
 
-    /// Lets the event's user read the matching patients' records at this node, and returns those
-    /// patients' references.
-    private func open(_ glass: BrokenGlass) throws -> [String] {
-        let rule = AccessRule(emergency: glass.id, by: glass.person, untilMs: glass.untilMs)
-        let now = clock()
-        let rows = try find(glass.terms.wanted, isCareProvider ? [] : [CopyMark.absent])
-        state.withLock { state in
-            state.rules = state.rules.mapValues { $0.filter { $0.untilMs > now } }
-                .filter { !$0.value.isEmpty }
-            for subject in Set(rows.compactMap(\.subject)) {
-                state.rules[subject, default: []].append(rule)
-            }
-        }
-        // The requested member's patients come first: somebody may have registered the patient here
-        // just now, and another member's patient may have the same number.
-        let asked = (glass.custodian ?? identity.member).bytes.field
-        let all = try rows.map { row in
-            let custodian = try ledger.record(row.record)?.custodian
-            return (name: "Patient/\(row.fhirId)", isAsked: custodian == asked)
-        }
-        return (all.filter { $0.isAsked } + all.filter { !$0.isAsked }).map { $0.name }
-    }
-
     /// The break-glass rules that give a caller access to a patient's records.
     package func rules(of subject: Identifier, for caller: AccessCaller) -> [AccessRule] {
         state.withLock { $0.rules[subject] }?.filter { $0.concerns(caller) } ?? []
@@ -214,43 +138,11 @@ package final class BreakGlassService: Sendable {
 
     // MARK: Who is wanted
 
-    /// The patients here who match the identifier or the id, and the birth date if one is given.
+    /// The Patients here that are who is wanted.
     ///
     /// - Parameter more: further conditions.
     func find(_ wanted: WireWantedPatient, _ more: [IndexClause] = []) throws -> [IndexRow] {
-        for value in wanted.values {
-            var wanted = wanted
-            wanted.value = value
-            let query = IndexQuery(
-                type: "Patient", clauses: try BreakGlassService.clauses(wanted) + more,
-                sort: .lastUpdatedDescending, limit: BreakGlassService.patientsMax)
-            let rows = try records.index.ask { try $0.find(query) }.rows
-            if !rows.isEmpty { return rows }
-        }
-        return []
-    }
-
-    private static func clauses(_ wanted: WireWantedPatient) throws -> [IndexClause] {
-        let bytes = [wanted.system, wanted.value, wanted.birthDate].map(\.utf8.count).reduce(0, +)
-        guard !wanted.value.isEmpty, bytes <= wantedBytesMax else {
-            throw NodeError(
-                .badRequest, "no patient is specified",
-                hint: "specify a patient identifier, as on a card or wristband")
-        }
-        let match: TokenMatch =
-            wanted.system.isEmpty
-            ? .anySystem(code: wanted.value) : .exact(system: wanted.system, code: wanted.value)
-        let named =
-            wanted.patientID.map { IndexClause.fhirId(anyOf: [$0]) }
-            ?? IndexClause.token(parameter: "identifier", anyOf: [match])
-        if wanted.birthDate.isEmpty { return [named] }
-        guard wanted.birthDate.utf8.count == 10, let day = FHIRTime.range(wanted.birthDate) else {
-            throw NodeError(
-                .badRequest, "the date of birth is not a valid date", hint: "write it as 1980-05-17"
-            )
-        }
-        let birth = DateMatch(.equal, lowMs: day.lowMs, highMs: day.highMs)
-        return [named, .date(parameter: "birthdate", anyOf: [birth])]
+        try wanted.find(in: records.index, more)
     }
 
     // MARK: Afterwards
@@ -267,9 +159,11 @@ package final class BreakGlassService: Sendable {
     }
 
     private func look(_ id: Digest) throws {
-        guard let entry = try ledger.emergency(id), let person = Identifier(entry.person),
-            Identifier(entry.member) == identity.member
-        else { return }
+        guard let entry = try ledger.emergency(id), let person = Identifier(entry.person) else {
+            return
+        }
+        groups.note(id, entry.event, by: person)
+        guard Identifier(entry.member) == identity.member, groups.isFirst(id, entry) else { return }
         let isOpen = entry.reviewer.isEmpty
         state.withLock { $0.unreviewed[id] = isOpen ? (person, entry.sinceMs) : nil }
     }
@@ -316,12 +210,15 @@ package final class BreakGlassService: Sendable {
         }
     }
 
-    /// This node's unexpired break-glass events that request records from another member.
+    /// This node's unexpired break-glass events under which another member may send records.
     package func asking() -> [BrokenGlass] {
         let now = clock()
         return state.withLock { state in
             state.events = state.events.filter { $0.value.untilMs > now }
-            return state.events.values.filter { $0.custodian != nil }
+            state.replies = state.replies.filter { state.events[$0.key] != nil }
+            return state.events.values.filter {
+                $0.custodian != nil && state.replies[$0.id]?.isFound != false
+            }
         }
     }
 
@@ -329,18 +226,23 @@ package final class BreakGlassService: Sendable {
     /// are complete.
     package func problem(of id: Digest) -> String? {
         let hasAll = FailureLog.attempt("reading a break-glass share") { try isWhole(id) }
-        if hasAll == true { return nil }
+        if hasAll == true || isDeclined(id) { return nil }
         return state.withLock { state in
             guard state.events[id]?.custodian != nil else { return nil }
             return state.problems[id]
-                ?? "that member's node has not yet confirmed that all records were sent"
+                ?? "its node has not yet confirmed that all records were sent"
         }
     }
 
     /// Whether the custodian's node has sent everything, or else the emergency set is here.
-    private func isWhole(_ id: Digest) throws -> Bool {
-        try state.withLock { $0.whole.contains(id) } || records.emergencyNote(of: id) != nil
+    func isWhole(_ id: Digest) throws -> Bool {
+        try state.withLock { $0.whole.contains(id) }
+            || records.emergencyNote(of: id) != nil
+                && !state.withLock { $0.hasMoreSets.contains(id) }
     }
+
+    /// Whether the member that an event asks has replied that it has no such patient, or several.
+    func isDeclined(_ id: Digest) -> Bool { state.withLock { $0.replies[id]?.isFound == false } }
 
     /// Updates which events are complete after a batch from a custodian's node.
     ///
@@ -374,12 +276,13 @@ package final class BreakGlassService: Sendable {
         }
     }
 
-    /// The number of break-glass events in the whole network since a time, by reason.
+    /// The number of emergencies in the whole network since a time, by reason.
     package func statistics(
         sinceMs: UInt64
     ) throws -> [(reason: String, count: Int, unreviewed: Int)] {
         var reasons: [String: (count: Int, unreviewed: Int)] = [:]
-        for (_, entry) in try ledger.emergencies() where entry.event.atMs >= sinceMs {
+        for (id, entry) in try ledger.emergencies()
+        where entry.event.atMs >= sinceMs && groups.isFirst(id, entry) {
             reasons[entry.event.reason, default: (0, 0)].count += 1
             if entry.reviewer.isEmpty {
                 reasons[entry.event.reason, default: (0, 0)].unreviewed += 1

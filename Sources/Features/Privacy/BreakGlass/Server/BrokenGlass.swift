@@ -24,12 +24,14 @@ package struct BrokenGlass: Sendable {
 
     /// A new one, signed by the node where it happened.
     init(
-        _ event: WireBreakGlass, _ wanted: WireWantedPatient, by person: Identifier,
-        evidence: Digest, tier: UInt32, at identity: NodeIdentity, _ engine: LedgerEngine
+        _ event: WireBreakGlass, _ wanted: WireWantedPatient, choosing patient: Identifier? = nil,
+        by person: Identifier, evidence: Digest, tier: UInt32, at identity: NodeIdentity,
+        _ engine: LedgerEngine
     ) throws {
         var terms = WireShareTerms()
         terms.secret = SymmetricKey(size: .bits256).withUnsafeBytes { Data($0) }
         terms.wanted = wanted
+        terms.patient = (patient?.bytes ?? []).field
         terms.speaker = person.bytes.field
         var signed = WireSignedGlass()
         signed.terms = Wire.encode(terms).field
@@ -73,6 +75,13 @@ package struct BrokenGlass: Sendable {
     var event: WireBreakGlass { journalled.event }
     var custodian: Identifier? { Identifier(event.custodian) }
     package var untilMs: UInt64 { event.atMs + Emergencies.lastsMs }
+    /// The Patient that was chosen from several who match.
+    var chosen: Identifier? { Identifier(terms.patient) }
+
+    /// Whether another event is of the same emergency; see `EmergencyGroups`.
+    func belongs(with other: BrokenGlass) -> Bool {
+        person == other.person && event.atMs == other.event.atMs
+    }
 
     // MARK: As the journal has it
 

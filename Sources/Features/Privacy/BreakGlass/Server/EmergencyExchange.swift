@@ -17,12 +17,20 @@ extension BreakGlassService {
             for await glass in waiting.stream {
                 group.addTask { [self] in await handIn(glass) }
                 group.addTask { [self] in await openSet(glass) }
+                group.addTask { [self] in await call(about: glass) }
             }
         }
     }
 
     private func handIn(_ glass: BrokenGlass) async {
         await submissions.retry(glass.id) {
+            // Other nodes would take an event that overtook the first for an emergency of its own.
+            if let first = events(with: glass).first, first.id != glass.id {
+                while try await !wait(
+                    for: engine.heads, until: .now + BreakGlassService.refusedRetry,
+                    { try ledger.emergency(first.id) != nil })
+                {}
+            }
             while try ledger.emergency(glass.id) == nil,
                 try await engine.submit(glass.transaction(engine)).refusal != nil
             {
@@ -63,7 +71,8 @@ extension BreakGlassService {
                 isRefused = true
                 continue
             }
-            try give(glass, to: peer)
+            guard try counts(glass, of: peer.member) else { continue }
+            try give(glass, of: ownMatches(of: glass), to: peer)
         }
         guard isRefused else { return }
         throw NodeError(.forbidden, "node \(peer.id) sent a break-glass access that is not its own")
@@ -76,37 +85,53 @@ extension BreakGlassService {
     ) throws -> Bool {
         guard try CareProviders.include(peer.member, ledger.overlay) else { return false }
         let person = try ledger.person(glass.person)
+        // Releases up to 0.8.0 ask by a number alone.
+        let isEnough = try glass.terms.wanted.isConfirmed || !takesNames
         return Identifier(glass.journalled.node) == peer.id
             && glass.custodian == custodian && glass.holds(under: keys, engine)
-            && person?.member == peer.member.bytes.field
+            && person?.member == peer.member.bytes.field && isEnough
     }
 
-    private func give(_ glass: BrokenGlass, to peer: PeerDirectory.Node) throws {
-        let keystore = records.vault.keystore
-        if try isFinal(glass.id) {
-            heard.withLock { $0[peer.member, default: [:]][glass.id] = nil }
-        } else {
-            guard isSilent(about: glass.id, to: peer.member) else { return }
-        }
+    /// Whether the ledger has another member's event for good, or has been waited for long enough.
+    func counts(_ glass: BrokenGlass, of member: Identifier) throws -> Bool {
+        guard try isFinal(glass.id) else { return isSilent(about: glass.id, to: member) }
+        heard.withLock { $0[member, default: [:]][glass.id] = nil }
+        return true
+    }
+
+    /// This member's Patients that another member's event may mean.
+    func ownMatches(of glass: BrokenGlass) throws -> [IndexRow] {
         // The ledger shows ids of people and of records: by these, whoever likes could go through
         // all.
         let wanted = glass.terms.wanted
         let named = wanted.values.compactMap { Identifier(hex: $0) }
         guard wanted.patientID == nil, try named.allSatisfy({ try ledger.person($0) == nil }) else {
-            return
+            return []
         }
-        // Whoever puts two Patients together writes last that the other one goes on.
         let inUse = try find(wanted, [CopyMark.absent, ReplacedMark.absent])
-        guard let patient = try inUse.first ?? find(wanted, [CopyMark.absent]).first else { return }
-        if let share = try ledger.share(glass.id) {
-            guard !share.isOver(atMs: clock()) else { return }
-        } else {
-            guard glass.untilMs > clock(), try keepEvidence(glass, of: peer.member) else { return }
+        let all = try inUse.isEmpty ? find(wanted, [CopyMark.absent]) : inUse
+        return all.filter { glass.chosen ?? $0.record == $0.record }
+    }
+
+    /// Lets a node have the records of the one patient who matches, and returns whether it may.
+    @discardableResult
+    func give(_ glass: BrokenGlass, of patients: [IndexRow], to peer: PeerDirectory.Node) throws
+        -> Bool
+    {
+        let keystore = records.vault.keystore
+        let share = try ledger.share(glass.id)
+        guard let terms = Digest(glass.event.terms), share?.isOver(atMs: clock()) != true else {
+            return false
+        }
+        let isKept = try keystore.terms(terms) != nil
+        guard isKept || patients.count == 1 else { return false }
+        if share == nil {
+            guard glass.untilMs > clock(), try keepEvidence(glass, of: peer.member) else {
+                return false
+            }
             shares.expect(glass.share(with: peer.member, nowMs: clock()), glass.id)
         }
-        guard let terms = Digest(glass.event.terms), try keystore.terms(terms) == nil else {
-            return
-        }
+        guard !isKept, let patient = patients.first else { return true }
         do {
             let grant = try keystore.makeGrant()
             var kept = WireKeptTerms()
@@ -118,6 +143,8 @@ extension BreakGlassService {
         } catch {
             throw VaultProblem.error(error)
         }
+        note(openedUnder: glass.id)
+        return true
     }
 
     /// Whether the ledger has not had an event for good since a while after a member named it.

@@ -11,7 +11,7 @@ package final class EmergencyPatients: Sendable {
     package func subjects(of id: Digest, _ access: AccessControl) async throws -> [Identifier] {
         guard let entry = try access.state.emergency(id) else { return [] }
         let before = known.withLock { $0[id] } ?? EmergencyReads()
-        let reads = try await before.continued(id, entry, in: access.log)
+        let reads = try await before.continued(entry, access)
         known.withLock { known in
             if known.count >= Self.knownMax { known.removeAll() }
             known[id] = reads

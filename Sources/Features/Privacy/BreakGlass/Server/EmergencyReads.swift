@@ -1,4 +1,5 @@
 import CairnKit
+import FoundationEssentials
 
 /// What this node's audit log has under one break-glass access.
 struct EmergencyReads: Sendable {
@@ -16,23 +17,25 @@ struct EmergencyReads: Sendable {
     private static let thread = SerialThread("cairn.review")
 
     static func find(
-        _ id: Digest, _ entry: WireEmergencyState, in log: AccessLog
+        _ entry: WireEmergencyState, _ access: AccessControl
     ) async throws -> EmergencyReads {
-        try await withTaskExecutorPreference(thread) { try await scan(id, entry, log) }
+        try await withTaskExecutorPreference(thread) { try await scan(entry, access) }
     }
 
     /// Reads on until a patient is known.
     func continued(
-        _ id: Digest, _ entry: WireEmergencyState, in log: AccessLog
+        _ entry: WireEmergencyState, _ access: AccessControl
     ) async throws -> EmergencyReads {
         try await withTaskExecutorPreference(Self.thread) {
-            try await Self.scan(id, entry, log, after: self)
+            try await Self.scan(entry, access, after: self)
         }
     }
 
     private static func scan(
-        _ id: Digest, _ entry: WireEmergencyState, _ log: AccessLog, after known: Self? = nil
+        _ entry: WireEmergencyState, _ access: AccessControl, after known: Self? = nil
     ) async throws -> EmergencyReads {
+        let log = access.log
+        let ids = Set(access.emergencies.groups.ids(with: entry).map(\.bytes.field))
         var reads = known ?? EmergencyReads()
         reads.last = max(reads.last, try log.count(beforeMs: min(entry.event.atMs, entry.sinceMs)))
         // Another member may report its reads late.
@@ -41,7 +44,7 @@ struct EmergencyReads: Sendable {
             try Task.checkCancellation()
             let receipts = try log.receipts(after: reads.last, limit: receiptsAtOnce)
             guard let newest = receipts.last else { break }
-            for receipt in receipts where Digest(receipt.basis) == id { reads.add(receipt) }
+            for receipt in receipts where ids.contains(receipt.basis) { reads.add(receipt) }
             reads.last = newest.number
         }
         return reads

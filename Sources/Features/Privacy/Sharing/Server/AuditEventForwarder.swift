@@ -209,6 +209,7 @@ final class AuditEventForwarder: Sendable {
         else { return }
         let share = try Digest(receipt.basis).flatMap { try access.state.share($0) }
         guard try share.flatMap({ try access.subject(of: $0) }) == nil else { return }
+        if share != nil { Digest(receipt.basis).map(access.emergencies.note(openedUnder:)) }
         for row in try access.records.index.records(ofSubject: subject, type: "Patient") {
             access.emergencies.note(opened: row.record)
         }

@@ -21,16 +21,19 @@ extension ShareReceiver {
         }
         let handle = try Identifier(field: set.handle, of: "emergency set")
         let key = try Digest(field: set.key, of: "emergency set")
+        let patient = set.batch.versions.first.flatMap { Identifier($0.record) }
         let arrivals = try await Arrivals(
             set.batch, glass.id, custodian, Ring(handle: handle, key: key.bytes), self,
-            namedBy: nil, patient: set.batch.versions.first.flatMap { Identifier($0.record) })
-        if let patient = arrivals.copies.first(where: { $0.sidecar.type == "Patient" }) {
-            guard try glass.terms.wanted.isMet(by: JSONDocument(parsing: patient.content).root)
-            else {
-                throw NodeError(
-                    .notFound, "the custodian's patient with this identifier is a different person",
-                    hint: "check the identifier's system and the date of birth")
-            }
+            namedBy: nil, patient: patient)
+        // The Patient may be here already, under another share.
+        let entries =
+            try arrivals.copies.first { $0.sidecar.type == "Patient" }.map {
+                SearchIndexer.entries(of: try JSONDocument(parsing: $0.content).root)
+            } ?? patient.map { record in try index.ask { try $0.entries(record) } }
+        guard glass.terms.wanted.isMet(by: entries ?? []) else {
+            throw NodeError(
+                .notFound, "the custodian's patient with this identifier is a different person",
+                hint: "check the identifier's system, the name and the date of birth")
         }
         var kept = try vault.keystore.kept(glass.id) ?? WireKeptShare()
         // The custodian's node has answered meanwhile, and gives all there is.
@@ -40,17 +43,5 @@ extension ShareReceiver {
         try vault.keystore.keep(kept, of: glass.id)
         try await keep(arrivals.copies)
         emergencies.arrivals.step()
-    }
-}
-
-extension WireWantedPatient {
-    /// Whether a Patient is who is wanted.
-    fileprivate func isMet(by patient: JSONView) -> Bool {
-        let isNamed = patient.identifiers.contains { identifier in
-            values.contains { $0 == identifier.value }
-                && (system.isEmpty || identifier.system == system)
-        }
-        let isBorn = birthDate.isEmpty || patient["birthDate"]?.string == birthDate
-        return isNamed && isBorn
     }
 }

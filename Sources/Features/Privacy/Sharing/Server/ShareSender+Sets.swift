@@ -1,3 +1,4 @@
+import BreakGlass
 package import CairnKit
 import FoundationEssentials
 
@@ -60,7 +61,11 @@ extension ShareSender {
             else { return nil }
             return code
         }
-        return (set, Array(identifiers.prefix(EscrowLimit.names)))
+        // Holders of an earlier release look a number up as it is written.
+        let compact = identifiers.map(WireWantedPatient.compact).filter {
+            !identifiers.contains($0)
+        }
+        return (set, Array((identifiers + compact).prefix(EscrowLimit.names)))
     }
 
     private func essentials(

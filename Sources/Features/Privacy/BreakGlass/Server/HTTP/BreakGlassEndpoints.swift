@@ -52,12 +52,20 @@ extension BreakGlassFeature: EndpointProvider {
                 answers: [(201, [(APIOperation.json, APISchema.of(GrantedAccess.self))])],
                 problems: [413, 429, 503, 507])
         ) { try await EmergencyHandler($0).breakGlass() },
+        .json(
+            GrantedAccess.choiceRoute, name: "chooseEmergencyPatient",
+            permission: .roles(Permissions.treating),
+            summary: "Opens one of several patients who match the caller's break-glass access, or "
+                + "reports what has arrived since.",
+            problems: [404, 507]
+        ) { try await EmergencyHandler($0).choose($1) },
     ]
 
     /// Who is wanted, and why.
     private static let form = APISchema.object([
         ("identifier", APISchema.string), ("system?", APISchema.string),
-        ("birthdate?", APISchema.string), ("reason", APISchema.pattern("^[a-z0-9-]{1,64}$")),
+        ("name?", APISchema.string), ("birthdate?", APISchema.string),
+        ("reason", APISchema.pattern("^[a-z0-9-]{1,64}$")),
         ("custodian?", APISchema.id),
     ])
 

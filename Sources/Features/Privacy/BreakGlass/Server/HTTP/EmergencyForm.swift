@@ -7,8 +7,8 @@ struct EmergencyForm {
     private let words: String
     /// The label of the identifier field.
     private let label: String
-    /// Other members, by name.
-    private let others: [(id: Identifier, name: String)]
+    /// The members that can be asked alone, this one among them.
+    private let members: [(id: Identifier, name: String)]
     private let stamping: Stamping
     /// Whether staff have single sign-on accounts, with which they can confirm in place of a key.
     private let hasAccounts: Bool
@@ -34,8 +34,8 @@ struct EmergencyForm {
         self.label = label
         self.hasAccounts = hasAccounts
         stamping = try Stamping(person, node)
-        others = try node.peers.members()
-            .filter { $0.id != node.identity.member && $0.until == nil }
+        let isProvider = try node.access.emergencies.isCareProvider
+        members = try node.peers.members().filter { isProvider && $0.until == nil }
             .map { ($0.id, $0.name) }
     }
 
@@ -54,14 +54,17 @@ struct EmergencyForm {
                         ("name", "identifier"), ("value", words), ("required", ""),
                         ("autocomplete", "off"),
                     ])
-                html.input(
-                    localized("Date of birth, if you know it"),
-                    [("name", "birthdate"), ("type", "date")])
+                html.input(localized("Name"), [("name", "name"), ("autocomplete", "off")])
+                html.input(localized("Date of birth"), [("name", "birthdate"), ("type", "date")])
+                html.paragraph(
+                    localized("With a number, give the name, the date of birth or both."),
+                    style: "quiet")
                 html.select(localized("Why"), "reason", EmergencyForm.reasons)
-                if !others.isEmpty {
+                if members.count > 1 {
                     html.select(
                         localized("Whose records"), "custodian",
-                        [("", localized("This member’s"))] + others.map { ("\($0.id)", $0.name) })
+                        [("", localized("All care providers"))]
+                            + members.map { ("\($0.id)", $0.name) })
                 }
                 html.element(
                     "p",

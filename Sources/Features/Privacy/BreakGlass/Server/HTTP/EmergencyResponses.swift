@@ -13,6 +13,23 @@ struct GrantedAccess: Codable, APIDescribed {
         let count, newestMs: UInt64
     }
 
+    /// A patient who has the number, and the name or date of birth.
+    struct Match: Codable {
+        /// The Patient's id on the ledger, by which it is chosen.
+        let record: String
+        /// The name of the member that keeps it.
+        let member: String
+        let description: String
+        /// Its reference; `nil` until it is chosen from several of that member.
+        var patient: String?
+    }
+
+    /// Opens one of several matches, or without one asks what has arrived meanwhile.
+    struct Choice: Codable {
+        var record: String?
+    }
+
+    static let choiceRoute = Route<Choice, GrantedAccess>(.post, "/api/v1/emergencies/{id}/patient")
     /// Its request is a form, not JSON.
     static let route = Route<NoBody, GrantedAccess>(.post, "/api/v1/emergencies")
     static let schemaName: String? = "BrokenGlass"
@@ -20,6 +37,11 @@ struct GrantedAccess: Codable, APIDescribed {
     let id: String
     let patients: [String]
     let provisional: Bool
+    var matches: [Match] = []
+    /// Whether all matches are open, and linked as one person.
+    var isOnePerson = false
+    /// The names of the members that did not answer, and of those that were not asked.
+    var unanswered: [String] = [], notAsked: [String] = []
     var emergencySet: EmergencySet?
     var problem: String?
 }

@@ -11,12 +11,11 @@ struct ReviewHandler: RouteHandler {
     func emergencyList() async throws -> Response {
         try requireNoQuery()
         let own = node.identity.member.bytes.field
-        let all = try node.engine.state.emergencies()
+        let all = try node.access.emergencies.accesses()
         let awaited = try await awaitedReviews()
         let reviewed = try await items(
             all.filter { $0.entry.member == own && !$0.entry.reviewer.isEmpty })
-        let others = try await items(
-            all.filter { $0.entry.member != own && $0.entry.event.custodian == own })
+        let others = try await items(all.filter { $0.entry.member != own })
         return await page(title: "Break-glass accesses") { html in
             awaited(&html)
             html.section(
@@ -32,7 +31,7 @@ struct ReviewHandler: RouteHandler {
     func awaitedReviews() async throws -> PageSection {
         let own = node.identity.member.bytes.field
         let awaited = try await items(
-            node.engine.state.emergencies()
+            node.access.emergencies.accesses()
                 .filter { $0.entry.member == own && $0.entry.reviewer.isEmpty }.reversed())
         return { html in
             html.section(

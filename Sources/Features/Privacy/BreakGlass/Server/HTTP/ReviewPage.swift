@@ -15,7 +15,8 @@ extension ReviewHandler {
         try requireNoQuery()
         let (id, entry) = try emergency()
         let who = try await title(of: entry.person)
-        let facts = try await facts(id, entry, who: who)
+        let reads = try await EmergencyReads.find(entry, node.access)
+        let facts = try await facts(id, entry, reads, who: who)
         if let obstacle = obstacle(to: entry, try caller) {
             guard call.head.method != .post else { throw obstacle }
             return await page(title: "Break-glass access") { html in
@@ -28,7 +29,7 @@ extension ReviewHandler {
         let finding = Field("finding", "Finding", .radio(findings), isRequired: true)
         let form = Form(
             "Review a break-glass access", action: call.path,
-            fields: isOfOwnPatient(entry) ? [finding, Self.noteField] : [finding],
+            fields: try isOfOwnPatient(entry, reads) ? [finding, Self.noteField] : [finding],
             button: "Continue", cancel: "/emergencies", introduction: facts)
         return try await answer(form: form) { values in
             var command = WireEmergencyCommand()
@@ -55,35 +56,56 @@ extension ReviewHandler {
             throw NodeError(
                 .conflict, "you have not reviewed this access", hint: "sign your review first")
         }
-        guard isOfOwnPatient(entry) else {
+        let reads = try await EmergencyReads.find(entry, node.access)
+        guard try isOfOwnPatient(entry, reads) else {
             throw NodeError(.conflict, "a review about another member's patient takes no note")
         }
         var field = Self.noteField
         field.isRequired = true
         let form = Form("Note on a review", action: call.path, fields: [field])
         return try await answer(form: form) { values in
-            let reads = try await EmergencyReads.find(id, entry, in: node.access.log)
             try await reviewNotes.keep(
-                values["note"] ?? "", on: id, about: try patients(in: reads).map(\.record))
+                values["note"] ?? "", on: id, about: try ownPatients(in: reads))
             return .saved(next: "/emergencies/\(id)")
         }
     }
 
     /// Another member's erasure of its patient would not reach a note that is kept here.
-    private func isOfOwnPatient(_ entry: WireEmergencyState) -> Bool {
-        (Identifier(entry.event.custodian) ?? Identifier(entry.member)) == node.identity.member
+    private func isOfOwnPatient(_ entry: WireEmergencyState, _ reads: EmergencyReads) throws -> Bool
+    {
+        let own = node.identity.member
+        guard Identifier(entry.member) == own else { return true }
+        return try entry.event.custodian.isEmpty
+            && (asked(in: entry).isEmpty || !ownPatients(in: reads).isEmpty)
+    }
+
+    private func ownPatients(in reads: EmergencyReads) throws -> [Identifier] {
+        try patients(in: reads).map(\.record).filter {
+            try records.index.found(record: $0)?.data.share == nil
+        }
+    }
+
+    /// The names of the members that an emergency asked for records.
+    private func asked(in entry: WireEmergencyState) throws -> [String] {
+        let state = node.engine.state
+        let members = try node.access.emergencies.groups.ids(with: entry)
+            .compactMap { try state.emergency($0).flatMap { Identifier($0.event.custodian) } }
+        // Whom else another member asked is no concern of this one.
+        let isOwn = Identifier(entry.member) == node.identity.member
+        return try Set(isOwn ? members : [node.identity.member]).compactMap {
+            try state.member($0)?.description_p.name
+        }.sorted()
     }
 
     private func emergency() throws -> (Digest, WireEmergencyState) {
-        guard let id = Digest(hex: call.argument(0)),
-            let entry = try node.engine.state.emergency(id),
-            [entry.member, entry.event.custodian].contains(node.identity.member.bytes.field)
+        let id = Digest(hex: call.argument(0))
+        guard let found = try node.access.emergencies.accesses().first(where: { $0.id == id })
         else {
             throw NodeError(
                 .notFound, "this member has no break-glass access with this id",
                 hint: "choose one from the list of break-glass accesses")
         }
-        return (id, entry)
+        return found
     }
 
     /// Why the ledger would refuse this caller's review.
@@ -108,21 +130,21 @@ extension ReviewHandler {
 
     /// Administrators review too, but see neither the patient nor the kinds of records.
     private func facts(
-        _ id: Digest, _ entry: WireEmergencyState, who: String
+        _ id: Digest, _ entry: WireEmergencyState, _ reads: EmergencyReads, who: String
     ) async throws -> PageSection {
         let caller = try caller
         let isTracer = caller.roles.contains(where: Permissions.tracers.contains)
-        let reads = try await EmergencyReads.find(id, entry, in: node.access.log)
         var facts: [Fact] = [
             ("Who", who), ("When", FHIRTime.minute(Int64(clamping: entry.event.atMs))),
             ("Reason", entry.event.reason.replacing("-", with: " ")),
         ]
-        let custodian = Identifier(entry.event.custodian)
-        if let member = try custodian.flatMap({ try node.engine.state.member($0) }) {
-            facts.append(("Records of", member.description_p.name))
+        let members = try asked(in: entry).joined(separator: ", ")
+        if !members.isEmpty {
+            facts.append((entry.event.custodian.isEmpty ? "Asked" : "Records of", members))
             if isTracer, !reads.subjects.isEmpty, try patients(in: reads).isEmpty {
-                let gone = "The copies have been destroyed. Ask \(member.description_p.name)."
-                facts.append(("Patient", isOfOwnPatient(entry) ? "Deleted or erased" : gone))
+                let gone = "The copies have been destroyed. Ask \(members)."
+                facts.append(
+                    ("Patient", try isOfOwnPatient(entry, reads) ? "Deleted or erased" : gone))
             }
         }
         let touched = [
