@@ -18,6 +18,7 @@ extension Trait where Self == InstalledFeatures {
         InstalledFeatures(adding: [
             ReplicasFeature.self,
             BackupFeature.self,
+            PortalFeature.self,
             PatientIdentityFeature.self,
             ChannelsFeature.self,
             IntakeQueueFeature.self,
@@ -25,7 +26,6 @@ extension Trait where Self == InstalledFeatures {
             ImagingFeature.self,
             DevicesFeature.self,
             GovernanceFeature.self,
-            PortalFeature.self,
             AccountsFeature.self,
         ])
     }

@@ -103,25 +103,6 @@ struct Invitation: PatientRecordValue {
         if failedAttempts >= Self.attemptsMax { progress = .locked }
     }
 
-    /// Tells whoever holds the link why it no longer works.
-    func requireValid(atMs nowMs: UInt64) throws {
-        switch state(atMs: nowMs) {
-        case .expired: throw Self.refusal(translatable("this invitation has expired"))
-        case .withdrawn: throw Self.refusal(translatable("this invitation was withdrawn"))
-        case .locked:
-            throw Self.refusal(translatable("this invitation is locked after too many wrong dates"))
-        case .sent, .answered, .activated: return
-        }
-    }
-
-    static func refusal(_ message: String) -> NodeError {
-        NodeError(.forbidden, message, hint: translatable("ask the staff for a new invitation"))
-    }
-
-    static let usedAlready = NodeError(
-        .forbidden, translatable("this invitation was used already"),
-        hint: translatable("if that was not you, tell the staff who invited you at once"))
-
     mutating func activate(by signer: Identifier) {
         signers = signers.filter { $0 != signer } + [signer]
         progress = .activated
