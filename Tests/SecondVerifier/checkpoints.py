@@ -24,8 +24,8 @@ def has_quorum(note, known, quorum, since_ms=0):
     return is_quorum(sum(time >= since_ms for time in signers(note, known)), len(known), quorum)
 
 
-def check_quorum(note, members, quorum, trust, not_before_ms):
-    """Every line is a member's, none stands twice, and a quorum is there, in time."""
+def check_quorum(note, members, rule, trust, not_before_ms):
+    """Every line is a member's, none stands twice, and a quorum of validators is there, in time."""
     names = {f"{note.origin}/{member.hex()}": key for member, key in members.items()}
     signed = set()
     for line in note.signatures:
@@ -34,8 +34,10 @@ def check_quorum(note, members, quorum, trust, not_before_ms):
         holds = fresh and keys.cosignature_holds(note, line, name, names[name])
         require(holds, "cosignature-invalid")
         signed.add(name)
-    require(has_quorum(note, names.items(), quorum), "quorum-missing")
-    require(has_quorum(note, names.items(), quorum, not_before_ms), "stale")
+    validators, quorum = rule
+    counted = [(f"{note.origin}/{member.hex()}", members[member]) for member in validators]
+    require(has_quorum(note, counted, quorum), "quorum-missing")
+    require(has_quorum(note, counted, quorum, not_before_ms), "stale")
     if trust.keys:
         require(has_quorum(note, trust.keys, trust.quorum, not_before_ms), "stale")
 

@@ -19,7 +19,9 @@ def window_time(ledger, transaction):
 
 
 def may_be_late(ledger, intent):
-    """Whether an intent is a revocation that is accepted after its window."""
+    """Whether an intent outlasts its window: a revocation, or the orderer's replacement."""
+    if intent.contract == "members":
+        return read_command(intent).replace_orderer is not None
     if intent.contract != "people" or not ledger.versions.nodes_write():
         return False
     command = read_command(intent)

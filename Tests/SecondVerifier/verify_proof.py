@@ -127,7 +127,7 @@ def _verify(data, trust, not_before_ms, known, witnesses):
     header = check_seal(proof, ledger, log) if has_subject else None
     activations = check_activations(proof, ledger, log)
     members = replay(proof, ledger, log, header, activations)
-    check_quorum(note, members, ledger.consensus.quorum, trust, not_before_ms)
+    check_quorum(note, members, ledger.consensus.rule(ledger.roll()), trust, not_before_ms)
     check_witnesses(proof, note, witnesses, not_before_ms)
     if known is not None:
         check_known(proof, note, known)

@@ -27,7 +27,7 @@ enum KeptVectors {
             + CertificateVectors.all() + ProposalVectors.all() + WitnessVectors.all()
             + ShareVectors.all() + KeyVectors.all() + RecoveryVectors.all()
             + VouchingVectors.all() + StrikingVectors.all() + ConsensusVectors.all()
-            + DeferralVectors.all()
+            + DeferralVectors.all() + ValidatorVectors.all()
     }
 
     /// The kept ones. Benchmarks read the first.

@@ -140,6 +140,18 @@ function collect(c) {
   // Whether finality takes more than two thirds, and whether a proposal may have changed that.
   c.twoThirds = c.body.message(5).number(8) === 1;
   c.quorumOpen = false;
+  // The validators' ids, as if every proposal and activation had taken effect; null while all
+  // members are validators.
+  c.validators = null;
+  c.validatorsOpen = false;
+  const hasValidators = (versions) => versions.some((one) => one.string(1) === "members" && one.number(2) >= 7);
+  let seats = hasValidators(c.body.messages(10));
+  const seat = (named) => {
+    const roll = [...new Set([...c.members.keys(), ...c.proposed.keys()])].filter((id) => !c.leaving.has(id)).sort();
+    const kept = (named ?? c.validators ?? roll.slice(0, 7)).filter((id) => roll.includes(id));
+    const others = roll.filter((id) => !kept.includes(id));
+    c.validators = seats && roll.length >= 4 ? [...kept, ...others.slice(0, Math.max(0, 4 - kept.length))] : null;
+  };
   c.revoked = new Set();
   // Keys of nodes that were ended: their bytes, not their ids.
   c.ended = new Set();
@@ -186,6 +198,11 @@ function collect(c) {
       if (command.has(13)) {
         c.quorumOpen = members === c.proposed;
         if (!c.quorumOpen) c.twoThirds = command.message(13).number(1) === 1;
+      }
+      if (command.has(4) && hasValidators(command.message(4).messages(1))) seats = c.validatorsOpen = true;
+      if ([1, 4, 10, 13, 14].some((field) => command.has(field))) {
+        seat(command.has(14) ? command.message(14).all(1).map(hex) : null);
+        if (members === c.proposed) c.validatorsOpen = true;
       }
     } else if (intent.string(7) === "people") {
       if (command.has(1)) person(command.message(1).message(1));
@@ -418,6 +435,16 @@ async function checkCosignatures(c) {
     signers.words = [...(signers.words ?? []), found];
   }
   const members = c.members.size + proposed;
+  if (c.validators) {
+    const count = c.validators.filter((id) => signers.includes(`${c.note.origin}/${id}`)).length;
+    const all = c.validators.length;
+    const words = localized("{0}: {1} of {2} signed {3} leaves", signers.words?.join(", "), count, all, c.note.size);
+    if (3 * count > 2 * all) return words;
+    // Under any other rule that may hold, three validators or a majority have signed.
+    require(c.validatorsOpen && (signers.length >= 3 || 2 * signers.length > members - c.leaving.size),
+      localized("{0} of {1} members signed: not more than two thirds", count, all));
+    return { open: localized("{0}; use cairn verify to check which quorum applies", words) };
+  }
   const gone = [...c.leaving].filter((id) => c.members.has(id)).length;
   const reaches = (all, twoThirds) => signers.length * (twoThirds ? 3 : 2) > all * (twoThirds ? 2 : 1);
   const isStrict = c.twoThirds && !c.quorumOpen;

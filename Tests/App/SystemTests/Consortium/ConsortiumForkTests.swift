@@ -80,7 +80,12 @@ struct ConsortiumForkTests {
     @Test(.soak, arguments: [4, 5])
     func withATwoThirdsQuorumTwoHistoriesAreNeverFinal(members count: Int) async throws {
         let network = try await EtcdNetwork(
-            members: count, etcdCount: 1, founding: ["--quorum", "two-thirds"])
+            members: count, etcdCount: 1)
+        if count == 5 {
+            try await network.decide(
+                ["network", "validators"] + EtcdNetwork.names, by: network.members)
+            try await network.agree()
+        }
         let second = try LocalEtcd(folder: network.folder.path + "/second", count: 1)
         for member in network.members { try await member.stop() }
         try await network.etcd.backUp(to: second.data(0))
