@@ -9,13 +9,13 @@ import deferrals
 import keys
 import known_keys
 import people
+import records
 from approvals import Approvals
-from consensus import Consensus
+from consensus import SEATS_MIN, Consensus
 from keys import check_stamp_holds
 from messages import Malformed, embedded, encode, new
-from parsing import checked_path, first_version, is_for_all, key_of, parse_writes
-from parsing import read_command
-from policies import AUTHORS, OFFICERS, ROLES, administrator, is_name, majority
+from parsing import checked_path, first_version, is_for_all, key_of, read_command
+from policies import AUTHORS, ROLES, administrator, is_name, majority
 from refusals import Refused, demand, require
 from trees import NOTHING, domain, root_from, state_root, tagged, u32
 from versions import Versions
@@ -179,7 +179,7 @@ class Ledger:
         signers = self.signers(proven.node, transaction)
         author = self.people[intent.author]
         if intent.contract == "records":
-            self.records(transaction, author.member, signers)
+            records.apply(self, transaction, author.member, signers)
         else:
             attachment = transaction.attachment
             empty = not (attachment.writes or attachment.claims or attachment.released)
@@ -197,7 +197,14 @@ class Ledger:
         begun = self.versions.begin(height)
         if is_older and self.versions.officers_write():
             self.parameters.roles = sorted({*self.parameters.roles, "supply-chain-officer"})
+        self.seat()
         return begun
+
+    def seat(self, always: bool = False, named: list[bytes] | None = None) -> None:
+        """Records the validators, from version 7 of members and the fourth member on."""
+        needed = always or self.consensus.rules or len(self.roll()) >= SEATS_MIN
+        if needed and self.versions.find("members").newest >= 7:
+            self.consensus.seat(self.roll(), named)
 
     def is_first(self, intent):
         if intent.contract != "members":
@@ -272,6 +279,9 @@ class Ledger:
         command = read_command(intent)
         if intent.contract == "members":
             member = self.people[intent.author].member
+            if command.replace_orderer is not None:
+                policy = self.consensus.replacement_policy(command.replace_orderer, self.roll())
+                return policy, member
             wide = self.takes_majority(command, member)
             return majority(self.roll()) if wide else administrator(), member
         return people.declared(self, intent, command)
@@ -292,6 +302,7 @@ class Ledger:
         elif command.admit is not None:
             admit = command.admit
             self.admit(embedded(admit, "member"), admit.nodes, admit.people)
+            self.seat()
         elif command.add_node is not None:
             node = embedded(command.add_node, "node")
             demand(node.member == member, "member")
@@ -303,6 +314,7 @@ class Ledger:
             node.retired = 1
         elif command.strike is not None:
             self.members[command.strike.member].until = self.height
+            self.seat()
         elif command.set_kind is not None:
             demand(self.takes_part(command.set_kind.member), "member")
             demand(command.set_kind.kind in KINDS, "kind")
@@ -312,8 +324,23 @@ class Ledger:
             self.consensus.use_etcd(command.use_etcd.endpoints)
         elif command.set_quorum is not None:
             self.consensus.set_quorum(command.set_quorum.quorum)
+            self.seat(always=True)
+        elif command.name_validators is not None:
+            self.seat(always=True, named=command.name_validators.members)
+        elif command.replace_orderer is not None:
+            self.replace_orderer(command.replace_orderer, member, by_node, signers)
         else:
             known_keys.apply(self, command, member)
+
+    def replace_orderer(
+        self, command: SimpleNamespace, member: bytes, by_node: bytes, signers: list
+    ) -> None:
+        _, (_, (_, count, validators)) = self.consensus.replacement_policy(command, self.roll())
+        held = {administrator(one.member) for one in signers if "administrator" in one.roles}
+        demand(len(held & set(validators)) >= count and command.node == by_node, "orderer")
+        self.consensus.orderer = member
+        if command.endpoints:
+            self.consensus.use_etcd(command.endpoints)
 
     def change_role(self, role):
         """Adds a role of the network's own, or retires it: who holds it keeps its permissions."""
@@ -339,52 +366,19 @@ class Ledger:
             demand(self.takes_part(struck), "member")
             if self.consensus.endpoints:
                 demand(len(self.roll()) > 1, "last member")
+            elif self.consensus.orderer:
+                demand(struck != self.consensus.orderer, "orderer")
             else:
                 demand(struck not in self.channel.members, "founder")
             return struck != member
+        if command.name_validators is not None:
+            self.consensus.check_named(command.name_validators.members, self.roll())
         return is_for_all(command)
 
     def demand_majority(self, signers):
         held = {one.member for one in signers if "administrator" in one.roles}
         roll = set(self.roll())
         demand(2 * len(held & roll) > len(roll), "majority")
-
-    def records(self, transaction, member, signers):
-        writes = parse_writes(transaction)
-        newest = max(write.commitment.scheme for write in writes)
-        demand(newest <= transaction.intent.contract_version, "commitment")
-        writers = AUTHORS | OFFICERS if self.versions.officers_write() else AUTHORS
-        if self.versions.nodes_write():
-            writers = writers | {"privacy-officer"}
-        held = any(one.member == member and writers & set(one.roles) for one in signers)
-        demand(held, "role")
-        attached = transaction.attachment.writes
-        created = {write.record for write in writes if write.previous == 0}
-        versions = {}
-        for write, attachment in zip(writes, attached):
-            if attachment.satisfied_by:
-                if attachment.satisfied_by not in created:
-                    versions[attachment.satisfied_by] = 1
-            elif write.previous > 0:
-                versions[write.record] = write.previous
-        written = set()
-        for write, attachment in zip(writes, attached):
-            demand(write.record not in written, "record")
-            demand(not (self.versions.nodes_write() and write.record.endswith(b"-node-")), "record")
-            written.add(write.record)
-            if attachment.satisfied_by:
-                demand(write.conditional and write.previous == 0, "condition")
-                demand(attachment.satisfied_by in versions, "record")
-                continue
-            demand(versions.get(write.record, 0) == write.previous, "version")
-            demand(write.previous < 2**32 - 1, "version")
-            versions[write.record] = write.previous + 1
-        claims = {}
-        for claim in transaction.attachment.claims:
-            demand(claim.write < len(writes), "claim")
-            held = claims.get(claim.id)
-            demand(held is None or 0 < held <= self.clock, "claim")
-            claims[claim.id] = claim.expires_ms
 
 
 def valid_key(public_key):

@@ -72,7 +72,11 @@ SCHEMAS = {
     "MembersCommand": "1 admit Admit, 2 add_node AddNode, 3 retire_node RetireNode,"
     "4 activate Activate, 5 cancel_activation CancelActivation, 6 pause NamedContract,"
     "7 resume NamedContract, 8 replace_key KeyChange, 9 end_key KeyChange, 10 strike Strike,"
-    "11 role OwnRole, 12 use_etcd UseEtcd, 13 set_quorum SetQuorum, 20 set_kind SetKind",
+    "11 role OwnRole, 12 use_etcd UseEtcd, 13 set_quorum SetQuorum,"
+    "14 name_validators NameValidators, 15 replace_orderer ReplaceOrderer, 20 set_kind SetKind",
+    "NameValidators": "1 members repeated bytes",
+    "ReplaceOrderer": "1 node bytes, 2 url text, 3 height u64, 4 block bytes,"
+    "5 endpoints repeated text",
     "SetKind": "1 member bytes, 2 kind text",
     "UseEtcd": "1 endpoints repeated text",
     "SetQuorum": "1 quorum enum",

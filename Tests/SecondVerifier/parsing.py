@@ -118,13 +118,16 @@ def read_command(intent):
         demand(intent.contract_version > 3 or command.role is None, "version")
         newest = (command.use_etcd, command.set_quorum) != (None, None)
         demand(intent.contract_version > 4 or not newest, "version")
+        seventh = (command.name_validators, command.replace_orderer) != (None, None)
+        demand(intent.contract_version > 6 or not seventh, "version")
     return command
 
 
 def is_for_all(command):
     """Commands about contract versions, roles, ordering and the quorum: they take the majority."""
     wide = ("activate", "cancel_activation", "pause", "resume", "role", "use_etcd", "set_quorum")
-    return any(getattr(command, name, None) is not None for name in (*wide, "set_kind"))
+    seventh = ("name_validators", "replace_orderer", "set_kind")
+    return any(getattr(command, name, None) is not None for name in wide + seventh)
 
 
 def first_version(command):
