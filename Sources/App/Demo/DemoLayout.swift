@@ -81,7 +81,7 @@ struct DemoLayout: Sendable {
             let isFree = UInt16(exactly: port) != nil && LoopbackPorts.isFree(port)
             ports[member] = isFree ? port : try anyPort()
         }
-        for member in members where peerPorts[member] == nil {
+        for member in members where usesEtcd && peerPorts[member] == nil {
             peerPorts[member] = try anyPort()
         }
         connectorPorts = (try anyPort(), try anyPort())

@@ -4,22 +4,19 @@ import SampleLogin
 /// Carries all traffic between the clinic and the other members, so that a visitor can cut it.
 struct DemoLink {
     private let layout: DemoLayout
-    /// By the member that listens: the hospital for the clinic, and the clinic for the others.
-    private var relays: [DemoMember: Relay] = [:]
+    /// In front of the hospital, which alone listens for peers and so relays the others' calls.
+    private let relay: Relay
 
-    /// `nil` on etcd, where every node finds the others' addresses by itself.
+    /// `nil` on etcd, where every node has an address.
     init?(_ layout: DemoLayout) throws {
-        guard !layout.usesEtcd else { return nil }
+        guard !layout.usesEtcd, let port = layout.peerPorts[.hospital] else { return nil }
         self.layout = layout
-        for member in [DemoMember.hospital, .clinic] {
-            relays[member] = try layout.peerPorts[member].map { try Relay(to: $0) }
-        }
+        relay = try Relay(to: port)
     }
 
-    /// Where one member reaches another; `nil` if not over this link.
-    func address(of target: DemoMember, from caller: DemoMember) -> String? {
-        guard target == .clinic || caller == .clinic else { return nil }
-        return relays[target].map { "127.0.0.1:\($0.port)" }
+    /// Where a member reaches the hospital; `nil` if not over this link.
+    func address(for caller: DemoMember) -> String? {
+        caller == .clinic ? "127.0.0.1:\(relay.port)" : nil
     }
 
     /// Puts the switch on each member's start page.
@@ -34,8 +31,7 @@ struct DemoLink {
     /// Follows the switch. Without a readable one, the link is connected.
     func follow() {
         let isCut = (try? SampleLink.read(fromDirectory: layout.data(.clinic))) == .cut
-        for relay in relays.values where relay.isCut != isCut {
-            if isCut { relay.cut() } else { relay.release() }
-        }
+        guard relay.isCut != isCut else { return }
+        if isCut { relay.cut() } else { relay.release() }
     }
 }

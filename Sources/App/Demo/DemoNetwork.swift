@@ -80,7 +80,7 @@ final class DemoNetwork {
         var applicants: [(member: DemoMember, node: DemoProcess)] = []
         for member in newcomers {
             let link = try await governance.invite(
-                member, through: clinicLink?.address(of: layout.founder, from: member))
+                member, through: clinicLink?.address(for: member))
             applicants.append((member, try launch(member, arguments(member, joining: link))))
         }
         for (member, node) in applicants { try await admit(member, node, governance) }
@@ -126,20 +126,10 @@ final class DemoNetwork {
         if let etcd {
             return arguments + (link == nil ? etcd.serveArguments : etcd.certificateArguments)
         }
-        if member == .clinic { arguments.append("--offline-writes") }
         // The hospital's port may differ from the previous run.
-        if link == nil { arguments += peerOption("--leader", layout.founder, from: member) }
-        // A follower knows only the ordering node, so it is told the followers before it. One
-        // connection serves both directions.
-        let partners = layout.members.dropFirst().prefix { $0 != member }
-        return arguments + partners.flatMap { peerOption("--partner", $0, from: member) }
-    }
-
-    private func peerOption(_ name: String, _ target: DemoMember, from caller: DemoMember)
-        -> [String]
-    {
-        let address = clinicLink?.address(of: target, from: caller) ?? layout.peerAddress(target)
-        return address.map { [name, "https://\($0)"] } ?? []
+        let leader = clinicLink?.address(for: member) ?? layout.peerAddress(layout.founder)
+        guard link == nil, let leader else { return arguments }
+        return arguments + ["--leader", "https://\(leader)"]
     }
 
     private func waitUntilReady(_ node: DemoProcess) async throws {
