@@ -68,6 +68,12 @@ struct Checklist: RouteHandler {
                     isOptional: true),
             ]
         }
+        if kind.hasPatients, node.outbox.isActive {
+            let advice = "They decide on offline writes that the network does not accept later."
+            let check = await Check.run("officer") { try isStaffed(.privacyOfficer, advice) }
+            let title = "Appoint a privacy officer"
+            steps.insert(Step(title: title, check: check, link: ("People", "/people")), at: 0)
+        }
         guard let start = Self.start(of: kind) else {
             let canRegister = try [.practitioner, .nurse, .registrationClerk].contains(
                 where: caller.holds)
@@ -105,7 +111,9 @@ struct Checklist: RouteHandler {
         }
         return isHeld
             ? Check(.passed, advice)
-            : Check(.failed, "Nobody has the role \(role.rawValue.replacing("-", with: " ")).")
+            : Check(
+                .failed, "Nobody has the role \(role.rawValue.replacing("-", with: " ")).",
+                remedy: advice)
     }
 
     /// The steps of the feature that runs the clinic's day, if the node has it.
