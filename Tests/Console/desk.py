@@ -38,6 +38,11 @@ class Desk:
         self.clicks = 0
         self.faults: list[str] = []
 
+    def add_authenticator(self) -> None:
+        self.browser.ask("POST", "/webauthn/authenticator", {
+            "protocol": "ctap2", "transport": "internal", "hasResidentKey": True,
+            "hasUserVerification": True, "isUserVerified": True})
+
     def find(self, selector: str, text: str = "", within: str = "") -> str:
         found = (f"[...document.querySelectorAll({selector!r})].find((one) => one.checkVisibility() && !one.disabled"
                  f" && one.innerText.includes({text!r}) && (one.closest('tr, li')?.innerText ?? '').includes({within!r}))")
@@ -58,6 +63,16 @@ class Desk:
     def type(self, name: str, keys: str) -> None:
         self.click("", selector=f"main [name='{name}']")
         self.press(keys)
+
+    def fill(self, values: dict[str, str]) -> None:
+        """For lists and dates, whose keys differ between locales."""
+        for name, value in values.items():
+            self.find(f"main [name='{name}']")
+            self.browser.run(f"document.querySelector(\"main [name='{name}']\").value = {value!r}")
+
+    def save(self, values: dict[str, str]) -> None:
+        self.fill(values)
+        self.click("", selector="form.form button.first")
 
     def see(self, text: str) -> None:
         self.find("main", text)

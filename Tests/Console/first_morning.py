@@ -11,7 +11,6 @@ from desk import ENTER, TAB, Browser, Desk, chromium  # noqa: E402
 
 # At any time, one of these has some hours of its day left.
 ZONES = ["Pacific/Auckland", "Asia/Kathmandu", "America/Los_Angeles"]
-SAVE = "form.form button.first"
 
 
 class FirstMorning(Desk):
@@ -22,20 +21,8 @@ class FirstMorning(Desk):
         self.zone = min(ZONES, key=lambda name: abs(datetime.now(ZoneInfo(name)).hour - 10))
         self.now = datetime.now(ZoneInfo(self.zone))
         browser.devtools("Emulation.setTimezoneOverride", {"timezoneId": "UTC"})
-        browser.ask("POST", "/webauthn/authenticator", {
-            "protocol": "ctap2", "transport": "internal", "hasResidentKey": True,
-            "hasUserVerification": True, "isUserVerified": True})
+        self.add_authenticator()
         browser.open(link)
-
-    def fill(self, values: dict[str, str]) -> None:
-        """For lists and dates, whose keys differ between locales."""
-        for name, value in values.items():
-            self.find(f"main [name='{name}']")
-            self.browser.run(f"document.querySelector(\"main [name='{name}']\").value = {value!r}")
-
-    def save(self, values: dict[str, str]) -> None:
-        self.fill(values)
-        self.click("", selector=SAVE)
 
     def go(self, label: str) -> None:
         if not self.browser.run(f"return document.querySelector('nav.pages > div').innerText.includes({label!r})"):

@@ -140,15 +140,6 @@ class Medicine(Desk):
         self.look("recall", REASON)
         assert "Castellanos" not in self.text("body")
 
-    def confirm(self) -> None:
-        self.log_in("pharmacist")
-        self.reload_until("Payments to confirm")
-        self.click(MEDICINE, selector="#to-confirm a")
-        self.see(f"Run {self.lot}")
-        self.click("Confirm payment")
-        self.click("Sign receipt")
-        self.look("settled", "Linden Pharmacy has confirmed the payment")
-
     def warn(self, unsold: str) -> None:
         self.log_in("pharmacist")
         self.reload_until(REASON)
@@ -178,7 +169,6 @@ def main() -> str | int:
         medicine.dispense(token, sold)
         medicine.claim(policy)
         medicine.pay()
-        medicine.confirm()
         medicine.recall()
         medicine.warn(unsold)
     return "\n".join(medicine.faults) or 0

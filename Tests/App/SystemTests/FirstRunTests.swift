@@ -64,6 +64,16 @@ import Testing
         #expect(result.exit == 0, "\(result.stdout)\(result.stderr)")
     }
 
+    @Test func fourEmptyNodesReachAPaidClaim() async throws {
+        let folder = try TempFolder("founding")
+        defer { withExtendedLifetime(folder) {} }
+        let result = try await ChildProcess(
+            CairnBinary.repository.appending(path: "Tests/Console/founding.py").path,
+            [try CairnBinary.path(), folder.path, "\(try Network.freePort())"]
+        ).result(timeoutSeconds: 600)
+        #expect(result.exit == 0, "\(result.stdout)\(result.stderr)")
+    }
+
     private func device(_ url: String, width: Int, language: String = "en") async throws
         -> ConsoleDesk
     {
