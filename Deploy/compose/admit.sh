@@ -3,6 +3,7 @@
 # A second run skips the members that have joined.
 set -euo pipefail
 declare -A servers=([hospital]=http://hospital:8080 [clinic]=http://clinic:8080)
+declare -A kinds=([clinic]=practice [laboratory]=laboratory)
 patience_seconds=300
 
 # as MEMBER ARGUMENT...: runs cairn as the member's administrator.
@@ -31,7 +32,7 @@ for member in clinic laboratory; do
     [ ! -e "/members/$member/node/genesis.cairn" ] || continue
     invitation=/run/invitations/$member
     if [ ! -s "$invitation" ]; then
-        retry as hospital network invite >"$invitation.new"
+        retry as hospital network invite --kind "${kinds[$member]}" >"$invitation.new"
         mv "$invitation.new" "$invitation"
     fi
     id=$(retry applicant "$member")

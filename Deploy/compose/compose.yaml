@@ -87,7 +87,7 @@ services:
   hospital:
     <<: *member
     command: >-
-      serve --data /var/lib/cairn/node --member Hospital
+      serve --data /var/lib/cairn/node --member Hospital --kind hospital
       --listen hospital:8080 --peer-listen hospital:9443 --public-url=http://localhost:8080
       --etcd https://etcd1:2379,https://etcd2:2379,https://etcd3:2379
       --etcd-ca /etc/cairn/etcd/ca.pem
