@@ -28,7 +28,7 @@ struct ProblemText {
         case .unauthorized: localized("You are not logged in.")
         case .forbidden: localized("You are not allowed to do this.")
         case .notFound: localized("This page or record was not found.")
-        case .gone: localized("This is no longer available.")
+        case .gone, .memberLeft: localized("This is no longer available.")
         case .conflict, .preconditionFailed:
             localized("This conflicts with what is already recorded. Reload the page and check.")
         case .busy, .unavailable, .halted, .storageFull:

@@ -101,6 +101,10 @@ package final class RetryQueue<Job: Hashable & Sendable>: RetryStatusSource {
             try await perform()
             clear(job)
             return nil
+        } catch let error as NodeError where error.code == .memberLeft {
+            // That member will not come back.
+            clear(job)
+            return nil
         } catch {
             guard !Task.isCancelled else { return nil }
             let reason = error.loggedReason

@@ -34,6 +34,10 @@ package struct NodeError: Error, Sendable {
         case busy = "busy"
         case damaged = "damaged"
         case unavailable = "unavailable"
+        /// A decision is on this node's ledger, but no final checkpoint covers it yet.
+        case notConfirmed = "not-confirmed"
+        /// The request needs a member that was removed from the network.
+        case memberLeft = "member-left"
         case halted = "halted"
         case storageFull = "storage-full"
         case refusedByLedger = "refused-by-ledger"

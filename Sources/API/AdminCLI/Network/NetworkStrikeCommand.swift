@@ -9,10 +9,10 @@ struct NetworkStrikeCommand: AsyncParsableCommand {
         "network strike",
         "Remove a member from the network, by majority decision or at its own request.",
         discussion: """
-            Transactions from the member's people and nodes are no longer accepted, it loses its \
-            vote, and sharing with it ends. It keeps its records, and its history stays on the \
-            ledger. It can rejoin as a new member. The founding member can be removed only after \
-            `cairn network ordering etcd`, because until then its node orders all transactions.
+            It first lists what the removal affects. Transactions from the member's people and \
+            nodes are no longer accepted, it loses its vote, and shares to it end. It keeps its \
+            records, and its history stays on the ledger. It can rejoin as a new member. The \
+            member whose node orders cannot be removed. See docs/guides/leaving.md.
             """, examples: "Clinic", "5d0c… --yes")
 
     @Argument(help: "The member, by name or id; removing your own member needs no other approval.")
@@ -32,6 +32,7 @@ struct NetworkStrikeCommand: AsyncParsableCommand {
             }
             let found = try await MemberLookup.find(member, client, channel)
             let leaves = found.id == wallet.member
+            try await RemovalEffects.show(of: found.id, client)
             if !yes { try Self.ask(found, leaves: leaves) }
             let what = "removed \(found.id)"
             let about = [("member", "\(found.id)")]

@@ -13,7 +13,7 @@ package enum ProblemTable {
         case .methodNotAllowed: .methodNotAllowed
         case .notAcceptable: .notAcceptable
         case .conflict, .refusedByLedger, .rolledBack: .conflict
-        case .gone: .gone
+        case .gone, .memberLeft: .gone
         case .preconditionFailed: .preconditionFailed
         case .tooLarge: .contentTooLarge
         case .unsupportedMediaType: .unsupportedMediaType
@@ -21,7 +21,7 @@ package enum ProblemTable {
         case .unprocessable: .unprocessableContent
         case .busy: .tooManyRequests
         case .damaged: .internalServerError
-        case .unavailable, .halted: .serviceUnavailable
+        case .unavailable, .notConfirmed, .halted: .serviceUnavailable
         case .storageFull: .init(code: 507, reasonPhrase: "Insufficient Storage")
         }
     }
@@ -48,9 +48,9 @@ package enum ProblemTable {
         case .tooLarge: .tooLong
         case .unprocessable: .processing
         case .busy: .throttled
-        case .unavailable: .transient
+        case .unavailable, .notConfirmed: .transient
         case .damaged, .storageFull, .halted: .exception
-        case .refusedByLedger: .businessRule
+        case .refusedByLedger, .memberLeft: .businessRule
         }
     }
 

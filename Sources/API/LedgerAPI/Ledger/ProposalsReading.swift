@@ -38,6 +38,7 @@ extension LedgerHandler {
             policy: proposal.hasPolicy ? try SignaturePolicy(proposal.policy).text() : nil,
             decided: proposal.decided.isEmpty ? nil : Hex.encode([UInt8](proposal.decided)),
             reason: proposal.reason.isEmpty ? nil : proposal.reason,
+            unconfirmed: try ledger.isUnconfirmed(proposal) ? true : nil,
             stamps: proposal.stamps.map {
                 .init(
                     person: Hex.encode([UInt8]($0.person)), key: Hex.encode([UInt8]($0.key)),
@@ -75,6 +76,8 @@ struct ProposalReport: Codable, APIDescribed {
     /// Approvers need the exact bytes that the id is the hash of.
     let intent: String?
     let policy, decided, reason: String?
+    /// Set while the vote that carried it out is not final.
+    let unconfirmed: Bool?
     let stamps: [Signature]
 
     enum Standing: String, Codable, CaseIterable {

@@ -35,7 +35,15 @@ extension LedgerHandler {
                     hint: "split it into several requests")
             }
             let items = try wire.items.map { try SubmissionReader.item($0) }
-            let answers = await carryOut(items, caller, try reader)
+            var answers = await carryOut(items, caller, try reader)
+            for (place, item) in items.enumerated() {
+                guard case .success = answers[place] else { continue }
+                do { try await ledger.settle(voteIn: item) } catch let error as NodeError
+                    where items.count > 1
+                {
+                    answers[place] = .failure(error)
+                }
+            }
             return Response.bytes(Wire.encode(response(answers)), mediaType: Response.protobuf)
         }
     }

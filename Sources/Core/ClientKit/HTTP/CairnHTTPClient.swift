@@ -148,10 +148,11 @@ package struct CairnHTTPClient: Sendable {
                 let body = try await reading {
                     try await response.body.collect(upTo: CairnHTTPClient.answerBytesMax)
                 }
+                let failure = Self.failure(status: status, response.headers, [UInt8](buffer: body))
                 let canRetry = request.isRepeatable && RetryPlan.asksToRetry(status)
-                guard canRetry, attempt < retries.attemptsMax else {
-                    throw Self.failure(status: status, response.headers, [UInt8](buffer: body))
-                }
+                // The node has already waited for a confirmation, and the user must know.
+                guard canRetry, failure.code != "not-confirmed", attempt < retries.attemptsMax
+                else { throw failure }
                 let asked = response.headers.first(name: "retry-after").flatMap { Int($0) }
                 try await pause(after: attempt, retryAfterSeconds: asked)
             case .failure(let error):

@@ -92,6 +92,8 @@ package struct Proposal: Sendable {
     package let intent: Intent?
     package let policy: String?
     package let reason: String?
+    /// Whether the vote that carried it out is not final yet.
+    package let isUnconfirmed: Bool
     package let stamps: [(person: String, refusal: String?)]
 
     init(_ root: JSONView) throws {
@@ -115,6 +117,7 @@ package struct Proposal: Sendable {
         }
         policy = root["policy"]?.string
         reason = root["reason"]?.string
+        isUnconfirmed = root["unconfirmed"]?.bool ?? false
         stamps = root.items("stamps").map {
             ($0["person"]?.string ?? "", $0["refusal"]?.string)
         }

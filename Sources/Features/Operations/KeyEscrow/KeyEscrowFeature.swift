@@ -14,7 +14,8 @@ package enum KeyEscrowFeature: NodeFeature {
             EscrowObligations(
                 files: EscrowFiles(context.configuration.directory), index: context.records.index,
                 peers: PeerDirectory(state: context.records.state)),
-            as: (any ErasureParticipant).self, (any RecordHolderSource).self)
+            as: (any DepartureSource).self, (any ErasureParticipant).self,
+            (any RecordHolderSource).self)
     }
 }
 
@@ -25,7 +26,7 @@ extension KeyEscrowFeature: SealingKeyUser {
 }
 
 /// Accounts for the keys and emergency sets that other members hold.
-private struct EscrowObligations: ErasureParticipant, RecordHolderSource {
+private struct EscrowObligations: DepartureSource, ErasureParticipant, RecordHolderSource {
     let files: EscrowFiles
     let index: RecordIndex
     let peers: PeerDirectory
@@ -47,6 +48,11 @@ private struct EscrowObligations: ErasureParticipant, RecordHolderSource {
         }
         throw ErasurePending(
             "escrow holders still have older keys; cairn escrow status lists them")
+    }
+
+    func effects(ofRemoving member: Identifier) throws -> [String] {
+        try holders(of: []).contains { $0.member == member }
+            ? ["It holds a share of this member's escrowed keys. Name another holder first."] : []
     }
 
     func holders(of rows: [VersionRow]) throws -> [(has: String, member: Identifier)] {

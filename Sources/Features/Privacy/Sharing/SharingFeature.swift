@@ -6,8 +6,8 @@ package enum SharingFeature: NodeFeature, StoreOwner {
     package static let extensionPoints: [Any.Type] = [
         (any CommandProvider.Type).self, (any EndpointProvider.Type).self,
         (any IndexContributor.Type).self, (any NodeFeature.Type).self,
-        (any PeerEndpointProvider.Type).self, (any ServingFeature.Type).self,
-        (any StoreOwner.Type).self,
+        (any NoticeKindProvider.Type).self, (any PeerEndpointProvider.Type).self,
+        (any ServingFeature.Type).self, (any StoreOwner.Type).self,
     ]
     package static let stores = [StolenKeys.declaration]
 
@@ -23,7 +23,14 @@ package enum SharingFeature: NodeFeature, StoreOwner {
             (any CopyLagSource).self, (any IntentValidator).self, (any RecordHolderSource).self)
         context.services.add(
             ShareWakeUp(table: context.access.shares), as: (any BlockObserver).self)
+        context.services.add(
+            DepartureNotices(access: context.access), as: (any DepartureSource).self,
+            (any RecordNoticeSource).self)
     }
+}
+
+extension SharingFeature: NoticeKindProvider {
+    package static let noticeKinds: [Notice.Kind] = [.memberLeft]
 }
 
 extension SharingFeature: IndexContributor {

@@ -24,6 +24,7 @@ extension SharingFeature: EndpointProvider {
                         schema: APISchema.string),
                 ], status: .created, problems: [404, 410, 413, 422, 503, 507]
             ) { try ShareHandler($0).prepare() },
+            DepartureHandler.endpoint,
         ] + TheftHandler.endpoints
 
     package static let schemas = [
