@@ -26,7 +26,7 @@ package enum PrescriptionsFeature: NodeFeature, ContractProvider {
         let issuer = Issuer(PrescriptionLedger(access: context.access), context.services)
         let pharmacy = try Pharmacy(issuer, context)
         context.services.add(issuer, as: (any MedicationGate).self, (any MemberCallHandler).self)
-        context.services.add(pharmacy, as: (any RemainderSource).self)
+        context.services.add(pharmacy, as: (any DepartureSource).self, (any RemainderSource).self)
         context.services.add(
             pharmacy.channelPacks, as: (any BackgroundWorker).self, (any ChannelWorker).self)
         context.services.add(

@@ -28,7 +28,7 @@ package enum SupplyChainFeature: NodeFeature, ContractProvider {
         let service = try SupplyChain(context)
         context.services.add(
             service, as: (any BackgroundWorker).self, (any CaptureParticipant).self,
-            (any MemberCallHandler).self, (any NoticeSource).self)
+            (any DepartureSource).self, (any MemberCallHandler).self, (any NoticeSource).self)
         context.services.add(PackBridgeWorker(service), as: (any ChannelWorker).self)
     }
 }

@@ -75,6 +75,8 @@ final class IssuerService: BridgeCallHandler {
             guard let entry = try records.state.record(record), entry.erasure.isEmpty else {
                 throw ForeignToken.unknown
             }
+            try records.state.requireTakingPart(
+                Identifier(entry.custodian), hint: "the patient needs a new prescription")
             return try Identifier(field: entry.custodian, of: "member")
         case .lookup(let record, let proof):
             let opened = try await open(record, proof)

@@ -23,6 +23,10 @@ extension StateKey {
         StateKey(contract: .prescriptions, [UInt8(ascii: "p")] + id.bytes)
     }
 
+    /// How the keys of prescriptions begin.
+    package static let prescriptionPrefix =
+        StateKey(contract: .prescriptions, [UInt8(ascii: "p")]).bytes
+
     /// How the keys of a member's fills begin.
     package static func fillPrefix(of member: Identifier) -> [UInt8] { fills(member, []).bytes }
 

@@ -43,6 +43,9 @@ struct PrescriptionWorker: Sendable {
     /// After a start, fills and changed prescriptions of so long before the last block are checked.
     private static let lookBackMs = Duration.days(30).ms
 
+    /// Until a fill that is not final is looked at again.
+    private static let unconfirmedPause = Duration.milliseconds(500)
+
     private var ledger: PrescriptionLedger { pharmacy.ledger }
     private var backlog: Backlog { pharmacy.backlog }
 
@@ -56,6 +59,9 @@ struct PrescriptionWorker: Sendable {
             try followDeath(of: record)
         case .label(let record): try await pharmacy.followLabel(of: record)
         case .fill(let id):
+            guard try ledger.fill(id).map(ledger.isSettled) != false else {
+                return backlog.jobs.add(job, after: Self.unconfirmedPause)
+            }
             let turn = await pharmacy.turns.take(["\(id)"])
             defer { turn.end() }
             try await pharmacy.complete(id)

@@ -7,8 +7,8 @@ import SupplyChainContract
 
 /// The dispensing side: redeems tokens, wherever they were issued.
 ///
-/// The fill on the ledger decides a dispense, and is committed with its MedicationDispense. The
-/// share with the prescriber follows, and `complete` makes whatever is missing.
+/// The fill on the ledger decides a dispense, and is committed with its MedicationDispense. Once it
+/// is final, the share with the prescriber follows, and `complete` makes whatever is missing.
 final class Pharmacy: Sendable {
     /// A prescription as its issuer showed it.
     struct Redeemed: Sendable {
@@ -110,6 +110,7 @@ final class Pharmacy: Sendable {
             let custodian = Identifier(entry.custodian)
         else { throw PrescriptionToken.unknown }
         guard entry.erasure.isEmpty else { throw Self.erased }
+        try ledger.state.requireTakingPart(custodian, hint: Self.departedHint)
         return custodian
     }
 
@@ -131,11 +132,12 @@ final class Pharmacy: Sendable {
             var redeemed: Redeemed
             do { redeemed = try await redeem(token, as: pharmacist, for: id) } catch let error
                 as NodeError
-                where error.code == .unavailable
+                where [.unavailable, .memberLeft].contains(error.code)
             {
                 guard try ledger.fill(id) != nil else { throw error }
+                try await ledger.settle(id)
                 throw NodeError(
-                    .unavailable,
+                    error.code,
                     "this request was dispensed as \(DispenseRecord.reference(of: id)), but "
                         + error.message, hint: "do not dispense it again under another key")
             }
@@ -170,6 +172,7 @@ final class Pharmacy: Sendable {
                     .conflict, "the dispense with this Idempotency-Key was undone",
                     hint: "use a new key for a new dispense")
             }
+            try await ledger.settle(id)
             await finish(id, isReplay ? nil : redeemed, supply, as: pharmacist)
             return Outcome(
                 view: redeemed.view, fill: id, quantity: quantity, isReplay: isReplay,
@@ -186,7 +189,15 @@ final class Pharmacy: Sendable {
             guard var memo = FillMemo(decrypting: fill.memo, of: id, records),
                 let token = PrescriptionToken(bytes: [UInt8](memo.token))
             else { throw Self.error(.fillTooOld) }
-            var redeemed = try await redeem(token, as: pharmacist, version: memo.version, for: id)
+            var redeemed: Redeemed?
+            var view: PrescriptionView
+            if let known = try await departedView(of: id, fill, memo) {
+                view = known
+            } else {
+                let shown = try await redeem(token, as: pharmacist, version: memo.version, for: id)
+                redeemed = shown
+                view = shown.view
+            }
             if fill.undoneMs == 0 {
                 memo.name(pharmacist)
                 var undo = WireUndoFill()
@@ -196,13 +207,21 @@ final class Pharmacy: Sendable {
                     throw Self.error(refusal)
                 }
                 await releaseChannelPacks(of: fill, memo)
-                try refresh(&redeemed.view)
+                try refresh(&view)
             }
+            try await ledger.settle(id)
             await finish(id, redeemed, nil, as: pharmacist)
             return Outcome(
-                view: redeemed.view, fill: id, quantity: Amount(fill.quantity),
+                view: view, fill: id, quantity: Amount(fill.quantity),
                 isReplay: fill.undoneMs != 0)
         }
+    }
+
+    /// This pharmacy's fill of a prescription that is recorded, but must not be handed over yet.
+    func unconfirmedFill(of prescription: Digest) throws -> Identifier? {
+        try fills(of: prescription).first {
+            try $0.state.undoneMs == 0 && !ledger.isSettled($0.state)
+        }?.id
     }
 
     /// Runs `body` while the background worker skips the fill, and queues the fill for the worker

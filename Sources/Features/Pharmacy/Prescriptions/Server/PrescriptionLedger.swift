@@ -15,8 +15,34 @@ struct PrescriptionLedger: Sendable {
     /// The time that the next block will have at least.
     var nowMs: UInt64 { max(access.clock(), engine.head.tip.timeMs) }
 
+    /// A prescription, which counts as cancelled once its issuer has left the network.
     func entry(_ id: Digest) throws -> WirePrescriptionState? {
-        try state.overlay.value(.prescription(id), as: WirePrescriptionState.self)
+        guard var entry = try state.overlay.value(.prescription(id), as: WirePrescriptionState.self)
+        else { return nil }
+        if entry.cancelledMs == 0, let issuer = try Identifier(entry.member).flatMap(state.member) {
+            entry.cancelledMs = issuer.untilMs
+        }
+        return entry
+    }
+
+    private var main: ChannelLedger { access.services[Ledgers.self].main }
+
+    /// Waits until a fill is confirmed, or its undoing if it was undone.
+    func settle(_ id: Identifier) async throws {
+        guard let fill = try fill(id) else { return }
+        let name = DispenseRecord.reference(of: id)
+        try await main.settle(
+            try decision(fill), fill.undoneMs == 0 ? name : "undoing \(name)",
+            warning: fill.undoneMs == 0 ? "do not hand anything over" : "do not dispense it again")
+    }
+
+    /// Whether that is so now.
+    func isSettled(_ fill: WireFillState) throws -> Bool { try main.isSettled(try decision(fill)) }
+
+    private func decision(_ fill: WireFillState) throws -> Decision {
+        let issuer = try Digest(fill.prescription).flatMap(entry)?.member
+        return Decision(
+            at: .time(max(fill.atMs, fill.undoneMs)), isOwn: issuer == access.member.bytes.field)
     }
 
     /// One of this member's fills.

@@ -44,6 +44,7 @@ extension PackCommand {
                             + (journey.product?.range.map { "; storage range \($0)" } ?? ""))
                 }
                 return lines + journey.unreachable.map { "\($0) cannot be reached" }
+                    + (journey.departed ?? []).map { "\($0) has left the network" }
             }
         }
     }

@@ -112,6 +112,8 @@ extension StateKey {
 
     /// How the keys of packs and containers begin.
     package static let packPrefix = packs("p", []).bytes
+    /// How the keys of products begin.
+    package static let productPrefix = packs("g", []).bytes
     /// The `WirePackLink` between main and a channel, on either of them.
     package static func packLink(_ channel: String) -> StateKey { packs("c", Array(channel.utf8)) }
     /// A `WirePackTransfer` that this ledger has sent over a link, counted from 0.

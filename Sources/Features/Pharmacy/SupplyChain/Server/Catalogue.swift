@@ -76,10 +76,10 @@ package final class Catalogue: Sendable {
     }
 
     /// Runs a request to an owner, whose failure must not stop this node. Logs the failure, unless
-    /// the owner is only unreachable.
+    /// the owner is only unreachable, or has left the network.
     func fetching<Value>(_ request: () async throws -> Value?) async -> Value? {
         do { return try await request() } catch {
-            if (error as? NodeError)?.code != .unavailable {
+            if ![.unavailable, .memberLeft].contains((error as? NodeError)?.code) {
                 FailureLog.note("fetching a product or lot from its owner", error)
             }
             return nil
@@ -101,6 +101,7 @@ package final class Catalogue: Sendable {
         if let own: Manifest = try await read(shipment) { return own }
         guard let sender, sender != member else { return nil }
         if let manifest = known.withLock({ $0[shipment] }) as? Manifest { return manifest }
+        try records.state.requireTakingPart(sender, hint: "receive the packs by their codes")
         let found: [Manifest] = try await services[MemberCalls.self]
             .ask(sender, "packs.manifests", ["\(shipment)"], hidesLength: true)
         guard let manifest = found.first(where: { $0.id == shipment }) else { return nil }

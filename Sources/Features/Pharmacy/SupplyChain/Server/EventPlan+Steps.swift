@@ -117,6 +117,7 @@ extension EventPlan {
 
     mutating func ship(_ units: [Unit], _ event: EPCISEvent) throws {
         guard !units.isEmpty else { return }
+        transfers = true
         // Custody follows possession, so that party counts first.
         let destinations = ["possessing_party", "owning_party", "location"].flatMap { type in
             event.destinations.filter { $0.type == type }
@@ -140,6 +141,7 @@ extension EventPlan {
     }
 
     mutating func receive(_ units: [Unit]) throws {
+        if !units.isEmpty { transfers = true }
         let arriving = units.filter { Identifier($0.state.holder) != member }
         try add(arriving) { $0.receive = $1 }
         let contents = try state.contents(of: arriving.map(\.token))
@@ -147,7 +149,9 @@ extension EventPlan {
     }
 
     mutating func dispense(_ packs: [Unit], _ fill: (inout WirePackStep, Data) -> Void) throws {
-        if !packs.isEmpty { try require(SupplyChainFeature.dispensers, to: "dispense packs") }
+        guard !packs.isEmpty else { return }
+        try require(SupplyChainFeature.dispensers, to: "dispense packs")
+        dispenses = true
         try add(packs, fill)
     }
 
@@ -174,6 +178,9 @@ extension EventPlan {
         let products = try Set(open.map(\.lot)).compactMap { try state.lot($0)?.product }
         for token in Set(products.compactMap { Identifier($0) }).sorted() {
             guard let product = try await service.catalogue.product(token) else {
+                try service.records.state.requireTakingPart(
+                    try state.product(token).flatMap { Identifier($0.member) },
+                    hint: "the storage range of its product is unknown here; nothing was stored")
                 throw NodeError(
                     .unavailable, "the storage range of a product is not available from its owner",
                     hint: "send the event again later; nothing was stored")

@@ -34,6 +34,10 @@ struct EventPlan {
     /// Records to write before the steps are submitted.
     var notes: [any CatalogueEntry] = []
     var receivedLots: Set<Identifier> = []
+    /// Whether packs pass between members, and whether any are dispensed or returned to stock. Both
+    /// follow from the events and not from the steps, which a repeated event no longer has.
+    var transfers = false
+    var dispenses = false
     /// Makes the ids of the current event's steps unique to that event.
     var eventKey = ""
     /// The current event's identifiers by token, for refusals.
@@ -112,9 +116,9 @@ struct EventPlan {
         switch step {
         case "shipping": try ship(units(subjects), event)
         case "void_shipping":
-            try add(units(subjects).filter { !$0.state.shipment.isEmpty }) {
-                $0.cancelShipping = $1
-            }
+            let units = try units(subjects)
+            if !units.isEmpty { transfers = true }
+            try add(units.filter { !$0.state.shipment.isEmpty }) { $0.cancelShipping = $1 }
         case "dispensing", "retail_selling": try dispense(units(subjects)) { $0.dispense = $1 }
         case EventPlan.undoStep: try dispense(units(subjects)) { $0.undoDispense = $1 }
         case "destroying": try destroy(units(subjects))

@@ -19,8 +19,9 @@ struct Journey: Codable, Sendable {
     let product: Product?
     /// By the ledger, oldest first.
     let holders: [String]
-    /// Members whose events are missing.
+    /// Members whose events are missing: for now, and because they have left the network.
     let unreachable: [String]
+    let departed: [String]?
     let steps: [Step]
     let temperatures: [Reading]
 }
@@ -102,11 +103,14 @@ extension SupplyChain {
                     member: try name(of: Identifier(pack.holder)), step: "dispensing",
                     container: nil))
         }
+        let departed = try silent.compactMap(records.state.departedName)
         return Journey(
             pack: try await verify(text), product: product,
             holders: try
                 ([Identifier](packed: pack.formerHolders) + [Identifier](packed: pack.holder))
-                .map(name), unreachable: try silent.map(name), steps: steps, temperatures: readings)
+                .map(name),
+            unreachable: try silent.filter(records.state.overlay.takesPart).map(name),
+            departed: departed.isEmpty ? nil : departed, steps: steps, temperatures: readings)
     }
 
     /// Keeps the events about the pack, and about containers while it was inside.

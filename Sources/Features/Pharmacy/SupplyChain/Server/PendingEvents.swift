@@ -46,6 +46,12 @@ final class PendingEvents: Sendable {
         try own.withLock { own in try files.names().filter { !own.contains($0) } }
     }
 
+    /// Whether the event of these pieces passes packs between members.
+    fileprivate static func isTransfer(_ pieces: [Piece]) throws -> Bool {
+        let step = try JSONDocument(parsing: pieces.flatMap(\.json)).root["bizStep"]?.string
+        return ["shipping", "receiving", "void_shipping"].contains(step)
+    }
+
     private static func name(_ attempt: String, _ index: Int) -> Identifier {
         PackToken.hash("pending", "\(attempt) \(index * pieceBytes)")
     }
@@ -71,6 +77,13 @@ final class PendingEvents: Sendable {
                 roles: caller.roles.map(\.rawValue), tier: caller.tier.rawValue)
             try files.write(piece, as: name)
         }
+    }
+
+    /// Has the worker store an event once its step is final, in case nobody repeats the request.
+    func leaveToWorker(_ event: EPCISEvent) {
+        let names = names(of: event)
+        own.withLock { $0.subtract(names) }
+        if let first = names.first { retries.add(.finish(first)) }
     }
 
     /// A file that cannot be removed is recognised as obsolete at the next start.
@@ -119,6 +132,8 @@ extension SupplyChain: PrimaryWorker {
         else { return false }
         // Confirm the anchor first, since a repeated command that finds its event reports success.
         if !home.ledger.isMain { try await bridge(to: home.ledger).confirm() }
+        try await ledgers.main.settle(
+            Decision(isOwn: try !PendingEvents.isTransfer(pieces)), "an event", warning: "it waits")
         let id = String(first.attempt.prefix { $0 != " " })
         let turn = await records.turns.take([id])
         defer { turn.end() }

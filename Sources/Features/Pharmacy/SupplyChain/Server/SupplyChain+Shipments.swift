@@ -13,7 +13,7 @@ struct ShipmentLine: Codable, Sendable {
     /// Missing while the sender does not supply the despatch advice.
     let contents: [ShipmentContent]?
 
-    static let unknown = "the contents are unknown until the sender's node answers"
+    static let unknown = "the sender's node has not supplied the contents"
 
     var title: String {
         Counted.text(Int(packs), "pack") + (isIncoming ? " from \(from)" : " to \(to)")

@@ -167,6 +167,16 @@ extension SupplyChain: CaptureParticipant {
         try await submit(plan.steps)
         try await bridge?.confirm()
         await catalogue.prefetch(lots: plan.receivedLots)
+        guard plan.transfers || plan.dispenses else { return refusals }
+        do {
+            try await ledgers.main.settle(
+                Decision(isOwn: !plan.transfers), plan.transfers ? "the transfer" : "the dispense",
+                warning: "do not hand the packs over",
+                hint: "repeat the same request, which changes nothing more")
+        } catch {
+            if events.count == 1 { pending.leaveToWorker(events[0]) }
+            throw error
+        }
         return refusals
     }
 

@@ -143,6 +143,7 @@ struct CounterHandler: RouteHandler {
                 hint: "use a new key for a new dispense")
         }
         try await decide(id, within: .seconds(failure == nil ? seconds : 0), failure)
+        try await settle(id, "the dispense", warning: "do not hand anything over")
         var report = try await show(id)
         report.replay = !isNew
         report.notes = report.notes + notes
@@ -163,6 +164,12 @@ struct CounterHandler: RouteHandler {
         throw NodeError(
             .conflict, lead + (failure?.message ?? cause).trimmingPrefix(lead),
             hint: failure?.hint ?? "hand nothing over; try again as a new request")
+    }
+
+    /// The lock comes with a proof of finality in the issuing network. This waits for it here.
+    private func settle(_ id: Identifier, _ what: String, warning: String) async throws {
+        guard let fill = try requests.fill(id) else { return }
+        try await node.main.settle(fill.decision, what, warning: warning)
     }
 
     private func requireMayWrite() throws {
@@ -204,6 +211,7 @@ struct CounterHandler: RouteHandler {
                 hint: "repay the insurer; the patient needs a new prescription")
         }
         try await submit(.undo(true), id)
+        try await settle(id, "undoing the dispense", warning: "do not dispense it again")
         return try await show(id)
     }
 
@@ -244,7 +252,7 @@ struct CounterHandler: RouteHandler {
         let state: ForeignDispense.State =
             switch fill.stage {
             case .pending: requests.engine.head.tip.timeMs > fill.untilMs ? .released : .requested
-            case .dispensed: .dispensed
+            case .dispensed: try node.main.isSettled(fill.decision) ? .dispensed : .requested
             case .released: .released
             case .undoing: .undoing
             case .undone: .undone
@@ -256,4 +264,9 @@ struct CounterHandler: RouteHandler {
             timeMs: Int64(clamping: fill.atMs),
             recalledMs: try requests.recall(of: fill).map { Int64(clamping: $0.atMs) })
     }
+}
+
+extension WireForeignFill {
+    /// Its newest step. The other party is in another network.
+    fileprivate var decision: Decision { Decision(at: .time(changedMs), isOwn: true) }
 }

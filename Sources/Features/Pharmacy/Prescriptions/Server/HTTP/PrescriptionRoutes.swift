@@ -67,6 +67,7 @@ extension PrescriptionHandler {
         let token = try PrescriptionToken(text: text)
         let redeemed = try await pharmacy.redeem(token, as: pharmacist())
         let view = redeemed.view
+        if let fill = try pharmacy.unconfirmedFill(of: view.id) { try await ledger.settle(fill) }
         let own = try pharmacy.fills(of: view.id).filter { $0.state.undoneMs == 0 }
         var reply = view.reply
         if view.status != .cancelled {

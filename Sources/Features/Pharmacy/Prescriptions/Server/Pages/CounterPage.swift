@@ -40,7 +40,9 @@ extension PrescriptionHandler {
         do {
             token = try PrescriptionToken(text: values["token"] ?? "")
             redeemed = try await pharmacy.redeem(token, as: pharmacist())
-        } catch let error as NodeError where [.badRequest, .notFound, .gone].contains(error.code) {
+        } catch let error as NodeError
+            where [.badRequest, .notFound, .gone, .memberLeft].contains(error.code)
+        {
             let errors = [FormError("token", error.sentences)]
             return await page(form: Self.scanForm, draft: values, errors: errors)
         }
@@ -75,6 +77,9 @@ extension PrescriptionHandler {
             var page = try await counter(redeemed, token, values, supply: interruption.supply)
             page.status = .conflict
             return page
+        } catch let error as NodeError where error.code == .notConfirmed {
+            guard let fill = try pharmacy.unconfirmedFill(of: redeemed.view.id) else { throw error }
+            return await unconfirmedPage(fill)
         } catch let error as NodeError where [.badRequest, .conflict].contains(error.code) {
             var redeemed = redeemed
             redeemed.view.entry = try ledger.entry(redeemed.view.id) ?? redeemed.view.entry
@@ -122,6 +127,9 @@ extension PrescriptionHandler {
         _ problem: String? = nil, supply: Supply? = nil
     ) async throws -> Response {
         let view = redeemed.view
+        if let fill = try pharmacy.unconfirmedFill(of: view.id) {
+            return await unconfirmedPage(fill)
+        }
         guard view.status.isDispensable else {
             return await page(title: view.medicine) { html in
                 html.styleSheet("prescriptions.css")

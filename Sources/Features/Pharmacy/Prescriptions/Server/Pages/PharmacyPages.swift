@@ -36,8 +36,12 @@ extension PrescriptionHandler {
                 .token(parameter: "identifier", anyOf: [.system(DispenseRecord.prescriptionSystem)])
             ], sort: .lastUpdatedDescending, limit: Self.recentMax)
         let recent = try await open(query).filter { $0.stored.sidecar.origin == nil }
-            .filter { DispenseRecord.fill(of: $0.stored.row.fhirID) != nil }
-            .map { $0.json.dispenseItem(path: path($0.stored)) }
+            .compactMap { stored, json -> WorkItem? in
+                guard let id = DispenseRecord.fill(of: stored.row.fhirID) else { return nil }
+                let isUnconfirmed = try ledger.fill(id).map(ledger.isSettled) == false
+                return json.dispenseItem(
+                    path: path(stored), badge: isUnconfirmed ? localized("Not confirmed") : nil)
+            }
         let waiting = try await worklist(limit: Self.recentMax)
         return { html in
             html.section(
@@ -54,10 +58,36 @@ extension PrescriptionHandler {
     private func prescription(ofDispense row: VersionRow) async throws -> Pharmacy.Redeemed? {
         guard let id = DispenseRecord.fill(of: row.fhirID), let fill = try ledger.fill(id),
             let memo = FillMemo(decrypting: fill.memo, of: id, records),
-            let token = PrescriptionToken(bytes: [UInt8](memo.token))
+            let token = PrescriptionToken(bytes: [UInt8](memo.token)),
+            try departedIssuer(of: fill) == nil
         else { return nil }
         return await FailureLog.attempt("fetching a dispense's prescription") {
             try await pharmacy.redeem(token, as: pharmacist(), version: memo.version, for: id)
+        }
+    }
+
+    private func departedIssuer(of fill: WireFillState) throws -> String? {
+        let entry = try Digest(fill.prescription).flatMap(ledger.entry)
+        return try ledger.state.departedName(of: entry.flatMap { Identifier($0.member) })
+    }
+
+    /// Stands in for a dispense, and for its prescription, until the fill is final.
+    func unconfirmedPage(_ id: Identifier, isUndone: Bool = false) async -> Response {
+        let path = "/pharmacy/dispenses/\(DispenseRecord.id(of: id))"
+        return await page(title: localized("Not confirmed"), status: .serviceUnavailable) { html in
+            html.styleSheet("prescriptions.css")
+            html.alert(localized("Do not hand anything over yet."))
+            html.element(
+                "p",
+                localized(
+                    """
+                    This is recorded, but too few members of the network have confirmed it. Do not \
+                    enter it again.
+                    """))
+            html.element("div", [("class", "buttons")]) { html in
+                html.linkButton(localized("Check again"), path, isPrimary: true)
+                if !isUndone { html.postButton(localized("Undo"), action: path + "/undo") }
+            }
         }
     }
 
@@ -66,7 +96,11 @@ extension PrescriptionHandler {
         let stored = try await reader.read(type: DispenseRecord.type, id: try call.resourceID(0))
         guard let id = DispenseRecord.fill(of: stored.row.fhirID), let fill = try ledger.fill(id)
         else { throw Pharmacy.unknownDispense }
+        guard try ledger.isSettled(fill) else {
+            return await unconfirmedPage(id, isUndone: fill.undoneMs != 0)
+        }
         let json = try stored.parsed()
+        let departed = try departedIssuer(of: fill)
         let redeemed = try await prescription(ofDispense: stored.row)
         let recalledMs = try pharmacy.recall(of: fill, json)
         let mayUndo = fill.undoneMs == 0 && ledger.nowMs <= fill.atMs + PrescriptionContract.undoMs
@@ -119,7 +153,9 @@ extension PrescriptionHandler {
             html.section(localized("Prescription"), id: "prescription") { html in
                 guard let redeemed else {
                     return html.paragraph(
-                        localized("The prescriber's member did not supply it."), style: "quiet")
+                        departed.map { localized("\($0) has left the network.") }
+                            ?? localized("The prescriber's member did not supply it."),
+                        style: "quiet")
                 }
                 html.terms(redeemed.view)
                 if fill.undoneMs == 0 {
@@ -160,7 +196,11 @@ extension PrescriptionHandler {
         guard let id = DispenseRecord.fill(of: try call.resourceID(0)) else {
             throw Pharmacy.unknownDispense
         }
-        _ = try await pharmacy.undo(id, as: pharmacist())
+        do { _ = try await pharmacy.undo(id, as: pharmacist()) } catch let error as NodeError
+            where error.code == .notConfirmed
+        {
+            return await unconfirmedPage(id, isUndone: true)
+        }
         return .saved(next: "/pharmacy/dispenses/\(DispenseRecord.id(of: id))")
     }
 }

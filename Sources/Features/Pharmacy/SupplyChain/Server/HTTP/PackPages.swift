@@ -50,6 +50,9 @@ struct PackPages: RouteHandler {
         return await page(title: journey.product?.name ?? "Pack journey") { html in
             html.styleSheet("packs.css")
             html.verification(journey.pack)
+            for name in journey.departed ?? [] {
+                html.paragraph("\(name) has left the network, with its events.", style: "quiet")
+            }
             for name in journey.unreachable {
                 html.paragraph(
                     "\(name) cannot be reached, so its events are missing.", style: "alert")
