@@ -8,7 +8,7 @@ package enum InsuranceFeature: NodeFeature, ContractProvider {
     package static let extensionPoints: [Any.Type] = [
         (any CommandProvider.Type).self, (any ContractProvider.Type).self,
         (any EndpointProvider.Type).self, (any IndexContributor.Type).self,
-        (any NodeFeature.Type).self, (any PageContributor.Type).self,
+        (any NodeFeature.Type).self, (any PageContributor.Type).self, (any StoreOwner.Type).self,
     ]
 
     package static let contract: any LedgerContract.Type = ClaimsContract.self
@@ -17,18 +17,23 @@ package enum InsuranceFeature: NodeFeature, ContractProvider {
         Eraser.self, MemberCalls.self, ShareExchange.self,
     ]
 
-    package static func open(_ context: NodeContext) {
-        let service = InsuranceService(context)
+    package static func open(_ context: NodeContext) throws {
+        let service = try InsuranceService(context)
         context.services.add(service)
         context.services.add(
             service.worker, as: (any BackgroundWorker).self, (any BlockObserver).self)
         context.services.add(service.calls, as: (any MemberCallHandler).self)
         context.services.add(service.policyRegister, as: (any IntentValidator).self)
+        context.services.add(service.departures, as: (any DepartureSource).self)
         context.services.add(service.eraser, as: (any RemainderSource).self)
         context.services.add(
             ReceivedClaimSource(insurance: service), as: (any ComputedResourceSource).self)
         context.services.add(UnmigratedFiles(service: service), as: (any RemainderSource).self)
     }
+}
+
+extension InsuranceFeature: StoreOwner {
+    package static let stores = [BillWithholder.declaration]
 }
 
 extension InsuranceFeature: IndexContributor {

@@ -20,7 +20,7 @@ struct InsuranceStage: Sendable {
     static let nationalID = #",{"system":"urn:example:national","value":"7001"}"#
     static let demographics =
         #","name":[{"given":["Ada"],"family":"Reed"}],"birthDate":"1970-03-04""#
-    private static let plan = """
+    static let plan = """
         {"id":"silver","name":"Silver","currency":"USD","deductible":"100.00",\
         "annualLimit":"1000.00","copayment":{"percent":20},"services":[\
         {"code":"MRI","priorAuthorisation":true},{"code":"SPA","coverage":"excluded"}]}

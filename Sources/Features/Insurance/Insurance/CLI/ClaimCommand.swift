@@ -15,7 +15,9 @@ struct ClaimCommand: ParsableCommand {
     }
 
     private static func warning(_ claim: ClaimDocument) -> String? {
-        claim.outdated == true ? "amounts may be out of date" : nil
+        if claim.unconfirmed == true { return "the payment is not confirmed yet" }
+        if let name = claim.departed { return "\(name) has left the network" }
+        return claim.outdated == true ? "amounts may be out of date" : nil
     }
 
     private static func line(_ claim: ClaimDocument) -> String {

@@ -7,9 +7,12 @@ import Sharing
 /// disclosure.
 ///
 /// The insurer's rules need the bill for duplicates, deductibles and appeals, so its file stays.
-/// But each read by a person asks the provider, which applies the patient's current consent.
+/// But each read by a person asks the provider, which applies the patient's current consent. Once
+/// the provider has left the network, its last answer stands for what is paid or still to decide.
 struct BillWithholder: InsurancePart {
     let insurance: InsuranceService
+
+    static let declaration = StoreDeclaration("withdrawn-bills", .fetched)
 
     /// At the insurer: the claims whose services an officer may not see now.
     ///
@@ -23,15 +26,35 @@ struct BillWithholder: InsurancePart {
         let own = try claims.filter {
             try ledger.isOwn($0.entry.insurer) && !ledger.isErased($0.entry)
         }
-        let filed = own.filter { $0.entry.fileVersion > 0 }.prefix(limit)
+        let departed = try Set(own.map(\.entry.member)).filter {
+            try state.departedName(of: Identifier($0)) != nil
+        }
+        let filed = own.filter { $0.entry.fileVersion > 0 && !departed.contains($0.entry.member) }
+            .prefix(limit)
         let permitted = await Dictionary(grouping: filed, by: \.entry.member).concurrentMap {
             await self.ask($0.key, aboutBills: $0.value.map { "\($0.id)" })
         }.reduce(into: [String: Bool]()) { $0.merge($1) { $0 && $1 } }
         var withheld = [Identifier: WithheldRecord.Reason]()
-        for (id, _) in own where permitted["\(id)"] != true {
-            withheld[id] = permitted["\(id)"] == nil ? .billUnconfirmed : .billWithdrawn
+        let withdrawn = Set(try insurance.withdrawnBills.names())
+        for (id, entry) in own {
+            if departed.contains(entry.member) {
+                let isNeeded = entry.payments > 0 || entry.isOpen || entry.isPayable
+                withheld[id] =
+                    withdrawn.contains(id) ? .billWithdrawn : isNeeded ? nil : .providerLeft
+            } else if let isPermitted = permitted["\(id)"] {
+                withheld[id] = isPermitted ? nil : .billWithdrawn
+                if isPermitted == withdrawn.contains(id) { remember(id, isPermitted: isPermitted) }
+            } else {
+                withheld[id] = .billUnconfirmed
+            }
         }
         return withheld
+    }
+
+    private func remember(_ id: Identifier, isPermitted: Bool) {
+        FailureLog.attempt("noting whether a bill is permitted") {
+            try insurance.withdrawnBills.update(id) { $0 = isPermitted ? nil : true }
+        }
     }
 
     /// Asks a provider whether each bill is still permitted. Unanswered ids are left out.

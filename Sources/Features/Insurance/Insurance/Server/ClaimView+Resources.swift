@@ -18,7 +18,7 @@ extension ClaimView {
         if adjudication?.use == .preauthorization, [.approved, .partial].contains(status) {
             resources.preAuthRef = id
         }
-        if let payment = events.last(where: { $0.kind == .paid }) {
+        if isUnconfirmed != true, let payment = events.last(where: { $0.kind == .paid }) {
             resources.paidDay = InsuranceService.day(payment.atMs)
             resources.paymentReference = payment.text
         }
@@ -69,7 +69,8 @@ extension ClaimView {
             "request": JSONObject.reference("Claim/\(id)"), "outcome": "queued",
             "disposition": status == .cancelled
                 ? "The claim was cancelled."
-                : "\(insurer) has not answered. The claim is sent again until it does.",
+                : departed.map { "\($0) has left the network, so no answer will come." }
+                    ?? "\(insurer) has not answered. The claim is sent again until it does.",
         ])
     }
 }

@@ -29,6 +29,8 @@ struct ClaimViewer: InsurancePart {
                 + (ForwardedClaim.payee(of: claim).map { " (\($0))" } ?? ""),
             insurer: try parties.name(of: Identifier(entry.insurer)), submittedMs: entry.sinceMs,
             claim: claim)
+        view.departed = try insurance.departures.departed(from: entry)
+        if try insurance.payments.isUnconfirmed(id, entry) { view.isUnconfirmed = true }
         guard let outcome: ClaimOutcome = try outcome?.decoded() else {
             view.patientName = try view.resource["patient"]?["display"]?.string ?? ""
             return view
@@ -46,8 +48,9 @@ struct ClaimViewer: InsurancePart {
         entry.payment == .sent ? [.confirm] : entry.isCancellable ? [.cancel, .correct] : []
     }
 
-    private func patientActions(_ entry: WireInsuranceEntry) -> Set<ClaimAction> {
-        Set((entry.isAppealable ? [.appeal] : []) + (entry.isDisputable ? [.dispute] : []))
+    private func patientActions(_ entry: WireInsuranceEntry) throws -> Set<ClaimAction> {
+        guard try state.departedName(of: Identifier(entry.insurer)) == nil else { return [] }
+        return Set((entry.isAppealable ? [.appeal] : []) + (entry.isDisputable ? [.dispute] : []))
     }
 
     /// The insurer's view, with the patient's statements.
@@ -111,7 +114,7 @@ struct ClaimViewer: InsurancePart {
         }
         if parties.isStaff(reader) { found?.actions.formUnion(staffActions(entry)) }
         if try await speaks(reader, for: record.data.subject) {
-            found?.actions.formUnion(patientActions(entry))
+            found?.actions.formUnion(try patientActions(entry))
         }
         return found
     }
@@ -262,7 +265,7 @@ struct ClaimViewer: InsurancePart {
             var view = try view(id, entry, file)
             view.claim = Data(try view.resource.setting(["contained": nil]).bytes)
             view.adjudication = view.adjudication?.withoutIndicators
-            view.actions = patientActions(entry)
+            view.actions = try patientActions(entry)
             views.append(view)
         }
         return views
@@ -320,10 +323,12 @@ struct ClaimViewer: InsurancePart {
             guard entry.payment == .sent else {
                 throw ClaimDecider.conflict(entry, "the insurer has signed no payment")
             }
+            try await insurance.payments.settle([entry])
             try await insurance.escrowPayments.requireOutOfEscrow(id, entry)
             try await ledger.act(
                 .confirm(entry.approval), on: id, for: reader.request.caller.person)
         }
+        try await insurance.payments.settle([entry])
         return try await claim(reader, text)
     }
 

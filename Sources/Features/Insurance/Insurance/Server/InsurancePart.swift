@@ -28,11 +28,13 @@ extension InsuranceService {
     var classifier: BillClassifier { BillClassifier(insurance: self) }
     var coordinator: BenefitCoordinator { BenefitCoordinator(insurance: self) }
     var decider: ClaimDecider { ClaimDecider(insurance: self) }
+    var departures: InsuranceDepartures { InsuranceDepartures(insurance: self) }
     var discloser: ClaimDiscloser { ClaimDiscloser(insurance: self) }
     var eraser: CaseEraser { CaseEraser(insurance: self) }
     var escrowPayments: EscrowPayments { EscrowPayments(insurance: self) }
     var ledger: InsuranceLedger { InsuranceLedger(insurance: self) }
     var parties: InsuranceParties { InsuranceParties(insurance: self) }
+    var payments: PaymentFinality { PaymentFinality(insurance: self) }
     var planCatalogue: PlanCatalogue { PlanCatalogue(insurance: self) }
     var policyRegister: PolicyRegister { PolicyRegister(insurance: self) }
     var questions: ClaimQuestions { ClaimQuestions(insurance: self) }

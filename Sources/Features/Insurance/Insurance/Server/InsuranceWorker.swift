@@ -23,7 +23,8 @@ struct InsuranceWorker: InsurancePart, BlockObserver {
 
     func note(_ blocks: [ExecutedBlock]) throws {
         var cases = Set<Identifier>()
-        for outcome in blocks.flatMap(\.outcomes) where outcome.refusal == nil {
+        let outcomes = blocks.flatMap { block in block.outcomes.map { (block.tip.height, $0) } }
+        for (height, outcome) in outcomes where outcome.refusal == nil {
             let intent = outcome.transaction.intent
             if intent.contract == Contracts.Name.erasure.rawValue { insurance.jobs.add(.erase) }
             if intent.contract == Contracts.Name.basis.rawValue {
@@ -31,9 +32,12 @@ struct InsuranceWorker: InsurancePart, BlockObserver {
             }
             guard intent.contract == Contracts.Name.claims.rawValue else { continue }
             let command: WireInsuranceCommand = try Contracts.command(intent.command)
-            if case .erase = command.command {
+            switch command.command {
+            case .erase:
                 services[Eraser.self].carryOutSoon(outcome.transaction.id)
                 if !command.erase.claims.isEmpty { insurance.jobs.add(.erase) }
+            case .pay: try insurance.payments.note(Identifier(command.id), at: height)
+            default: break
             }
             cases.formUnion([command.id, command.submit.replaces].compactMap { Identifier($0) })
         }
@@ -55,6 +59,9 @@ extension InsuranceWorker: PrimaryWorker {
     /// A held claim is rechecked after each consent, and at this interval in case a label changed.
     private static let heldFor = Duration.seconds(60)
 
+    /// Until a claim whose payment is not final is looked at again.
+    private static let unconfirmedFor = Duration.milliseconds(500)
+
     /// Leaves a claim or policy to the worker.
     func putOff(_ id: Identifier) { insurance.jobs.add(.catchUp(id)) }
 
@@ -75,6 +82,9 @@ extension InsuranceWorker: PrimaryWorker {
                 guard let entry = try state.overlay.insurance(id), try !ledger.isErased(entry)
                 else {
                     return
+                }
+                guard try !insurance.payments.isUnconfirmed(id, entry) else {
+                    return insurance.jobs.add(job, after: Self.unconfirmedFor)
                 }
                 if let known = unreachable[entry.insurer], .now < known.until { throw known.error }
                 do {
@@ -111,6 +121,12 @@ extension InsuranceWorker: PrimaryWorker {
     /// Brings the provider's records of a claim up to the ledger.
     @discardableResult
     func catchUp(claim id: Identifier) async throws -> ClaimReport {
+        // The ClaimResponse would tell a billing system of the payment.
+        if let known = try state.overlay.insurance(id),
+            try insurance.payments.isUnconfirmed(id, known)
+        {
+            try await insurance.payments.settle([known])
+        }
         let name = id.fileName(isInsurers: false)
         let turn = await insurance.turns.take([name])
         defer { turn.end() }

@@ -313,13 +313,16 @@ struct PolicyRegister: InsurancePart {
         command.accept = entry.commitment
         let insured =
             policy.file.insured ?? Insured(patient?.json)
+        let isOver =
+            try entry.endedMs > 0 || state.departedName(of: Identifier(entry.insurer)) != nil
         return PolicyView(
-            id: "\(id)", status: policy.status, isSignedByInsurer: !entry.officer.isEmpty,
+            id: "\(id)", status: isOver ? .ended : policy.status,
+            isSignedByInsurer: !entry.officer.isEmpty,
             isSignedByPatient: !entry.holder.isEmpty,
             member: try parties.name(of: Identifier(entry.member)),
             insurer: try parties.name(of: Identifier(entry.insurer)), patientName: insured.name,
             patient: patient?.id, plan: policy.plan, start: policy.terms.start, end: policy.end,
-            signCommand: Hex.encode(Wire.encode(command)), actions: entry.endedMs > 0 ? [] : actions
+            signCommand: Hex.encode(Wire.encode(command)), actions: isOver ? [] : actions
         )
     }
 }

@@ -16,6 +16,7 @@ enum ClaimStatus: String, Codable, Sendable, CaseIterable {
 
     /// The officer's queue.
     static let queue: Set<ClaimStatus> = [.pending, .appealed, .disputed]
+    static let undecided = queue.union([.submitted])
 
     init(_ entry: WireInsuranceEntry) {
         self =
@@ -70,6 +71,8 @@ struct WithheldRecord: Codable, Sendable {
         case billWithdrawn = "bill-withdrawn"
         /// At the insurer: the provider did not say whether the bill is still permitted.
         case billUnconfirmed = "bill-unconfirmed"
+        /// At the insurer: nothing was paid, and the provider can no longer be asked.
+        case providerLeft = "provider-left"
         case noPolicy = "no-policy"
         case noPatient = "no-patient"
         case unavailable
@@ -93,6 +96,7 @@ struct WithheldRecord: Codable, Sendable {
         case .billNotPermitted: localized("the whole claim, until the patient consents")
         case .billWithdrawn: localized("the services billed (the patient no longer permits it)")
         case .billUnconfirmed: localized("the services billed (until the provider's node answers)")
+        case .providerLeft: localized("the services billed (the provider has left the network)")
         case .noPolicy: localized("\(what) (no policy of the patient covers that day)")
         case .noPatient: localized("\(what) (filed under no patient)")
         case .unavailable: localized("\(what) (erased, moved, or not yours to pass on)")
@@ -128,12 +132,18 @@ struct ClaimView: Codable, Sendable {
     /// Set at the provider while the ledger names a newer outcome than the one it has fetched. The
     /// status is then current, but the amounts and events may not be.
     var isOutdated: Bool?
+    /// Set while its newest payment is not final.
+    var isUnconfirmed: Bool?
+    /// The name of its provider or insurer, if that has left the network.
+    var departed: String?
 
     /// Whether the claim is not sent until the patient consents.
     var isHeld: Bool { withheld?.contains { $0.reason == .billNotPermitted } == true }
     /// Whether an officer may not see its services now.
     var isBillWithheld: Bool {
-        withheld?.contains { [.billWithdrawn, .billUnconfirmed].contains($0.reason) } == true
+        withheld?.contains {
+            [.billWithdrawn, .billUnconfirmed, .providerLeft].contains($0.reason)
+        } == true
     }
     /// `nil` if nothing is withheld.
     var withheldWords: String? {

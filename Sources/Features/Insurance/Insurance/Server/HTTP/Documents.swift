@@ -33,7 +33,9 @@ struct ClaimDocument: Codable, Sendable {
     let use, patient, policy, plan, currency, billed, benefit, patientShare, paid, due: String?
     let summary, officer: String?
     let reasons: [AdjudicationReason]?
-    let automatic, outdated: Bool?
+    let automatic, outdated, unconfirmed: Bool?
+    /// The provider or insurer that has left the network.
+    let departed: String?
     let actions: [ClaimAction]?
     /// These five are absent in a list.
     var lines: [Line]?
@@ -67,6 +69,8 @@ extension ClaimDocument {
         officer = view.officer
         automatic = result == nil ? nil : view.isAutomatic
         outdated = view.isOutdated
+        unconfirmed = view.isUnconfirmed
+        departed = view.departed
         actions = ClaimAction.allCases.filter(view.actions.contains).nonEmpty
     }
 

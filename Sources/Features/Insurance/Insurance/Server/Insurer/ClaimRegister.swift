@@ -78,8 +78,8 @@ struct ClaimRegister: InsurancePart {
         return try await listing(held.reversed(), reader, showing: limit)
     }
 
-    /// The last payment of each claim that its provider has not confirmed, by reference. Only sums
-    /// of them may be shown.
+    /// The last payment of each claim, if it is final and its provider can still confirm it, by
+    /// reference. Only sums of them may be shown.
     func unconfirmed(_ reader: RecordReader) async throws
         -> (payments: [String: [(claim: ClaimView, minor: Int64)]], omitted: ClaimListing)
     {
@@ -87,7 +87,9 @@ struct ClaimRegister: InsurancePart {
         var omitted = ClaimListing()
         var payments = [String: [(claim: ClaimView, minor: Int64)]]()
         for (_, view) in try await open(received { $0.payment == .sent }, noting: &omitted) {
-            guard let payment = view.events.last(where: { $0.kind == .paid }) else { continue }
+            guard view.isUnconfirmed != true, view.departed == nil,
+                let payment = view.events.last(where: { $0.kind == .paid })
+            else { continue }
             payments[payment.text ?? "", default: []].append((view, payment.amount ?? 0))
         }
         return (payments, omitted)

@@ -68,12 +68,19 @@ struct ClaimSettler: InsurancePart {
         as order: PaymentOrder? = nil
     ) async throws -> ClaimView {
         try parties.requireOfficer(reader)
-        try await recordPayment(
-            on: id, reference: reference, amount: amount, as: order, by: reader.request.caller)
+        do {
+            try await recordPayment(
+                on: id, reference: reference, amount: amount, as: order, by: reader.request.caller)
+        } catch let error as NodeError where error.code == .conflict {
+            // A repeated request must not be told that the claim is paid before that is final.
+            try await insurance.payments.settle([try ledger.entry(id, isPolicy: false).1])
+            throw error
+        }
+        try await insurance.payments.settle([try ledger.entry(id, isPolicy: false).1])
         return try await insurance.viewer.claim(reader, id)
     }
 
-    /// Like `pay`, for a caller who is known to be an officer.
+    /// Like `pay`, for a caller who is known to be an officer, and without waiting for finality.
     func recordPayment(
         on id: String, reference: String, amount: String? = nil, as order: PaymentOrder?,
         by officer: Caller

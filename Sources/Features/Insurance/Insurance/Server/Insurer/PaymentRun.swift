@@ -1,4 +1,5 @@
 import CairnKit
+import InsuranceContract
 
 /// One payment as the officer saw it. It is refused once the claim has been paid, or another amount
 /// is due.
@@ -63,6 +64,10 @@ extension ClaimSettler {
             }
         }
         let entries = try orders.compactMap { try ledger.find($0.claim, isPolicy: false) }
+        do { try await insurance.payments.settle(entries.map(\.1)) } catch let error as NodeError {
+            let paid = Set(entries.filter { $0.1.payments > 0 }.map { "\($0.0)" })
+            failures = zip(orders, failures).map { paid.contains($0.claim) ? error : $1 }
+        }
         let views = try await insurance.viewer.views(of: entries, reader, limit: orders.count)
         return PaymentRun(
             results: zip(orders, failures).map { order, failure in

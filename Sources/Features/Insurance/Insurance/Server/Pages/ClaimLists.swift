@@ -158,6 +158,8 @@ extension ClaimView {
             isAuthorisation ? localized("Authorised in part") : localized("Approved in part")
         case .denied: localized("Denied")
         case .cancelled: localized("Cancelled")
+        case .paid where isUnconfirmed == true, .settled where isUnconfirmed == true:
+            localized("Payment not confirmed")
         case .paid: localized("Payment sent")
         case .settled: localized("Paid")
         }

@@ -23,6 +23,9 @@ extension InsuranceHandler {
                 html.element("strong", claim.statusWords + ". ")
                 html.text(claim.sentence(isForPatient: !isStaff))
             }
+            if let name = claim.departed {
+                html.element("p", [("id", "departed")], localized("\(name) has left the network."))
+            }
             if let words = claim.withheldWords { html.element("p", [("id", "withheld")], words) }
             html.element("p", [("class", "buttons")]) { html in
                 for (action, label, path) in buttons {
@@ -49,6 +52,12 @@ extension ClaimView {
     }
 
     fileprivate func sentence(isForPatient: Bool) -> String {
+        if isUnconfirmed == true {
+            return localized("Do not transfer or book it until enough members have confirmed it.")
+        }
+        if departed == insurer, isOutdated == true || ClaimStatus.undecided.contains(status) {
+            return localized("This claim must be settled with \(insurer) directly.")
+        }
         if isOutdated == true {
             return localized(
                 "\(insurer) has newer details, which have not arrived. Amounts may be out of date.")

@@ -99,6 +99,7 @@ extension InsuranceHandler {
     func confirmationForm() async throws -> Response {
         let claim = try await claim(for: .confirm, "confirmed")
         guard claim.isOutdated != true else {
+            if let name = claim.departed { throw NodeError(left: name) }
             throw NodeError(
                 .unavailable, "the amount of this payment has not arrived from \(claim.insurer)",
                 hint: "try again when the insurer's node can be reached")

@@ -48,6 +48,7 @@ extension InsuranceHandler {
         }
         let asked = try await service.questions.asked(on: payable.shown, reader)
         func doubt(_ claim: ClaimView) -> String? {
+            if claim.departed != nil { return "the provider has left the network" }
             if let questions = asked[claim.id] {
                 return questions.isUnanswered ? "a question is unanswered" : nil
             }

@@ -261,6 +261,10 @@ struct ClaimSubmitter: InsurancePart {
         report.sources = sources
         report.questions = questions
         let view = try insurance.viewer.view(id, entry, claim: claim, report: report)
+        // A payment that came meanwhile. These records are not written again for this revision.
+        if view.isUnconfirmed == true {
+            throw NodeError(.unavailable, "a payment on this claim is not final yet")
+        }
         var writes = [try store.file(name, report, keys: report.searchKeys)]
         func add(_ type: String, _ json: [UInt8]) {
             writes.append(.init(type: type, id: view.id, json: json, like: claim.sidecar))
