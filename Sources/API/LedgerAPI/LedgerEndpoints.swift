@@ -8,7 +8,7 @@ import NodeSupport
 package enum LedgerEndpoints: EndpointProvider {
     package static let extensionPoints: [Any.Type] = [(any EndpointProvider.Type).self]
 
-    package static let endpoints = ledger + AdmissionHandler.endpoints
+    package static let endpoints = ledger + [RemovalHandler.endpoint] + AdmissionHandler.endpoints
 
     private static let ledger: [Endpoint] = [
         Endpoint(

@@ -43,15 +43,13 @@ package final class MemberCalls: Sendable {
     /// - Parameter hidesLength: has the answer padded if it passes a relay, whose member may be a
     ///   competitor.
     /// - Throws: the other member's `NodeError`; `unavailable` if it does not answer in time, and
-    ///   `conflict` if it has left the network.
+    ///   `memberLeft` if it has left the network.
     package func ask<Answer: Decodable>(
         _ member: Identifier, _ name: String, _ question: some Encodable, hidesLength: Bool = false
     ) async throws -> Answer {
         let known = try state.member(member)
         let memberName = known?.description_p.name ?? "the member"
-        guard known?.isStruck != true else {
-            throw NodeError(.conflict, "\(memberName) has left the network")
-        }
+        try state.requireTakingPart(member)
         var random = SystemRandomNumberGenerator()
         var request = CallMessage.Request(
             id: "\(Identifier(using: &random))", name: name, body: try CallMessage.body(question))

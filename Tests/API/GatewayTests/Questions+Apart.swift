@@ -19,7 +19,7 @@ extension Question {
         "logEntries",
         "logConsistency", "logInclusion", "logTimestamps", "stampedCheckpoint", "timestamp",
         "addCheckpoint", "snapshot", "audit", "network", "events", "invite", "joinRequests",
-        "ordering", "checkEtcd", "erasures",
+        "ordering", "checkEtcd", "removal", "departures", "erasures",
         "erasure", "erasureCertificate", "erasureAbsence", "emergencies",
         // People, their keys, and votes.
         "peopleList", "personPage", "enrolPerson", "enrolPersonSubmit", "namePerson",

@@ -26,6 +26,7 @@ struct NetworkProposalsCommand: AsyncParsableCommand {
                 list: proposals.map {
                     JSONObject.report([
                         "id": "\($0.id)", "standing": $0.standing,
+                        "unconfirmed": $0.isUnconfirmed ? true : nil,
                         "does": $0.intent.map {
                             ActWords.text($0, contracts: Installation.contracts)
                         },
@@ -36,6 +37,7 @@ struct NetworkProposalsCommand: AsyncParsableCommand {
 
     static func words(_ proposal: Proposal, _ labels: MemberLabels) -> String {
         var parts = ["\(proposal.id)", proposal.standing]
+        if proposal.isUnconfirmed { parts.append("not confirmed yet") }
         if let intent = proposal.intent {
             parts.append(ActWords.text(intent, contracts: Installation.contracts))
         }
@@ -68,6 +70,7 @@ struct NetworkApproveCommand: AsyncParsableCommand {
                         + "\n")
                 try await check.run(intent, client)
                 try await NodeReleases.warn(of: intent, client)
+                try await RemovalEffects.show(of: intent, client)
             }
             let now = await client.stampClock(answer.channel.channel)()
             try await answer.give(

@@ -125,7 +125,7 @@ struct Participant: Sendable {
         .init(PatientHomeFeature.self) { try await $0.requestRefill() },
         .init(PrescriptionsFeature.self, stores: ["counted-stock"]) { try await $0.prescribe() },
         .init(
-            InsuranceFeature.self,
+            InsuranceFeature.self, stores: ["withdrawn-bills"],
             idleRoutes: [
                 "/claims/{id}/appeal", "/claims/{id}/confirm", "/claims/{id}/pay",
                 "/claims/{id}/secondary",

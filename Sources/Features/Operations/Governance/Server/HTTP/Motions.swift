@@ -53,11 +53,13 @@ extension VoteHandler {
             contractVersion: try node.version(of: contract, least: version), command: command)
         let isAlone = try node.peers.members().count { $0.until == nil } == 1
         let act = try await named(ActWords.text(intent, contracts: node.engine.state.registry))
+        let effects = try removalEffects(of: intent).map { $0 + " " }.joined()
         let request = SignatureRequest(
             title: title, sentence: "Propose to \(act).",
             detail: isAlone
                 ? "Yours is the only member, so this takes effect at once."
-                : "It takes effect once administrators of more than half of the members have "
+                : effects
+                    + "It takes effect once administrators of more than half of the members have "
                     + "approved, within \(Self.proposalDays) days. Sign within five minutes.",
             commands: [.init("approvals", Act.propose(intent.bytes))], next: next)
         return try await signaturePage(request)

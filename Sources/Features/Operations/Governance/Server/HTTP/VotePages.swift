@@ -18,6 +18,8 @@ struct OpenProposal {
     var admitted: Identifier?
     /// What a voter should know beyond the act.
     var consequences: String?
+    /// Of a member's removal.
+    var effects: [String] = []
 
     var sentence: String { "\(proposer) proposes to \(act)." }
 
@@ -25,6 +27,7 @@ struct OpenProposal {
         html.element("div", [("class", "part"), ("data-proposal", "\(id)")]) { html in
             html.element("strong", sentence)
             if let consequences { html.element("p", consequences) }
+            html.removalEffects(effects)
             html.paragraph(progress, style: "quiet")
             if isAwaited, needsCheck {
                 html.element("p") { html in
@@ -70,7 +73,8 @@ struct VoteHandler: RouteHandler {
                 WorkItem(
                     "Proposal by \(try await title(of: proposal.proposer))", path: nil,
                     detail: FHIRTime.minute(Int64(clamping: proposal.sinceMs)),
-                    badge: outcomes[proposal.standing] ?? "expired"))
+                    badge: try node.main.isUnconfirmed(proposal)
+                        ? "not confirmed yet" : outcomes[proposal.standing] ?? "expired"))
         }
         let motions = caller.holds(.administrator) ? try motions() : []
         return await page(title: "Votes") { html in
@@ -146,7 +150,8 @@ struct VoteHandler: RouteHandler {
                     needsCheck: intent.contract == "members" && isEtcd,
                     restored: try restored(by: intent),
                     admitted: admitted.flatMap { Identifier($0.id) },
-                    consequences: admitted.map(Self.consequences)))
+                    consequences: admitted.map(Self.consequences),
+                    effects: try removalEffects(of: intent)))
         }
         return open
     }

@@ -179,8 +179,12 @@ extension PrescriptionHandler {
             isOpen && own.blocking == nil && !own.isWaiting && mayHoldToken(of: own.source.found)
             ? own.source.token.text : nil
         let letterhead = try handlers.letterhead()
+        let departed = try ledger.state.departedName(of: view.issuer)
         return await page(title: view.medicine) { html in
             html.styleSheet("prescriptions.css")
+            if let departed {
+                html.alert(NodeError(left: departed, hint: Pharmacy.departedHint).sentences)
+            }
             if isOpen, issuer.mustWait(row.record) || own.isWaiting { html.alert(Self.offline) }
             html.overrides(dispenses.flatMap(\.overrides))
             if isDoctor, isOpen, let report = own.report {
