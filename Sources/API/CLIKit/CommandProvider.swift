@@ -24,7 +24,7 @@ package enum CommandAudience: String, Sendable, CaseIterable {
 package enum Installation {
     /// The software's version, defined only here. `--version`, the server's discovery documents and
     /// contract activations use it.
-    package static let release = "0.8.0"
+    package static let release = "0.9.0"
 
     #if QUICK_BUILD
         /// Whether most of the program is unoptimised, as `make run` and `make test` build it.
