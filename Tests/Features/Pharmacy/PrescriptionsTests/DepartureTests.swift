@@ -42,6 +42,11 @@ import Testing
             }
             #expect(try await pharmacist.post("/pharmacy", form: ["token": token]).shows(left))
             #expect(try await pharmacist.dispense(token, "10", key: "k").shows("was dispensed as"))
+            let write = try await stage.doctor.post(
+                "/fhir/Patient", json: #"{"resourceType":"Patient"}"#)
+            #expect(write.status == 410 && write.shows(left), "\(write.text)")
+            let health = try await stage.doctor.get("/readyz")
+            #expect(health.shows(left) && !health.shows("offline"), "\(health.text)")
             let own = try await stage.patient.page("/prescriptions/rx")
             #expect(own.contains(left) && !own.contains(token))
             for person in [stage.patient, stage.doctor, pharmacist] {
