@@ -35,7 +35,9 @@ extension ConsoleHandler {
                 html.element("p", [("class", "lead"), ("data-live", "sentence")]) { html in
                     html.text(NetworkPage.sentence(head, validators, required: rule.required))
                 }
-                if let status = node.follower?.status {
+                if let departure = node.engine.departure {
+                    html.element("p", [("id", "following")], departure.message + ".")
+                } else if let status = node.follower?.status {
                     html.element(
                         "p",
                         [("class", status.isConnected ? "quiet" : "bad"), ("id", "following")],

@@ -156,10 +156,10 @@ package final class Outbox: Sendable {
     /// The link's state and the number of entries.
     package var status: OutboxStatus {
         guard isActive else { return OutboxStatus() }
-        let isReachable = engine.ordering.isReachable
+        let isOffline = !engine.ordering.isReachable && engine.departure == nil
         let now = records.clock()
         return state.withLock { state in
-            state.offlineSinceMs = isReachable ? nil : state.offlineSinceMs ?? now
+            state.offlineSinceMs = isOffline ? state.offlineSinceMs ?? now : nil
             var status = OutboxStatus(
                 isEnabled: state.isEnabled && !state.hasReplicas,
                 offlineSinceMs: state.offlineSinceMs,
@@ -183,6 +183,7 @@ package final class Outbox: Sendable {
 
     /// Throws `NodeError.unavailable` while the ordering service is out of reach.
     package func requireOnline() throws {
+        if let departure = engine.departure { throw departure }
         guard let since = status.offlineSinceMs else { return }
         throw NodeError(
             .unavailable,

@@ -158,7 +158,7 @@ struct NetworkTests {
             )
         }
         let refused = try await clinic.client().send("POST", "/fhir/Patient", body)
-        #expect(refused.status == 503, "\(refused)")
+        #expect(refused.status == 410, "\(refused)")
         #expect(try await clinic.client().get("/fhir/Patient").status == 200)
     }
 }

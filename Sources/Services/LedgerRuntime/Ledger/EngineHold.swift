@@ -1,3 +1,4 @@
+import Contracts
 import LedgerCore
 package import NodeSupport
 import Synchronization
@@ -6,6 +7,7 @@ import Synchronization
 final class EngineHold: Sendable {
     private let reason = Mutex<NodeError?>(nil)
     let guards = Mutex(WriteGuards())
+    let isDismissed = Atomic(false)
     /// A replacement of the orderer that this node has verified, and may not have applied yet.
     let replacement = Mutex<WireOrdererState?>(nil)
 
@@ -19,8 +21,24 @@ extension LedgerEngine {
     /// Why transactions are temporarily refused; `nil` if they are not.
     package var held: NodeError? {
         let guards = guards
-        return holding.current ?? guards.fork ?? guards.clock?.problem
+        return departure ?? holding.current ?? guards.fork ?? guards.clock?.problem
     }
+
+    /// Set for good once this node's member was removed from the network, which is no outage.
+    package var departure: NodeError? {
+        let own = FailureLog.attempt("reading this member") {
+            try state.member(keys.identity.member)
+        }
+        guard own?.isStruck == true || holding.isDismissed.load(ordering: .relaxed) else {
+            return nil
+        }
+        return NodeError(
+            .memberLeft, "\(own?.description_p.name ?? "this member") has left the network",
+            hint: "its records can still be read and exported, but no longer changed")
+    }
+
+    /// Takes the ordering node's word for it, since a node that was off misses the block.
+    package func noteDeparture() { holding.isDismissed.store(true, ordering: .relaxed) }
 
     /// Set before the engine runs.
     package var guards: WriteGuards {

@@ -8,6 +8,11 @@ extension OfflineFeature: SiteNoticeContributor, LogInPageContributor {
 
     package static func siteNotice(for caller: Caller?, _ handlers: Handlers) -> PageSection? {
         let node = handlers.node
+        if node.engine.departure != nil {
+            let words = localized(
+                "This provider has left the network. Its records can be read, but not changed.")
+            return { $0.element("p", [("class", "site-notice"), ("id", "left")], words) }
+        }
         let notice = SiteNotice(
             status: node.outbox.status, withdrawals: node.services[OfflineWithdrawals.self].waiting,
             hasStaleCopies: node.access.copiesMayBeStale,
