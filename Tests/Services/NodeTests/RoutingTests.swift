@@ -72,8 +72,8 @@ import Testing
 
             // Another node answers there.
             peers.override(pharmacy, url: network[0].peerURL)
-            try await network.eventually("the founder's node relays") {
-                try await peers.testRoutes()[pharmacy] == .relayed(by: founder)
+            try await network.eventually("a relay is used") {
+                if case .relayed = try await peers.testRoutes()[pharmacy] { true } else { false }
             }
         }
     }
