@@ -68,8 +68,14 @@ extension CairnNode {
         effects += ledgers.names.filter { ledgers.isMember(member, of: $0) }.map {
             "It leaves the private channel \($0)."
         }
-        if try peers.members().count(where: { $0.until == nil }) == 3 {
+        let members = try peers.members().count { $0.until == nil }
+        if members == 3 {
             effects.append("Two members remain, and a decision between them then needs both nodes.")
+        } else if members == Validators.seats.lowerBound {
+            effects.append("Three members remain, too few to withstand a dishonest orderer.")
+        } else if members > 3, try Validators.rule(engine.state.overlay).validators.contains(member)
+        {
+            effects.append("It is one of the validators. Check who they are afterwards.")
         }
         return effects
     }
