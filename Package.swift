@@ -174,7 +174,9 @@ let features = [
         .privacy, "AuditReports", uses: ["Consent", "Directory", "ReleasesContract"], [.tests],
         testsUse: ["Care", "Genomes", "PatientHome", "Releases", "SampleData"]
     ),
-    Feature(.privacy, "BreakGlass", [.assets, .tests], testsUse: ["Inbox"], settings: unoptimised),
+    Feature(
+        .privacy, "BreakGlass", [.assets, .tests], testsUse: ["Inbox", "PatientIdentity"],
+        settings: unoptimised),
     Feature(
         .privacy, "Consent", uses: ["Directory"], [.assets, .tests],
         testsUse: ["Backup", "Inbox", "Releases"]),

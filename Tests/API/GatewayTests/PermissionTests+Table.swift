@@ -147,6 +147,7 @@ extension PermissionTests {
         ("POST /api/v1/duties", "o"),
         ("GET /api/v1/emergencies", "auop"),
         ("POST /api/v1/emergencies", "pk"),
+        ("POST /api/v1/emergencies/{id}/patient", "p"),
         ("GET /api/v1/access/report", "uo"),
         ("GET /emergencies", "auo"),
         ("GET /emergencies/{id}", "auo"),

@@ -36,7 +36,7 @@ extension Question {
         "requestErasureSubmit",
         // For officers, from whom nothing is hidden; in emergencies; once others have agreed.
         "accessReport", "labels", "relabel", "duties", "prepareDuty", "breakGlass",
-        "leaveToConfirm",
+        "leaveToConfirm", "chooseEmergencyPatient",
         "openRelease",
         // Refused to a nurse; escalations reach superiors on purpose, without the patient.
         "orderTest", "orderTestSubmit", "orders", "worklist", "enterResult", "enterResultSubmit",

@@ -1,0 +1,143 @@
+import CairnKit
+import ClientKit
+import Testing
+
+@testable import NodeTestSupport
+
+/// An emergency among several care providers, and the members that a chart names.
+@Suite(.features) struct NetworkEmergencyTests {
+    private func person(_ given: String, _ number: String) -> String {
+        #","identifier":[{"system":"urn:family","value":"\#(number)"}],"birthDate":"1980-05-17","#
+            + #""name":[{"family":"Reed","given":["\#(given)"]}]"#
+    }
+
+    private func withProviders(_ body: (TestNetwork) async throws -> Void) async throws {
+        try await TestNetwork.with(["Hospital", "Clinic", "Hospice"]) { net in
+            let vote = PeopleCommand.nameAuthorities(
+                attribute: CareProviders.attribute, members: net.members.map(\.id).sorted())
+            try await net[0].administrator.stamp(
+                "people", vote.bytes, version: vote.version, approvedBy: [net[1].administrator])
+            try await net.agree()
+            try await body(net)
+        }
+    }
+
+    /// Breaks the glass, and looks again until all running members have answered.
+    private func open(_ form: [String: String], as doctor: TestPerson, silent: Int = 0)
+        async throws -> JSONView
+    {
+        let opened = try await doctor.byOwnKey.post(
+            "/api/v1/emergencies", form: form.merging(["reason": "unconscious"]) { $1 })
+        try #require(opened.status == 201, "\(opened.text)")
+        return try await choose(nil, in: opened.json, as: doctor, silent: silent)
+    }
+
+    private func choose(
+        _ record: Identifier?, in emergency: JSONView, as doctor: TestPerson, silent: Int = 0
+    ) async throws -> JSONView {
+        let path = "/api/v1/emergencies/\(emergency.at("id") ?? "")/patient"
+        return try await TestNetwork.value("the members answer") {
+            let reply = try await doctor.post(
+                path, json: record.map { #"{"record":"\#($0)"}"# } ?? "{}")
+            try #require(reply.status == 200, "\(reply.text)")
+            return try reply.json.items("unanswered").count == silent ? reply.json : nil
+        }
+    }
+
+    private func texts(_ name: String, _ answer: JSONView) -> [String] {
+        answer.items(name).compactMap(\.string)
+    }
+
+    @Test func allCareProvidersAreAskedUnderOneReview() async throws {
+        try await withProviders { net in
+            try await net[0].put("Patient", "own", person("Ada", "AB 4711"))
+            let far = try await net[1].put("Patient", "far", person("Ada", "ab-47-11"))
+            try await net[2].put("Patient", "other", person("Eve", "AB4711"))
+            let doctor = try await net[0].enrol(.practitioner)
+            try await net.agree()
+            let alone = try await doctor.byOwnKey.post(
+                "/api/v1/emergencies", form: ["identifier": "AB4711", "reason": "unconscious"])
+            #expect(alone.status == 400 && alone.shows("date of birth"))
+
+            let opened = try await open(["identifier": "ab4711", "name": "ada"], as: doctor)
+            #expect(texts("patients", opened) == ["Patient/own", "Patient/\(far)"])
+            #expect(texts("notAsked", opened).isEmpty && opened["isOnePerson"]?.bool == false)
+            let chart = try await doctor.page("/patients/own")
+            #expect(chart.contains("Clinic has a separate record") && !chart.contains("Hospice"))
+            let there = try await doctor.page("/patients/\(far)")
+            #expect(there.contains("Hospital has a separate record") && !there.contains("Hospice"))
+
+            // The member that does not know her has nothing to look into.
+            try await net.agree()
+            let id = try #require(opened.at("id"))
+            for (member, count) in zip(net.members, [1, 1, 0]) {
+                let list = try await member.administrator.get("/api/v1/emergencies").json
+                #expect(list.items("emergencies").count == count, "\(member.name)")
+                #expect(list.items("lastYear").map { $0["count"]?.numberText } == ["1"])
+                let inbox = try await member.administrator.get("/inbox")
+                #expect(inbox.shows("opened records in an emergency") == (member === net[1]))
+            }
+            let officer = net[0].administrator
+            #expect(try await officer.get("/emergencies/\(id)").shows("Clinic, Hospice"))
+            _ = try await officer.sign(
+                officer.post("/emergencies/\(id)", form: ["finding": "justified"]))
+            try await net[1].administrator.wait("/api/v1/emergencies", for: #""justified""#)
+            try await net.pass(days: 4)
+            #expect(try await doctor.get("/fhir/Patient/own").status == 200)
+        }
+    }
+
+    @Test(arguments: [0, 1]) func nobodyIsPickedFromSeveral(holder: Int) async throws {
+        try await withProviders { net in
+            let ada = try await net[holder].put("Patient", "ada", person("Ada", "4711"))
+            let eve = try await net[holder].put("Patient", "eve", person("Eve", "47 11"))
+            try await net[0].enrol(.privacyOfficer).setPolicy(treatingOnly: true)
+            let doctor = try await net[0].enrol(.practitioner)
+            let colleague = try await net[0].enrol(.practitioner)
+            try await net.agree()
+            func readable() async throws -> [String?] {
+                try await doctor.find("Patient").map { $0["name"]?.humanName }
+            }
+            let asked = try await open(
+                ["identifier": "4711", "birthdate": "1980-05-17"], as: doctor)
+            #expect(Set(asked.items("matches").map { $0.at("record") }) == ["\(ada)", "\(eve)"])
+            #expect(try await readable().isEmpty && texts("patients", asked).isEmpty)
+            let path = "/api/v1/emergencies/\(asked.at("id") ?? "")/patient"
+            #expect(try await colleague.post(path, json: #"{"record":"\#(ada)"}"#).status == 404)
+            #expect(try await doctor.post(path, json: #"{"record":"\#(doctor.id)"}"#).status == 404)
+
+            let chosen = try await choose(ada, in: asked, as: doctor)
+            #expect(texts("patients", chosen).count == 1 && chosen.at("id") == asked.at("id"))
+            #expect(try await readable() == ["Ada Reed"])
+            try await net.restart(net[0])
+            #expect(try await readable() == ["Ada Reed"])
+            #expect(
+                try await doctor.get("/api/v1/emergencies").json.items("emergencies").count == 1)
+        }
+    }
+
+    @Test func membersThatWereNotAskedOrDidNotAnswerAreNamed() async throws {
+        try await withProviders { net in
+            let far = try await net[1].put("Patient", "far", person("Ada", "4711"))
+            let doctor = try await net[0].enrol(.practitioner)
+            try await net.agree()
+            let wanted = ["identifier": "4711", "name": "Reed"]
+            let one = try await open(
+                wanted.merging(["custodian": "\(net[1].id)"]) { $1 }, as: doctor)
+            #expect(texts("notAsked", one) == ["Hospice"])
+            let chart = "/patients/\(far)"
+            #expect(
+                try await doctor.page(chart).contains(
+                    "Not asked for records of this patient: Hospice."))
+
+            try await net.stop(net[2])
+            let all = try await open(wanted, as: doctor, silent: 1)
+            #expect(texts("unanswered", all) == ["Hospice"])
+            #expect(texts("patients", all) == ["Patient/\(far)"])
+            #expect(try await doctor.page(chart).contains("Hospice did not answer in time"))
+            try await net.start(net[2])
+            _ = try await choose(nil, in: all, as: doctor)
+            #expect(try await !doctor.page(chart).contains("Hospice"))
+        }
+    }
+}
