@@ -116,17 +116,19 @@ extension Outbox: WriteQueue {
                 }
                 && state.withLock { $0.queue.waitingCount == 0 }
             (answers, logged) = try check(entries, verified, withPasskeys: !isDirect)
-            guard !logged.isEmpty else { return isDirect }
-            try log.append(Array(logged.values))
-            guard !isDirect else { return true }
-            try log.sync()
+            guard !isDirect, !logged.isEmpty else { return isDirect }
+            try log.save(Array(logged.values))
             try await makePending(logged, &answers)
             return false
         }
         guard isDirect else { return answers }
         // If its answer is lost, later offline writes must build on this one.
-        try log.sync()
+        if !logged.isEmpty { try await batcher.save(Array(logged.values)) }
         let decided = await engine.submit(transactions)
+        if decided.allSatisfy({ (try? $0.get()).map { $0.refusal == nil } == true }) {
+            log.close(Array(logged.values))
+            return decided
+        }
         return try await exclusively {
             let open = try logged.filter { place, entry in
                 guard case .failure(let error) = decided[place] else { return false }
@@ -155,7 +157,6 @@ extension Outbox: WriteQueue {
         var overlay = try records.state.overlay(withPending: entries.flatMap(\.keys))
         var passed = [Int: OutboxEntry]()
         let now = nowMs
-        let last = log.newest.number
         let answers = entries.enumerated().map { place, entry in
             Answer {
                 let checked = try verified[place].get()
@@ -166,7 +167,7 @@ extension Outbox: WriteQueue {
                 }
                 if reason == nil {
                     var entry = entry
-                    entry.number = last + UInt64(passed.count) + 1
+                    entry.number = log.takeNumber()
                     entry.claimedMs = now
                     passed[place] = entry
                 }

@@ -64,6 +64,7 @@ package final class Outbox: Sendable {
     let indexer: Indexer
     let member: Identifier
     let log: OutboxLog
+    let batcher: OutboxBatcher
     let state: Watched<State>
     /// Held on a write's records and reservations until it is decided or pending.
     let keyLocks = KeyedMutex()
@@ -82,6 +83,7 @@ package final class Outbox: Sendable {
         engine = records.committer.engine
         indexer = records.committer.indexer
         log = OutboxLog(directory, contents, records.committer.engine)
+        batcher = OutboxBatcher(log)
         state = Watched(State(publishedHeight: records.committer.engine.heads.height))
         // The node may have been online since, without an outbox.
         let tipMs = engine.head.tip.timeMs

@@ -41,6 +41,14 @@ final class OutboxLog: Sendable {
     /// The running values of the newest record.
     var newest: OutboxRecord { state.withLock { $0.next } }
 
+    /// The number for a new entry.
+    func takeNumber() -> UInt64 {
+        state.withLock { state in
+            state.next.number += 1
+            return state.next.number
+        }
+    }
+
     /// Notes that entries have left. The next record says so.
     func close(_ entries: [OutboxEntry]) {
         state.withLock { state in
