@@ -70,25 +70,32 @@ struct OrderingApproveCommand: AsyncParsableCommand {
         discussion: """
             Approve only if the ordering node is gone for good: one that is merely cut off from \
             you must be restored from a backup afterwards.
-            """, examples: "", "9ac1…")
+            """, examples: "", "9ac1… --at https://clinic.example.org:9443")
 
     @Argument(help: "The proposal's id; without it, the proposals are listed.")
     var proposal: String?
+    @Option(
+        help: ArgumentHelp(
+            "The successor's peer address, if your node does not know it. Once the others have "
+                + "decided, this makes your node follow.", valueName: "url"))
+    var at: String?
     @OptionGroup var check: EtcdCheck
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
         try await server.withClient { client, wallet in
-            let outage = try await client.requireOutage()
-            guard let proposal else { return list(outage.proposals) }
+            guard let proposal else {
+                return list(try await client.ordererOutage(peer: at).proposals)
+            }
+            let outage = try await client.requireOutage(peer: at)
             guard let found = outage.proposals.first(where: { "\($0.transaction.id)" == proposal })
             else {
                 throw CommandFailure(
                     .refused, "unknown-proposal",
                     "no proposal \(proposal) continues from this node's block \(outage.height)",
-                    hint: "`cairn network ordering approve` lists the proposals; if this one is "
-                        + "missing, its member should run `cairn network ordering replace` again")
+                    hint: "`cairn network ordering` shows whether it has been decided; if not, its "
+                        + "member should run `cairn network ordering replace` again")
             }
             let transaction = found.transaction
             let endpoints = OrdererReplacement.command(transaction.intent)?.endpoints ?? []
@@ -103,14 +110,14 @@ struct OrderingApproveCommand: AsyncParsableCommand {
         guard !output.json else {
             return Output.report(list: proposals.map { "\($0.transaction.id)" })
         }
-        if proposals.isEmpty { Output.line("nobody has proposed to replace the ordering node") }
+        if proposals.isEmpty { Output.line("no proposal to replace the ordering node is open") }
         for proposal in proposals { Output.line("\(proposal.transaction.id)  \(proposal.words)") }
     }
 }
 
 extension CairnHTTPClient {
-    fileprivate func requireOutage() async throws -> OrdererOutageStatus {
-        let outage = try await ordererOutage()
+    fileprivate func requireOutage(peer: String? = nil) async throws -> OrdererOutageStatus {
+        let outage = try await ordererOutage(peer: peer)
         guard outage.isOutage else {
             throw CommandFailure(
                 .refused, "no-outage", "this node is not waiting for an ordering node",
@@ -143,10 +150,11 @@ extension OutputOptions {
                 "proposal \(id) is closed; `cairn network ordering` shows what orders now",
                 [("proposal", "\(id)"), ("standing", "closed")])
         }
+        let url = OrdererReplacement.command(open.transaction.intent)?.url ?? ""
         tell(
             lines: [
                 "proposal: \(open.words)",
-                "other members' administrators run: cairn network ordering approve \(id)",
+                "other members' administrators run: cairn network ordering approve \(id) --at \(url)",
             ], [("proposal", "\(id)"), ("standing", "pending")])
     }
 }

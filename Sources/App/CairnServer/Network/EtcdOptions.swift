@@ -32,8 +32,8 @@ package struct EtcdOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            At the first start: how many members make a checkpoint final, majority or two-thirds \
-            (more than two thirds). (default: majority)
+            At the first start: how many of up to three members make a checkpoint final, majority \
+            or two-thirds. From four members on it is two-thirds. (default: majority)
             """, valueName: "name"))
     var quorum: String?
 

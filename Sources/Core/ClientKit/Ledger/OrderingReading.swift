@@ -78,11 +78,13 @@ extension CairnHTTPClient {
             } ?? [])
     }
 
-    private static let replacementPath = "/api/v1/network/orderer-replacement"
-
     /// Has the node ask the others for their blocks and for proposals to replace the orderer.
-    package func ordererOutage() async throws -> OrdererOutageStatus {
-        try OrdererOutageStatus(await send(ClientRequest(.get, Self.replacementPath)))
+    ///
+    /// - Parameter peer: the address of a node that it may not know.
+    package func ordererOutage(peer: String?) async throws -> OrdererOutageStatus {
+        let body = JSONObject(["peer": peer])
+        return try OrdererOutageStatus(
+            await post(json: body.bytes, to: "/api/v1/network/orderer-outage"))
     }
 
     /// Signs a proposal to replace the orderer, and hands it to the node.
@@ -96,7 +98,8 @@ extension CairnHTTPClient {
         let transaction = try UnverifiedTransaction(
             intentBytes: intent, stamps: stamps + [own], attachment: Attachment())
         let body = JSONObject(["transaction": Base64.encode(transaction.bytes)])
-        return try OrdererOutageStatus(await post(json: body.bytes, to: Self.replacementPath))
+        return try OrdererOutageStatus(
+            await post(json: body.bytes, to: "/api/v1/network/orderer-replacement"))
     }
 
     /// Throws unless the node can use an etcd cluster with its own certificates.

@@ -7,7 +7,8 @@ enum RefusalHint {
         case "unknown-role": "use a role that the network defines, for example practitioner"
         case "last-administrator": "grant the administrator role to another person first"
         case "member-orders":
-            "this member runs the ordering node; first run `cairn network ordering etcd`"
+            "this member runs the ordering node; first run `cairn network ordering etcd`, or "
+                + "`cairn network ordering replace` if that node is gone"
         case "last-member": "a network needs one member; admit another first"
         case "key-revoked": "this wallet's key was revoked; use another wallet"
         case "outside-window": "compare this machine's clock with the server's"

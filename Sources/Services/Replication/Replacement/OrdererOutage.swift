@@ -101,6 +101,21 @@ package final class OrdererOutage: Sendable {
     /// Exchanges reports with all other nodes.
     package func exchange() async { await exchange(within: Self.timeout) }
 
+    /// Exchanges reports with a member's node at an address that an administrator names. Where
+    /// only the vanished node listened, nobody knows the successor's.
+    package func exchange(at url: String) async throws {
+        guard AddressBook.accepts(url), let dialer = source.peers.dialer else {
+            throw NodeError(.badRequest, "the peer's address must be an https URL")
+        }
+        do {
+            try await exchange(with: PeerAddress(url: url), dialer, within: Self.timeout)
+        } catch {
+            throw NodeError(
+                .unavailable, "no member's node answers at \(url)",
+                hint: "check the address, and that this node can reach that port")
+        }
+    }
+
     private func exchange(within limit: Duration) async {
         guard let dialer = source.peers.dialer else { return }
         let nodes = FailureLog.attempt("listing nodes") { () -> [Identifier] in
@@ -233,7 +248,8 @@ package final class OrdererOutage: Sendable {
             known[proposal.node] = merged
             return merged
         }
-        guard merged.isComplete, merged.node == engine.node else { return }
+        guard merged.node == engine.node else { return learnAddress(of: merged) }
+        guard merged.isComplete else { return }
         let submission = try Submission(
             network: engine.network, node: engine.node, transactions: [merged.transaction],
             signingWith: engine.stampKey)
@@ -284,8 +300,16 @@ package final class OrdererOutage: Sendable {
             replacement.node = command.node
             replacement.since = command.height + 1
             replacement.url = command.url
+            learnAddress(of: decision)
             engine.expect(replacement)
         }
         return true
+    }
+
+    /// The successor's own administrator has signed its address.
+    private func learnAddress(of proposal: ReplacementProposal) {
+        let timeMs = proposal.transaction.intent.notBeforeMs
+        guard timeMs > source.peers.addresses.entry(of: proposal.node)?.timeMs ?? 0 else { return }
+        source.peers.learn([(proposal.node, proposal.command.url)], atMs: timeMs)
     }
 }

@@ -10,7 +10,7 @@ struct OrdererReplacementTests {
         var proposal = ""
         try await Network.eventually("\(voters[0].name) proposes") {
             let result = try await voters[0].run(["network", "ordering", "replace"] + options)
-            proposal = String(result.stdout.split(whereSeparator: \.isWhitespace).last ?? "")
+            proposal = String(result.stdout.split(separator: " ").dropLast(2).last ?? "")
             return (result.exit == 0, "\(result)")
         }
         for voter in voters.dropFirst() {

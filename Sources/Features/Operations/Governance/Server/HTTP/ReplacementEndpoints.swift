@@ -2,17 +2,18 @@ package import CairnKit
 
 /// Proposals to replace the orderer, which are kept outside the ledger while it cannot be written.
 extension GovernanceFeature {
-    private static let path = "/api/v1/network/orderer-replacement"
-
     static let replacementEndpoints: [Endpoint] = [
+        // The node connects to an address that the caller names.
         .json(
-            Route<NoBody, ReplacementStatus>(.get, path), name: "ordererReplacement",
-            permission: .roles([.administrator]),
+            Route<OutageSurvey, ReplacementStatus>(.post, "/api/v1/network/orderer-outage"),
+            name: "surveyOrdererOutage", permission: .rolesByOwnKey([.administrator]),
             summary: "Asks the other nodes for their blocks and for proposals to replace an "
-                + "unreachable ordering node.", problems: [503]
-        ) { try await ReplacementHandler($0).survey() },
+                + "unreachable ordering node; requires a request signed with the caller's key.",
+            problems: [503], bodyBytesMax: OutageSurvey.bytesMax
+        ) { try await ReplacementHandler($0).survey($1) },
         .json(
-            Route<SignedReplacement, ReplacementStatus>(.post, path), name: "replaceOrderer",
+            Route<SignedReplacement, ReplacementStatus>(
+                .post, "/api/v1/network/orderer-replacement"), name: "replaceOrderer",
             permission: .roles([.administrator]),
             summary: "Proposes or approves the replacement of an unreachable ordering node.",
             problems: [409, 422, 503], bodyBytesMax: SignedReplacement.bytesMax
@@ -32,6 +33,14 @@ extension GovernanceFeature: PeerEndpointProvider {
             call, limitBytes: min(announced, OrdererOutage.reportBytesMax)
         ) { try await outage.answer($0, from: $1.id) }
     }
+}
+
+private struct OutageSurvey: Codable, APIDescribed {
+    /// The longest address, with room for white space.
+    static let bytesMax = 1024
+    static let fieldDescriptions = ["peer": "The address of a node that this one does not know."]
+
+    let peer: String?
 }
 
 private struct SignedReplacement: Codable, APIDescribed {
@@ -71,7 +80,10 @@ private struct ReplacementHandler: RouteHandler {
     /// A report carries a few seconds' transfer of blocks.
     private static let roundsMax = 8
 
-    func survey() async throws -> ReplacementStatus {
+    func survey(_ survey: OutageSurvey) async throws -> ReplacementStatus {
+        if let peer = survey.peer, let outage = node.main.outage, outage.isOngoing {
+            try await outage.exchange(at: peer)
+        }
         for _ in 0..<Self.roundsMax where node.main.outage?.isOngoing == true {
             let height = node.engine.heads.height
             await node.main.outage?.exchange()
