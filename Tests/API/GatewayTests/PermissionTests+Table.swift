@@ -111,6 +111,8 @@ extension PermissionTests {
         ("GET /api/v1/network/requests", "a"),
         ("GET /api/v1/network/removals/{member}", "a"),
         ("POST /api/v1/network/etcd-check", "ak"),
+        ("POST /api/v1/network/orderer-outage", "ak"),
+        ("POST /api/v1/network/orderer-replacement", "a"),
         ("GET /api/v1/ledger/{channel}/ordering", "+"),
         ("GET /corrections", "pcr"),
         ("GET /corrections/{type}/{id}/{action}", "pc"),
