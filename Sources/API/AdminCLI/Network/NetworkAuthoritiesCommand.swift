@@ -1,6 +1,7 @@
 import ArgumentParser
 import CLIKit
 import ClientKit
+import Contracts
 import FHIR
 import LedgerCore
 
@@ -51,6 +52,9 @@ struct NetworkAuthoritiesCommand: AsyncParsableCommand {
             for member in members {
                 ids.insert(try await MemberLookup.find(member, client, channel).id)
             }
+            if attribute.hasPrefix(CareProviders.attribute) {
+                try await Self.checkKinds(of: ids, client)
+            }
             let before = status.authorities.first { $0.attribute == attribute }?.members ?? []
             for member in status.roll
             where !none && before.contains(member.id) && !ids.contains(member.id) {
@@ -62,6 +66,28 @@ struct NetworkAuthoritiesCommand: AsyncParsableCommand {
                 attribute: attribute, members: ids.sorted())
             try await acting.act(
                 command.bytes, of: ("people", command.version), status, client, wallet)
+        }
+    }
+
+    /// A member's kind outranks the list of care providers, so say where the two differ.
+    private static func checkKinds(of named: Set<Identifier>, _ client: CairnHTTPClient)
+        async throws
+    {
+        let report = try await client.answer(to: .get("/api/v1/ledger/main/contracts"))
+        for member in report.items("roll") {
+            guard let id = member["id"]?.string.flatMap({ Identifier(hex: $0) }),
+                let kind = member["kind"]?.string.flatMap(MemberKind.init(rawValue:))
+            else { continue }
+            let fact = "\(member["name"]?.string ?? "") is \(kind.phrase)"
+            guard kind.hasPatients || !named.contains(id) else {
+                throw CommandFailure.usage(
+                    "\(fact), and so cannot be a care provider",
+                    hint: "`cairn network kind` proposes another kind")
+            }
+            if kind.treatsPatients, !named.contains(id) {
+                Output.error(
+                    TerminalText.escaped("note: \(fact), and so stays a care provider") + "\n")
+            }
         }
     }
 

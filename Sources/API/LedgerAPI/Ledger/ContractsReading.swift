@@ -18,7 +18,9 @@ extension LedgerHandler {
             })
         return ContractsReport(
             height: try ledger.head().header.height, members: members.count,
-            roll: members.map { .init(id: $0.id, name: $0.name) },
+            roll: try members.map {
+                .init(id: $0.id, name: $0.name, kind: try node.engine.state.overlay.kind(of: $0.id))
+            },
             contracts: table.contracts.map {
                 .init(
                     name: $0.name, oldest: Int($0.oldest), newest: Int($0.newest), paused: $0.paused
@@ -48,6 +50,8 @@ struct ContractsReport: Codable, APIDescribed {
     struct Member: Codable {
         let id: Identifier
         let name: String
+        /// Absent for a member from before kinds.
+        let kind: MemberKind?
     }
     struct Active: Codable {
         let name: String
