@@ -72,13 +72,14 @@ class Member(Desk):
         self.click("", selector="#sign")
         self.browser.wait(f"location.pathname === {until!r}")
 
-    def invite(self, kind: str) -> str:
+    def invite(self, name: str, kind: str) -> str:
         """Returns the command for the newcomer."""
         self.open("/setup")
         self.click("Invite a member")
         self.click("", selector=f"[name=kind][value={kind}]")
         self.look("invite", "What kind of organisation joins?")
-        self.save({})
+        self.save({"name": name})
+        self.look("invitation", "Valid until")
         return self.text("#invitation")
 
     def propose(self, name: str, fingerprint: str) -> None:
@@ -113,21 +114,20 @@ class Member(Desk):
 class Network:
     def __init__(self, stack: ExitStack, program: str, folder: Path, peer_port: int) -> None:
         self.stack, self.program, self.folder = stack, program, folder
-        node = self.start("City Hospital", "cairn serve --data ./data --member 'NAME' --kind hospital"
+        node = self.start("City Hospital", "cairn serve --data ./data --member 'City Hospital' --kind hospital"
                                            f" --peer-listen 127.0.0.1:{peer_port}")
         self.hospital = Member(stack.enter_context(chromium()), node, "City Hospital")
         self.practice = self.admit("Hill Practice", "practice", [])
-        self.pharmacy = self.admit("Linden Pharmacy", "pharmacy", [self.practice])
+        self.pharmacy = self.admit("Linden's Pharmacy", "pharmacy", [self.practice])
         self.insurer = self.admit("Meridian Health", "insurer", [self.pharmacy])
 
     def start(self, name: str, command: str) -> Node:
-        arguments = [name if word == "NAME" else word for word in shlex.split(command)[1:]]
-        node = Node(self.program, self.folder / name, arguments)
+        node = Node(self.program, self.folder / name, shlex.split(command)[1:])
         self.stack.callback(node.stop)
         return node
 
     def admit(self, name: str, kind: str, voters: list[Member]) -> Member:
-        node = self.start(name, self.hospital.invite(kind))
+        node = self.start(name, self.hospital.invite(name, kind))
         self.hospital.propose(name, node.read(r"authority (\w{64})"))
         for voter in voters:
             voter.approve(f"admit {name} as")

@@ -19,7 +19,7 @@ import Testing
 
     private func invite(_ kind: String, at founder: TestMember) async throws -> Invitation {
         let page = try await founder.administrator.byOwnKey.post(
-            "/members/invite", form: ["kind": kind])
+            "/members/invite", form: ["name": "St Ann's", "kind": kind])
         let text = try #require(page.text.firstMatch(of: /https:\S+#([\w-]{100,})/), "\(page.text)")
         return try #require(Invitation(text: String(text.1)))
     }

@@ -100,25 +100,33 @@ struct MemberHandler: RouteHandler {
         if try owesKind, call.head.method != .post {
             return try await ownKind(next: "/members/invite")
         }
-        let field = Field(
-            "kind", "What kind of organisation joins?", .radio(MemberKind.options), isRequired: true
-        )
+        let fields = [
+            Field("name", "Its name", isRequired: true, hint: "It cannot be changed afterwards."),
+            Field(
+                "kind", "What kind of organisation joins?", .radio(MemberKind.options),
+                isRequired: true),
+        ]
         let form = Form(
-            "Invite a member", action: call.path, fields: [field], button: "Create the invitation",
+            "Invite a member", action: call.path, fields: fields, button: "Create the invitation",
             cancel: "/members")
         return try await answer(form: form) { values in
             let kind = try Self.kind(in: values)
+            guard let name = values["name"], MemberName(name) != nil else {
+                throw FormError("name", "Use a shorter name, without tabs.")
+            }
+            guard try !isTaken(name) else { throw FormError("name", "A member has this name.") }
+            let quoted = name.replacing("'", with: #"'\''"#)
             let link = "\(url)#\(try node.invitations.make(kind).text)"
             let untilMs = Int64(clamping: clock() + Invitations.lifetimeMs)
-            return await page(title: "Invitation for \(kind.phrase)", kind: "form") { html in
+            return await page(title: "Invitation for \(name)", kind: "form") { html in
                 html.styleSheet("people.css")
                 html.element(
                     "p",
-                    "Send their administrator this command. They put in their organisation's "
-                        + "name, and run it on the machine for their node. It is shown only now.")
+                    "Send their administrator this command, which is shown only now. It starts their "
+                        + "node. For real use, they add their options for HTTPS and a backup.")
                 html.element(
                     "code", [("id", "invitation"), ("class", "copied"), ("dir", "ltr")],
-                    "cairn serve --data ./data --member 'NAME' --join '\(link)'")
+                    "cairn serve --data ./data --member='\(quoted)' --join '\(link)'")
                 html.facts([("Valid until", Local.minute(untilMs))])
                 html.buttonRow("See who asks to join", "/members", isPrimary: true)
             }
@@ -130,7 +138,7 @@ struct MemberHandler: RouteHandler {
         try requireNoQuery()
         let request = try joinRequest()
         let kind = request.kind ?? .unspecified
-        let isNameTaken = try members.contains { $0.name.lowercased() == request.name.lowercased() }
+        let isNameTaken = try isTaken(request.name)
         let field = Field(
             "compared", "Their administrator has read me the same fingerprint", .checkbox,
             isRequired: true)
@@ -218,6 +226,10 @@ struct MemberHandler: RouteHandler {
             " Hold the role \(words([role.rawValue])) in place of \(words([former.rawValue])).",
             caller.holds(role) ? [revoke] : [grant, revoke]
         )
+    }
+
+    private func isTaken(_ name: String) throws -> Bool {
+        try members.contains { $0.name.lowercased() == name.lowercased() }
     }
 
     private func joinRequest() throws -> Invitations.Request {
