@@ -47,7 +47,8 @@ struct DemoConnection {
         let connection = try first(/data-member="(\w+)"[^>]*data-connection="(\w+)"/, in: sharing)
         guard !sharing.contains("data-end") else { return }
         let consent = """
-            {"resourceType":"Consent","status":"proposed","patient":{"reference":"Patient/\(atHome)"},
+            {"resourceType":"Consent","status":"proposed",
+            "patient":{"reference":"Patient/\(atHome)"},
             "provision":{"type":"permit","purpose":[{"code":"TREAT"},{"code":"ETREAT"}],"actor":
             [{"reference":{"identifier":{"system":"urn:cairn:member","value":"\(hospital)"}}}]}}
             """

@@ -1,3 +1,4 @@
+import AccessPolicy
 import ClientKit
 import Contracts
 import FHIR
@@ -167,15 +168,16 @@ import Testing
             let staff = clinic.administrator
             let form = "/patients/c/accounts/patient"
             let ada = try await patient("ada", Self.born("1980-02-03", "Ada"), network)
-            let twin = try await patient("eve", Self.born("1980-02-03", "Eve"), network)
-            let stranger = try await patient("ben", Self.born("1955-06-07", "Ada"), network)
+            let twin = try await patient("eve", Self.born("1980-02-03", "Adah"), network)
+            let namesake = try await patient("ben", Self.born("1955-06-07", "Ada"), network)
+            let stranger = try await patient("cem", Self.born("1980-02-03", "Cem"), network)
             try await clinic.put("Patient", "c", Self.born("1980-02-03", "Ada"))
             try await clinic.put(
                 "Condition", "g", #","subject":{"reference":"Patient/c"},"code":{"text":"Gout"}"#)
 
             let locked = try await FrontDeskInvitation(by: staff, form)
-            for _ in 0..<4 {
-                #expect(try await stranger.accept(locked).shows("for another patient"))
+            for other in [stranger, namesake, stranger, namesake] {
+                #expect(try await other.accept(locked).shows("for another patient"))
             }
             #expect(try await stranger.accept(locked).shows("locked"))
             #expect(try await ada.accept(locked).shows("locked"))
@@ -202,7 +204,15 @@ import Testing
                 let page = try await ada.person.page(ada.sharing)
                 return page.contains("not connected") || !page.contains("Disconnect") ? nil : true
             }
-            try await ada.person.wait("/fhir/Condition", for: "Gout")
+            try await ada.person.wait("/patients/ada/download", for: "Gout")
+            // The twin's dead connection does not join her chart to her sister's.
+            let charts = try ["ada", "eve"].map {
+                try network[0].node.records.row(named: $0, type: "Patient").record
+            }
+            let links = network[0].node.services.all((any PatientLinkSource).self)
+            #expect(
+                try charts.map { chart in try links.flatMap { try $0.linked(to: chart) }.count }
+                    == [1, 0])
         }
     }
 
@@ -216,7 +226,8 @@ import Testing
     /// She had a login at each member. The guardian has the default scope, and decides nothing.
     @Test func aSecondLoginIsMergedAndAGuardianConnectsTheRightTwin() async throws {
         try await TestNetwork.with(["Hospital", "Clinic"]) { network in
-            let (hospital, clinic) = (network[0], network[1])
+            let hospital = network[0]
+            let clinic = network[1]
             let staff = clinic.administrator
             let nurse = try await clinic.enrol(.nurse)
             let details = Self.born("1980-02-03", "Ada")

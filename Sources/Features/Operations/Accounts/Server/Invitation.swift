@@ -50,8 +50,8 @@ struct Invitation: PatientRecordValue {
         let token: Digest
         /// The patient, as that chart has them.
         let name, birthDate: String
-        /// Whether the given names fit this member's chart.
-        let isSimilar: Bool
+        /// Whether this member's chart has that name.
+        let hasSameName: Bool
         /// The Ed25519 public key of the linked account.
         let key: [UInt8]
     }

@@ -12,8 +12,8 @@ struct InvitationMail {
     static var adviceForAccountHolders: String {
         localized(
             """
-            If you already have an account at another provider, create no second one. Log in there, \
-            open Sharing, and enter this link under Connect another provider.
+            If you already have an account at another provider, create no second one. Log in \
+            there, open Sharing, and enter this link under Connect another provider.
             """)
     }
 

@@ -1,4 +1,5 @@
 import CairnKit
+import PatientIdentity
 import Portal
 
 /// Invitations that a patient or guardian accepts in their account at another member. Staff then
@@ -52,19 +53,19 @@ extension Invitations: MemberCallHandler {
         guard let record = invitation.patient, let row = try records.index.current(record: record),
             !row.deleted
         else { throw Invitation.refusal(translatable("this invitation was withdrawn")) }
-        let isSimilar = patient.resembles(try await records.open(row).parsed())
+        let likeness = patient.details.likeness(to: try await records.open(row).parsed())
         let isForWard =
             try invitation.purpose != .patient
             && !records.patients(ofPerson: invitation.person).contains { $0.record == record }
-        // An adult may go by two names, which staff then judge. Twins differ by nothing else.
-        guard patient.isWard == isForWard, isSimilar || !isForWard,
+        // Staff judge an adult's spelling. A guardian's twins may differ by little else.
+        guard patient.isWard == isForWard, likeness > (isForWard ? .similar : .different),
             invitation.birthDate == nil || invitation.birthDate == patient.birthDate
         else {
             invitation.noteWrongDate()
             return NodeError(
                 .unprocessable, translatable("this invitation is for another patient"),
                 hint: translatable(
-                    "enter it on that patient's Sharing page, or have the staff compare names and dates of birth"
+                    "enter it on their Sharing page, or have staff check the name and birth date"
                 ))
         }
         let key = try await access.services[LinkedAccounts.self].makeKey(
@@ -72,7 +73,8 @@ extension Invitations: MemberCallHandler {
         invitation.home = Invitation.Home(
             member: home, person: acceptance.person, token: acceptance.token,
             name: String(patient.name.prefix(Self.nameLengthMax)),
-            birthDate: String(patient.birthDate.prefix(Self.nameLengthMax)), isSimilar: isSimilar,
+            birthDate: String(patient.birthDate.prefix(Self.nameLengthMax)),
+            hasSameName: likeness == .same,
             key: key.bytes)
         invitation.answer()
         return nil

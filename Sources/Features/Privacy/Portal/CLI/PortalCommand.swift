@@ -59,9 +59,9 @@ struct PortalConnectCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         "portal connect", "Show another member's records, rules and access log in your account.",
         discussion: """
-            Signs a consent there for yourself alone. The first time, give that member's invitation, \
-            and tell its staff the code that this prints. Or have it enrol the key from \
-            `cairn portal key`.
+            Signs a consent there for yourself alone. The first time, give that member's \
+            invitation, and tell its staff the code that this prints. Or have it enrol the key \
+            from `cairn portal key`.
 
             """, examples: "Clinic --invitation 5d0c-17aa-90d1-4e1b-9ac1", "Clinic --patient 41")
 

@@ -1,5 +1,6 @@
 package import CairnKit
 import FoundationEssentials
+package import PatientIdentity
 
 /// A patient or guardian accepts another member's invitation in their account at home. The home
 /// member sends this as a member call, so the inviter's console need not be reachable.
@@ -12,16 +13,9 @@ package struct Acceptance: Codable, Sendable {
 
     /// How the home member's chart describes the patient.
     package struct Patient: Codable, Sendable {
-        package let name: String
+        package let name, birthDate: String
         package let isWard: Bool
-        let details: PortalCall.Ward
-
-        package var birthDate: String { details.birthDate }
-
-        /// Whether given names, birth date and birth order fit a chart, which tells twins apart.
-        package func resembles(_ chart: JSONView) -> Bool {
-            details.resembles(PortalCall.Ward(chart))
-        }
+        package let details: PatientName
     }
 
     /// See `digest(of:at:)`.
@@ -101,8 +95,8 @@ extension PortalHandler {
         guard known.code == nil else { return known }
         let json = try await records.open(account.row, isDecided: true, room: nil).parsed()
         acceptance.patient = Acceptance.Patient(
-            name: json["name"]?.humanName ?? "", isWard: account.isWard,
-            details: PortalCall.Ward(json))
+            name: json["name"]?.humanName ?? "", birthDate: json["birthDate"]?.string ?? "",
+            isWard: account.isWard, details: PatientName(json))
         try await node.access.logHandOver(
             of: account.row.record, about: account.subject, to: member, for: .patrqt)
         return try await node.memberCalls.ask(member, Acceptance.name, acceptance)

@@ -28,7 +28,7 @@ extension AccountHandler {
                 "p", [("class", "lead"), ("id", state == .activated ? "active" : "progress")],
                 invitation.sentence(atMs: clock()))
             if let origin, state.isOpen {
-                html.paragraph(origin, style: invitation.home?.isSimilar == true ? "" : "alert")
+                html.paragraph(origin, style: invitation.home?.hasSameName == true ? "" : "alert")
             }
             let until = Local.minute(Int64(clamping: invitation.untilMs))
             html.facts([
@@ -76,7 +76,7 @@ extension AccountHandler {
         let patient = localized("\(home.name) (born \(home.birthDate))")
         let sentence = localized(
             "The records will appear in the account for \(patient) at \(member).")
-        return home.isSimilar
+        return home.hasSameName
             ? sentence : sentence + " " + localized("The name differs. Check who this is.")
     }
 

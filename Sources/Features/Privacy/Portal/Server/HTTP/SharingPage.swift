@@ -30,7 +30,10 @@ extension PortalHandler {
                 return (value, "\(person.name), \(person.place ?? holdings[0].name)")
             }
         // A connected member stays in the list, since it may have restored the person's access.
-        let others = members.filter { $0.id != node.identity.member }
+        let others = try members.filter {
+            try $0.id != node.identity.member
+                && records.state.overlay.kind(of: $0.id)?.hasPatients != false
+        }
         let stamping = try Stamping(try handlers.ledgerPerson(call), node)
         let systems = try await ConsentWords.treatmentSystems(node)
         let title = try await title(localized("Sharing"), of: account)
@@ -55,42 +58,49 @@ extension PortalHandler {
             for holding in holdings { holding.write(&html, audiences) }
             html.paragraph(ConsentWords.end, style: "quiet footnote")
             guard !others.isEmpty else { return }
-            html.section(localized("Connect another provider"), id: "connect") { html in
-                html.element(
-                    "p",
+            Self.writeConnecting(
+                account, home: holdings[0].name, others.map { ("\($0.id)", $0.name) }, &html)
+        }
+    }
+
+    private static func writeConnecting(
+        _ account: Account, home: String, _ providers: [(String, String)], _ html: inout HTML
+    ) {
+        html.section(localized("Connect another provider"), id: "connect") { html in
+            html.element(
+                "p",
+                localized(
+                    """
+                    Its records, rules and access log then appear in this account. \
+                    \(home) keeps a copy of the records; connecting does not give \
+                    its staff access.
+                    """
+                ))
+            html.element(
+                "form", [("class", "stack"), ("data-connect", account.row.fhirID)]
+            ) { html in
+                html.select(
+                    localized("Provider"), "member", providers)
+                html.input(
+                    localized("Code or link of its invitation"),
+                    [("name", "invitation"), ("autocomplete", "off"), ("dir", "ltr")])
+                html.paragraph(
                     localized(
                         """
-                        Its records, rules and access log then appear in this account. \
-                        \(holdings[0].name) keeps a copy of the records; connecting does not give \
-                        its staff access.
+                        The provider's front desk gives you an invitation. You need none to \
+                        connect again, or for a child whom they have added to your account.
+                        """), style: "quiet")
+                html.element("button", [("class", "first")], localized("Sign and connect"))
+            }
+            html.element("div", [("id", "wait"), ("hidden", "")]) { html in
+                html.element("p", localized("Tell the staff this code, in person or by phone."))
+                html.element("p", [("id", "code"), ("dir", "ltr")], "")
+                html.paragraph(
+                    localized(
                         """
-                    ))
-                html.element(
-                    "form", [("class", "stack"), ("data-connect", account.row.fhirID)]
-                ) { html in
-                    html.select(
-                        localized("Provider"), "member", others.map { ("\($0.id)", $0.name) })
-                    html.input(
-                        localized("Code or link of its invitation"),
-                        [("name", "invitation"), ("autocomplete", "off"), ("dir", "ltr")])
-                    html.paragraph(
-                        localized(
-                            """
-                            The provider's front desk gives you an invitation. You need none to \
-                            connect again, or for a child whom they have added to your account.
-                            """), style: "quiet")
-                    html.element("button", [("class", "first")], localized("Sign and connect"))
-                }
-                html.element("div", [("id", "wait"), ("hidden", "")]) { html in
-                    html.element("p", localized("Tell the staff this code, in person or by phone."))
-                    html.element("p", [("id", "code"), ("dir", "ltr")], "")
-                    html.paragraph(
-                        localized(
-                            """
-                            The records appear once they have entered it. You can close this page. \
-                            To see the code again, enter the invitation again.
-                            """), style: "quiet")
-                }
+                        The records appear once they have entered it. You can close this page. \
+                        To see the code again, enter the invitation again.
+                        """), style: "quiet")
             }
         }
     }
