@@ -186,7 +186,7 @@ let features = [
     Feature(
         .privacy, "Portal",
         uses: [
-            "AuditReports", "Consent", "Directory", "FHIROperations", "Releases",
+            "AuditReports", "Consent", "Directory", "FHIROperations", "PatientIdentity", "Releases",
             "ReleasesContract", "Sharing",
         ], [.assets], settings: unoptimised),
     Feature(.privacy, "Receivers", uses: ["Erasure"], settings: unoptimised),
@@ -335,7 +335,8 @@ let features = [
         testsUse: ["Care", "Profiles"]),
     Feature(.fhir, "Views", [.tests], testsUse: ["AuditReports"], settings: strict),
     Feature(
-        .operations, "Accounts", uses: ["Governance", "Portal"], [.assets], settings: unoptimised),
+        .operations, "Accounts", uses: ["Governance", "PatientIdentity", "Portal"], [.assets],
+        settings: unoptimised),
     Feature(
         .operations, "Backup", uses: ["Erasure", "S3Backend"], [.tests],
         testsUse: [

@@ -135,7 +135,9 @@ final class PatientLinks: Sendable {
     }
 
     private func connections(under id: Digest, _ load: Load) throws -> [PatientPair] {
+        // A connection that staff have cut off may have been somebody else's.
         guard let share = access.shares.share(id), !share.isOver(atMs: access.clock()),
+            !access.shares.isWithheld(id),
             let terms = try access.records.vault.keystore.shareTerms(share.terms),
             let person = Identifier(terms.provision.person),
             let copy = try Identifier(terms.patient).flatMap(load),
