@@ -41,6 +41,8 @@ extension ConsoleHandler {
         let sections = try await handlers.content(.patient(main), call)
         let layout = try await layout(for: main)
         let missing = try await located
+        let unlinked = try missing.filter { $0.reason == .unlinked }.compactMap(\.patient)
+            .compactMap(reader.records.index.current(record:))
         let banner = try await PatientBanner(stored, missing: missing, reader)
         let view = SummaryView(try await summary, of: try main.parsed(), missing: missing, members)
         let page = await page(
@@ -58,7 +60,8 @@ extension ConsoleHandler {
                     }
                     view.writeConflicts(to: &html)
                     PatientPage.missing(
-                        &html, missing, patient: (own ?? main.row).fhirID, isOwn: own != nil)
+                        &html, missing, unlinked, patient: (own ?? main.row).fhirID,
+                        isOwn: own != nil)
                     let summary = Tab("summary", localized("Summary")) { html in
                         view.write(to: &html)
                         for section in sections { section(&html) }
@@ -221,7 +224,8 @@ enum PatientPage {
 
     /// A line for each member whose records are missing, with the way to get them.
     static func missing(
-        _ html: inout HTML, _ missing: [MissingMember], patient: String, isOwn: Bool
+        _ html: inout HTML, _ missing: [MissingMember], _ unlinked: [VersionRow], patient: String,
+        isOwn: Bool
     ) {
         guard !missing.isEmpty else { return }
         html.element("ul", [("class", "missing"), ("aria-label", localized("Missing records"))]) {
@@ -249,8 +253,8 @@ enum PatientPage {
                 html.element("li") { html in
                     html.element("span", translated(member.sentence))
                     guard member.reason != .unreachable, !member.isLost else { return }
-                    if member.reason == .unlinked, let other = member.patient {
-                        html.linkButton(localized("Open that record"), "/patients/\(other)")
+                    if let other = unlinked.first(where: { $0.record == member.patient }) {
+                        html.linkButton(localized("Open that record"), "/patients/\(other.fhirID)")
                     } else if isOwn {
                         html.linkButton(
                             localized("Connect \(member.name)"), "/patients/\(patient)/sharing")

@@ -106,7 +106,9 @@ package struct MissingMemberFinder: Sendable {
     package func members(of people: [CombinedPatient]) async throws -> [MissingMember] {
         var missing: [MissingMember] = []
         for (place, person) in people.enumerated() {
+            // A search has these people because they have links, which may be hidden.
             missing += try await members(of: person, asks: place < Self.locatedMax)
+                .filter { $0.reason != .notAsked || person.patients.count > 1 }
         }
         return missing
     }

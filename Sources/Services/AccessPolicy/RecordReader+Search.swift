@@ -56,15 +56,16 @@ extension RecordReader {
         let essential = [
             "AllergyIntolerance", "Condition", "MedicationRequest", "MedicationStatement",
         ]
-        if shown.isEmpty, plan.people.isEmpty, isWhole, essential.contains(query.type) {
+        var emptyFor: Identifier?
+        if shown.isEmpty, isWhole, essential.contains(query.type) {
             for case .reference(let parameter, let targets) in plans[0].clauses
             where targets.count == 1 && SearchPlan.personParameters.contains(parameter) {
-                let patient = try records.index.current(type: "Patient", fhirID: targets[0].id)
-                plan.people = try patient.map { [try combined($0.record)] } ?? []
+                emptyFor = try records.index.current(type: "Patient", fhirID: targets[0].id)?.record
             }
         }
         let withheld = adding(
-            warnings + upgradeWarnings(plans), to: try await withheld(from: plan, query, shown))
+            warnings + upgradeWarnings(plans),
+            to: try await withheld(from: plan, query, shown, emptyFor: emptyFor))
         let matches = Set(shown.map { $0.row.locator })
         var result = SearchPage(
             versions: versions.filter { matches.contains($0.row.locator) }, total: page.total,
@@ -155,14 +156,19 @@ extension RecordReader {
     }
 
     /// `SearchPage.withheld`, whose issues are `omissions`.
-    private func withheld(from plan: SearchPlan, _ query: SearchQuery, _ shown: [FoundRecord])
+    private func withheld(
+        from plan: SearchPlan, _ query: SearchQuery, _ shown: [FoundRecord],
+        emptyFor patient: Identifier?
+    )
         async throws -> NodeError?
     {
         let asksForRecords = plan.queries.contains { $0.type != "Patient" }
-        var missing =
-            asksForRecords && !plan.people.isEmpty
-            ? try await self.missing.members(of: plan.people) : []
-        if asksForRecords, plan.people.isEmpty {
+        var missing: [MissingMember] = []
+        if let patient {
+            missing = try await self.missing.members(asking: patient)
+        } else if asksForRecords, !plan.people.isEmpty {
+            missing = try await self.missing.members(of: plan.people)
+        } else if asksForRecords {
             missing = try await self.missing.losses {
                 let people = query.criteria.filter { SearchPlan.personParameters.contains($0.code) }
                 var found = people.isEmpty && !isPatientOrGuardian ? [] : shown

@@ -143,11 +143,10 @@ import Testing
         try await doctor.wait(order, for: "Lungs clear")
         #expect(
             try await doctor.order("30745-4", at: stage.hospital).shows("Lungs clear", "Clinic"))
-        let hidden = try await colleague.order("30745-4", at: stage.hospital)
-        #expect(hidden.shows("already ordered") && !hidden.shows("Lungs clear"))
-        for (staff, mayRead) in [(doctor, true), (colleague, false)] {
+        #expect(try await colleague.order("30745-4", at: stage.hospital).shows("Lungs clear"))
+        for staff in [doctor, colleague] {
             let detail = try await cards(Self.loinc("30745-4"), as: staff).first?["detail"]
-            #expect((detail as? String)?.contains("Lungs clear") == mayRead)
+            #expect((detail as? String)?.contains("Lungs clear") == true)
         }
     }
 }

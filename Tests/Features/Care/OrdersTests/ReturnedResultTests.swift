@@ -77,7 +77,8 @@ import Testing
 
     private static let coversHIV =
         #","securityLabel":[{"system":"http://terminology.hl7.org/CodeSystem/v3-ActCode","#
-        + #""code":"HIV"}]"#
+        + #""code":"HIV"},{"system":"http://terminology.hl7.org/CodeSystem/v3-Confidentiality","#
+        + #""code":"N"}]"#
 
     @Test(arguments: [(4, true), (6.9, true), (6.9, false)] as [(Double, Bool)])
     func aResultReachesADoctorWhoIsThere(number: Double, hasLeft: Bool) async throws {

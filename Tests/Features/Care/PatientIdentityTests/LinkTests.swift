@@ -122,7 +122,8 @@ struct LinkTests {
         #expect(try await missing() == [here])
         #expect(try await clinic.reader.patients.show(patient: "c").details == "born 12 April 1961")
         try await clinic.decide(.unlink, "c", "\(here)")
-        #expect(try await missing().isEmpty)
+        // These two nodes exchange shares but no calls, so the hospital is named as silent.
+        #expect(try await missing() == [nil])
         try await nodes.stop()
     }
 

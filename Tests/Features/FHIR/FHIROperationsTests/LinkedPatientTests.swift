@@ -245,6 +245,13 @@ struct LinkedPatientTests {
             #expect(try await doctor.ids("MedicationRequest?patient=m") == ["aspirin"])
             #expect(try await doctor.warnings("MedicationRequest?patient=m").isEmpty)
             #expect(try await !doctor.page("/patients/m").contains("linked records"))
+            // That the holder was not asked is said with and without a hidden link.
+            try await home.register("unlinked", "Ingrid")
+            for id in ["m", "unlinked"] {
+                #expect(try await doctor.page("/patients/\(id)").contains("Not asked for records"))
+                let warnings = try await doctor.warnings("AllergyIntolerance?patient=\(id)")
+                #expect(warnings.map { $0.contains("was not asked") } == [true])
+            }
             // Her objection to everybody does not bind her.
             var objection = ConsentDraft()
             objection.forbids = true

@@ -65,6 +65,7 @@ import Testing
             let chart = try await doctor.page("/patients/own")
             #expect(chart.contains("Clinic has a separate record") && !chart.contains("Hospice"))
             let there = try await doctor.page("/patients/\(far)")
+            #expect(there.contains(#"href="/patients/own">Open that record"#))
             #expect(there.contains("Hospital has a separate record") && !there.contains("Hospice"))
 
             // The member that does not know her has nothing to look into.

@@ -29,9 +29,10 @@ import Testing
         for count in 0..<24 {
             let traits = draw()
             let system = count.isMultiple(of: 3) ? "" : #""system":"urn:site:\#(count % 3)","#
+            let number = spelling(of: numbers[traits[0]], &random)
             let record = try await party.create(
                 "Patient",
-                #","identifier":[{\#(system)"value":"\#(spelling(of: numbers[traits[0]], &random))"}],"#
+                #","identifier":[{\#(system)"value":"\#(number)"}],"#
                     + #""name":[{"family":"\#(names[traits[1]].0)","given":["Ada"]}],"#
                     + #""birthDate":"\#(days[traits[2]])""#)
             people.append((record, traits))

@@ -22,7 +22,7 @@ function element(name, text, properties = {}) {
 
 /** A button that opens one of the matches, or without one looks at what has arrived. */
 function button(label, status, id, record) {
-  const one = element("button", label, { type: "button" });
+  const one = element("button", label, { type: "button", className: "plain" });
   one.addEventListener("click", async () => {
     one.disabled = true;
     try {
@@ -37,7 +37,7 @@ function button(label, status, id, record) {
 }
 
 /** Goes to the patient who was found or chosen, or lists the matches in `status`; whether it goes. */
-export function show(status, { id, matches, isOnePerson, unanswered, notAsked, problem }, chosen) {
+export function show(status, { id, matches, isOnePerson, notAsked, problem }, chosen) {
   const next = matches.find(({ record }) => record === chosen) ?? (isOnePerson && !problem ? matches[0] : null);
   if (next?.patient) {
     // Nobody comes back to a page that works once.
@@ -53,9 +53,9 @@ export function show(status, { id, matches, isOnePerson, unanswered, notAsked, p
     const label = `${description} · ${member}`;
     line(patient ? element("a", label, { href: page(patient), className: "button" }) : button(label, status, id, record));
   }
-  if (unanswered.length) line(localized("No answer from {0}.", unanswered.join(", ")));
   if (notAsked.length) line(localized("Not asked: {0}.", notAsked.join(", ")));
   if (problem) line(sentence(problem), " ", button(localized("Look again"), status, id));
+  status.scrollIntoView({ block: "nearest" });
   return false;
 }
 

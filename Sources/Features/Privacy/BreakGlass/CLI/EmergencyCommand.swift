@@ -113,11 +113,7 @@ extension GrantedAccess {
             let way = match.patient ?? "to open: cairn emergency choose \(id) \(match.record)"
             return "\(match.description), at \(match.member); \(way)"
         }
-        if !unanswered.isEmpty {
-            notes.append(
-                "no answer from \(unanswered.joined(separator: ", ")); "
-                    + "to look again: cairn emergency choose \(id)")
-        }
+        if problem != nil { notes.append("to look again: cairn emergency choose \(id)") }
         return notes + (notAsked.isEmpty ? [] : ["not asked: \(notAsked.joined(separator: ", "))"])
     }
 

@@ -227,10 +227,11 @@ package final class BreakGlassService: Sendable {
     package func problem(of id: Digest) -> String? {
         let hasAll = FailureLog.attempt("reading a break-glass share") { try isWhole(id) }
         if hasAll == true || isDeclined(id) { return nil }
+        let hasSome = isSurelyGiven(id)
         return state.withLock { state in
             guard state.events[id]?.custodian != nil else { return nil }
             return state.problems[id]
-                ?? "its node has not yet confirmed that all records were sent"
+                ?? (hasSome ? "not all records have arrived yet" : "no answer yet")
         }
     }
 
