@@ -139,6 +139,14 @@ import Testing
             try await net.start(net[2])
             _ = try await choose(nil, in: all, as: doctor)
             #expect(try await !doctor.page(chart).contains("Hospice"))
+
+            // A member that has left is neither asked nor missed.
+            try await net.stop(net[2])
+            try await net[0].administrator.stamp(
+                "members", Act.strike(net[2].id), version: 3, approvedBy: [net[1].administrator])
+            try await net.agree()
+            #expect(texts("notAsked", try await open(wanted, as: doctor)).isEmpty)
+            #expect(try await !doctor.page(chart).contains("Hospice did not"))
         }
     }
 }

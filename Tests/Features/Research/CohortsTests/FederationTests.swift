@@ -1,3 +1,4 @@
+import ClientKit
 @testable import Cohorts
 import FHIR
 import FeatureKit
@@ -244,5 +245,13 @@ import Testing
         #expect(
             result.total == people.expected { $0.hasDiabetes && people.home(of: $0) !== silent } - 1
         )
+        // One that has left is not silent, and one that has withdrawn is not asked.
+        let south = people.network[1].administrator
+        try await people.network[0].administrator.stamp(
+            "members", Act.strike(silent.id), version: 3, approvedBy: [south])
+        try await south.stamp("studies", StudyContractCommand.decide(id, approves: false).bytes)
+        try await people.network.agree()
+        let rest = try await people.count(query)
+        #expect(result.notAsked == nil && rest.missing.isEmpty && rest.notAsked == ["South"])
     }
 }
