@@ -27,6 +27,7 @@ import Testing
             for reply in try await [first, again] {
                 #expect(reply.status == 503 && reply.shows("not-confirmed"), "\(reply.text)")
             }
+            try await network.restart(network[1])
             for person in [stage.officer, stage.clerk] {
                 #expect(try await person.get("/api/v1/claims").shows(#""unconfirmed":true"#))
             }
@@ -52,8 +53,9 @@ import Testing
                 patient: try await practice.enrolPatient("41", Stage.demographics),
                 officers: [officer])
             try await stage.insure()
-            let paid = try await stage.submit(Stage.claim(Stage.line("XRAY", "300"), visit: nil))
-            let denied = try await stage.submit(Stage.claim(Stage.line("SPA", "50"), visit: nil))
+            try await practice.put("Encounter", "visit", Stage.visit(of: "41"))
+            let paid = try await stage.submit(Stage.claim(Stage.line("XRAY", "300")))
+            let denied = try await stage.submit(Stage.claim(Stage.line("SPA", "50")))
             try await officer.step(paid.path + "/payment")
             if patientObjects {
                 var draft = ConsentDraft()

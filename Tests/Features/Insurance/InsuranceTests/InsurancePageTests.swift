@@ -201,7 +201,7 @@ extension TestPerson {
             try await network.stop(network[1])
             try await network.start(network[2])
             try await network.agree()
-            try await pharmacist.sees("/home", "Payment sent", "12.00 EUR billed")
+            try await pharmacist.wait("/home", for: "Payment sent", "12.00 EUR billed")
             try await pharmacist.sees(drug, "Amounts may be out of date")
             let document = try await pharmacist.get("/api/v1" + drug)
             #expect(document.text.contains(#""outdated":true"#))

@@ -12,7 +12,8 @@ import Testing
 @Suite(.features) struct DepartureTests {
     @Test func itsPrescriptionsEndAndOthersKeepWhatTheyHave() async throws {
         try await TestNetwork.with(["Hospital", "Practice"]) { net in
-            let (hospital, practice) = (net[0], net[1])
+            let hospital = net[0]
+            let practice = net[1]
             let pharmacist = try await hospital.enrol(.pharmacist)
             let stranger = try await hospital.enrolPatient("7")
             let stage = PrescriptionStage(

@@ -21,7 +21,8 @@ import Testing
     @Test func anOrdererWithTwoHistoriesGetsOnlyOneDispenseConfirmed() async throws {
         var random = SeededGenerator()
         let followers = [1, 2, 3].shuffled(using: &random)
-        let (favoured, misled) = (followers[0], followers[1])
+        let favoured = followers[0]
+        let misled = followers[1]
         try await PrescriptionStage.with(["North", "South", "West"]) { stage in
             let net = stage.net
             let token = try await stage.prescribe("rx")

@@ -221,7 +221,8 @@ import Vault
             #expect(try await pharmacist.dispense(tokens[0], "30", key: "k").status == 200)
             #expect(try await pharmacist.find("MedicationDispense").count == 1)
             try await net.stop(net[0])
-            #expect(try await pharmacist.dispense(tokens[0], "30", key: "k").shows("was dispensed"))
+            let repeated = try await pharmacist.dispense(tokens[0], "30", key: "k")
+            #expect(repeated.shows("was dispensed"), "\(repeated.text)")
         }
     }
 

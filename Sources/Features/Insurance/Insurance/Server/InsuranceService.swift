@@ -29,9 +29,7 @@ final class InsuranceService: Sendable {
     let proofs = Mutex<ProofMaker?>(nil)
     /// Each insurer's officers, as of a count of changes to people.
     let officers = Mutex<(changes: Int, byMember: [Identifier: [Identifier]])?>(nil)
-    /// The block of each claim's newest payment. Those before the start are not listed.
-    let paymentHeights = Mutex([Identifier: UInt64]())
-    let startHeight: UInt64
+    let paymentHeights = Mutex(PaymentFinality.Heights())
     let main: ChannelLedger
     /// The claims whose provider last said that the patient no longer permits the bill.
     let withdrawnBills: FeatureStore<Bool>
@@ -41,7 +39,6 @@ final class InsuranceService: Sendable {
 
     init(_ context: NodeContext) throws {
         main = context.ledgers.main
-        startHeight = main.engine.heads.height
         withdrawnBills = try FeatureStore(BillWithholder.declaration, context)
         access = context.access
         records = context.records

@@ -32,12 +32,10 @@ struct InsuranceWorker: InsurancePart, BlockObserver {
             }
             guard intent.contract == Contracts.Name.claims.rawValue else { continue }
             let command: WireInsuranceCommand = try Contracts.command(intent.command)
-            switch command.command {
-            case .erase:
+            try insurance.payments.note(command, at: height)
+            if case .erase = command.command {
                 services[Eraser.self].carryOutSoon(outcome.transaction.id)
                 if !command.erase.claims.isEmpty { insurance.jobs.add(.erase) }
-            case .pay: try insurance.payments.note(Identifier(command.id), at: height)
-            default: break
             }
             cases.formUnion([command.id, command.submit.replaces].compactMap { Identifier($0) })
         }

@@ -138,12 +138,7 @@ extension PrescriptionHandler {
                 (localized("Patient's phone"), recalledMs == nil ? nil : redeemed?.answer.phone),
             ])
             html.stockNotice(stock, isUncounted: isUncounted)
-            if !packs.isEmpty {
-                let names = [
-                    localized("Serial number"), "GTIN", localized("Lot"), localized("Expiry"),
-                ]
-                html.table(names, rows: packs)
-            }
+            if !packs.isEmpty { html.table(Self.packColumns, rows: packs) }
             html.element("div", [("class", "buttons")]) { html in
                 html.linkButton(localized("Scan another"), "/pharmacy", isPrimary: true)
                 guard mayUndo else { return }
@@ -163,6 +158,10 @@ extension PrescriptionHandler {
                 }
             }
         }
+    }
+
+    private static var packColumns: [String] {
+        [localized("Serial number"), "GTIN", localized("Lot"), localized("Expiry")]
     }
 
     private static func cells(_ pack: PackLabel, isRecalled: Bool) -> [Cell] {
