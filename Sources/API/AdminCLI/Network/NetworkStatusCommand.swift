@@ -8,8 +8,8 @@ struct NetworkStatusCommand: RouteCommand {
         "network status", "Show ordering health, and each node's lag, CPU, memory and storage.",
         discussion: """
             Nodes report their own figures every few seconds. A node is silent if the one you ask \
-            has had no report from it for ten seconds. It also tests its route to each node. CPU is \
-            in percent of one core.
+            has had no report from it for ten seconds. It also tests its route to each node. \
+            CPU is in percent of one core.
             """, examples: "", "--json")
 
     func call() throws -> PrintedCall { APICall.get("/api/v1/network/status").printing(Self.lines) }

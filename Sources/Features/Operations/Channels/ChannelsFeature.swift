@@ -23,8 +23,6 @@ package enum ChannelsFeature: NodeFeature, ContractProvider {
         context.services.add(
             AnchorWorker(proofs: proofs, retries: anchors), as: (any ChannelWorker).self)
         context.services.add(
-            ChannelPreflight(main: context.ledgers.main), as: (any IntentValidator).self)
-        context.services.add(
             try await ChannelRunner(context), as: (any BackgroundWorker).self,
             (any BlockObserver).self, (any ClosableService).self)
     }

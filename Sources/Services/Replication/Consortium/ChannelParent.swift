@@ -47,9 +47,8 @@ extension PeerNetwork {
         @Sendable func address() throws -> PeerAddress {
             try requireInService()
             let url = try parent.leaderURL()
-            guard !url.isEmpty else {
-                throw NodeError(
-                    .unavailable, "the ordering node has announced no --peer-listen address")
+            guard !url.isEmpty || routes.relay(to: leader) != nil else {
+                throw NodeError(.unavailable, "the ordering node is not connected to a relay")
             }
             return PeerAddress(url: url, node: leader, channel: channel)
         }
