@@ -176,7 +176,8 @@ struct FinalityHealth: Codable, Sendable {
             ? " A majority guards against failures, but not against a lying orderer." : ""
         let open = Counted.text(Int(clamping: blocksBehind), "block")
         summary =
-            "Finality needs \(required) of \(Counted.text(rule.validators.count, noun)) (\(words)). "
+            "Finality needs \(required) of \(Counted.text(rule.validators.count, noun)) "
+            + "(\(words)). "
             + (blocksBehind == 0 ? "All blocks are final." : "Not final yet: \(open).") + limit
     }
 }
