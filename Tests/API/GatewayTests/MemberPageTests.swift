@@ -1,3 +1,4 @@
+import CairnServer
 import Contracts
 import FeatureKit
 import Foundation
@@ -10,7 +11,7 @@ import Replication
 import Testing
 
 /// Inviting and admitting in the console. `Tests/Console/founding.py` walks the whole path.
-@Suite struct MemberPageTests {
+@Suite(InstalledFeatures(exactly: StandardFeatures.all)) struct MemberPageTests {
     private static func founded(_ body: (TestMember) async throws -> Void) async throws {
         try await TestNetwork.with(["Founder"], configure: { $0.founding.kind = .unspecified }) {
             try await body($0[0])
@@ -26,7 +27,8 @@ import Testing
 
     @Test func aFounderGetsTheRightsAndRoleOfTheKindThatItStates() async throws {
         try await Self.founded { founder in
-            let (node, administrator) = (founder.node, founder.administrator)
+            let node = founder.node
+            let administrator = founder.administrator
             #expect(try !CareProviders.include(founder.id, node.engine.state.overlay))
             let first = try await administrator.byOwnKey.page("/members/invite")
             #expect(first.contains("What kind of organisation is yours?"))
@@ -52,7 +54,8 @@ import Testing
     @Test func theNewestInvitationSettlesKindAndRoles() async throws {
         let folder = try TestFolder()
         try await Self.founded { founder in
-            let (node, administrator) = (founder.node, founder.administrator)
+            let node = founder.node
+            let administrator = founder.administrator
             let byToken = try await administrator.post("/members/invite", form: ["kind": "insurer"])
             #expect(byToken.status == 403)
             var joining = try Joining.begin(

@@ -25,11 +25,39 @@ extension GovernanceFeature: PageContributor {
         let people = try PeopleHandler(context)
         let votes = try VoteHandler(context)
         let sections = try await [
-            people.introduction(of: caller), votes.awaitedVotes(of: caller),
-            MemberHandler(context).applicants(caller),
-            people.awaitedKeys(caller), votes.ledgerSummary(caller),
+            people.introduction(of: caller), people.awaitedKeys(caller),
+            votes.ledgerSummary(caller),
         ].compactMap { $0 }
         return sections.isEmpty ? nil : { html in for section in sections { section(&html) } }
+    }
+}
+
+extension GovernanceFeature: HomeLayout {
+    /// Other members wait for a vote or an admission, so these come before the daily work.
+    package static func arrange(_ sections: [PageSection], _ context: RouteContext) async throws
+        -> [PageSection]
+    {
+        guard let caller = context.call.caller, caller.member == context.node.identity.member,
+            caller.roles.contains(where: voters.contains)
+        else { return sections }
+        let awaited = try await VoteHandler(context).openProposals(for: caller).filter(\.isAwaited)
+        let isAdministrator = caller.holds(.administrator)
+        let requests = isAdministrator ? try await MemberHandler(context).joinRequests() : []
+        let votes: PageSection = { html in
+            html.section("Votes", id: "votes") { html in
+                if awaited.isEmpty {
+                    html.paragraph("No proposal awaits your vote.", style: "quiet")
+                }
+                for proposal in awaited { proposal.write(to: &html) }
+            }
+        }
+        // A proposal's policy may also ask for an officer.
+        var all = awaited.isEmpty ? sections + (isAdministrator ? [votes] : []) : [votes] + sections
+        if !requests.isEmpty {
+            all.insert(
+                { $0.section("Asking to join", id: "join-requests", listing: requests) }, at: 0)
+        }
+        return all
     }
 }
 
@@ -62,30 +90,7 @@ extension PeopleHandler {
     }
 }
 
-extension MemberHandler {
-    fileprivate func applicants(_ caller: Caller) async throws -> PageSection? {
-        let requests = caller.holds(.administrator) ? try await joinRequests() : []
-        guard !requests.isEmpty else { return nil }
-        return { $0.section("Asking to join", id: "join-requests", listing: requests) }
-    }
-}
-
 extension VoteHandler {
-    /// A proposal's policy may also ask for an officer.
-    fileprivate func awaitedVotes(of caller: Caller) async throws -> PageSection? {
-        guard caller.roles.contains(where: GovernanceFeature.voters.contains) else { return nil }
-        let awaited = try await openProposals(for: caller).filter(\.isAwaited)
-        guard caller.holds(.administrator) || !awaited.isEmpty else { return nil }
-        return { html in
-            html.section("Votes", id: "votes") { html in
-                if awaited.isEmpty {
-                    html.paragraph("No proposal awaits your vote.", style: "quiet")
-                }
-                for proposal in awaited { proposal.write(to: &html) }
-            }
-        }
-    }
-
     fileprivate func ledgerSummary(_ caller: Caller) async throws -> PageSection? {
         guard caller.holds(.auditor) else { return nil }
         let height = try node.head().header.height

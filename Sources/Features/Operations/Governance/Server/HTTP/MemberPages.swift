@@ -51,15 +51,20 @@ struct MemberHandler: RouteHandler {
                 .text(try CareProviders.include(member.id, state) ? "Yes" : "No"),
             ]
         }
+        let canInvite = await handlers.configuration.peerURL() != nil
         let change = rows.count == 1 ? "/members/kind" : "/votes/new/kind"
         return await page(title: "Members") { html in
             html.element("p", [("class", "buttons")]) { html in
-                html.linkButton("Invite a member", "/members/invite", isPrimary: true)
+                if canInvite {
+                    html.linkButton("Invite a member", "/members/invite", isPrimary: true)
+                }
                 html.linkButton("Set a member's kind", change)
             }
             html.section(
                 "Asking to join", id: "requests", listing: requests,
-                empty: "An organisation that you invite appears here once it starts its node.")
+                empty: canInvite
+                    ? "An organisation that you invite appears here once it starts its node."
+                    : "Only a member whose node has --peer-listen can invite. You get a vote.")
             html.section("In the network", id: "members") {
                 $0.table(["Name", "Kind", "Care provider"], rows: rows)
             }
@@ -122,8 +127,8 @@ struct MemberHandler: RouteHandler {
                 html.styleSheet("people.css")
                 html.element(
                     "p",
-                    "Send their administrator this command, which is shown only now. It starts their "
-                        + "node. For real use, they add their options for HTTPS and a backup.")
+                    "Send their administrator this command, which is shown only now. It starts "
+                        + "their node. For real use, they add options for HTTPS and a backup.")
                 html.element(
                     "code", [("id", "invitation"), ("class", "copied"), ("dir", "ltr")],
                     "cairn serve --data ./data --member='\(quoted)' --join '\(link)'")
@@ -159,7 +164,7 @@ struct MemberHandler: RouteHandler {
                 "code", [("id", "fingerprint"), ("class", "copied")],
                 "\(request.authorityFingerprint)")
             html.element("div", [("class", "buttons")]) {
-                $0.postButton("Decline the request", action: call.path + "/decline")
+                $0.postButton("It differs: decline", action: call.path + "/decline")
             }
         }
         return try await answer(form: form) { _ in
