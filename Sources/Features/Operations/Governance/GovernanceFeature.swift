@@ -7,7 +7,7 @@ package enum GovernanceFeature: NodeFeature {
     package static let extensionPoints: [Any.Type] = [
         (any EndpointProvider.Type).self, (any NodeFeature.Type).self,
         (any PageContributor.Type).self, (any StoreOwner.Type).self,
-        (any PeerEndpointProvider.Type).self,
+        (any PeerEndpointProvider.Type).self, (any HomeLayout.Type).self,
     ]
 
     package static func open(_ context: NodeContext) throws {

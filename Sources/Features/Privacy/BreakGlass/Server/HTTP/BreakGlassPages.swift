@@ -6,8 +6,8 @@ extension BreakGlassFeature: PageContributor {
         "opened.js": Asset.File(PackageResources.opened_js, Asset.script),
     ]
 
-    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
-        caller.roles.contains(where: overseers.contains)
+    package static func navigation(for caller: Caller, _ handlers: Handlers) throws -> [PageLink] {
+        try reviews(caller, handlers.node)
             ? [PageLink("Break-glass", "/emergencies", .privacy)] : []
     }
 
@@ -16,9 +16,16 @@ extension BreakGlassFeature: PageContributor {
     {
         guard case .home = slot, let caller = call.caller,
             caller.member == handlers.node.identity.member,
-            caller.roles.contains(where: overseers.contains)
+            try reviews(caller, handlers.node)
         else { return nil }
         return try await ReviewHandler(RouteContext(handlers, call)).awaitedReviews()
+    }
+
+    /// Whether reviews are part of the caller's work. An insurer or manufacturer keeps no charts.
+    private static func reviews(_ caller: Caller, _ node: CairnNode) throws -> Bool {
+        let kind = try node.records.state.overlay.kind(of: node.identity.member)
+        return caller.roles.contains(where: overseers.contains) && kind != .insurer
+            && kind != .manufacturer
     }
 
     package static func section(_ slot: PageSlot, for caller: Caller?, _ handlers: Handlers) throws
