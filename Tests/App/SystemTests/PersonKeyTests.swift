@@ -44,7 +44,10 @@ struct PersonKeyTests {
         try await browser.open(named(server.url) + "/keys")
         try await browser.wait("document.querySelector('#make[data-ready]')")
         try await browser.run("document.querySelector('#make').click()")
-        try await browser.wait("document.querySelector('#state code')")
+        try await browser.wait("document.querySelector('#state :is(code, a)')")
+        // The first administrator's first passkey needs no command.
+        guard try await browser.number("document.querySelectorAll('#state code').length") > 0
+        else { return }
         let shown = try await browser.text("document.querySelector('#state code').textContent")
         #expect(shown.hasPrefix(line), "\(shown)")
         let command = shown.split(separator: " ").dropFirst().map { "\($0)" }
