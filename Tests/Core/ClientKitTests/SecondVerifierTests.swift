@@ -81,6 +81,8 @@ struct SecondVerifierTests {
 
     @Test func orderingAndQuorumAreJudgedAlike() throws { try agree(try ConsensusVectors.all()) }
 
+    @Test func validatorsAreJudgedAlike() throws { try agree(try ValidatorVectors.all()) }
+
     /// The files of Tests/Vectors/proofs, for whoever writes a third verifier.
     @Test func keptVectorsHaveTheirVerdicts() throws {
         if KeptVectors.areAskedFor { try KeptVectors.write() }

@@ -65,7 +65,8 @@ import Testing
                 quorum: Bool.random(using: &random) ? .majority : .twoThirds)
         }
         for _ in 0..<200 {
-            let (one, other) = (draw(), draw())
+            let one = draw()
+            let other = draw()
             let holds = (0..<128).allSatisfy { (bits: Int) in
                 let signers = members.indices.filter { bits >> $0 & 1 == 1 }.map { members[$0] }
                 return one.validators.count(where: signers.contains) < one.required

@@ -18,9 +18,22 @@ import Testing
         return try #require(await member.node.finality.wait(covering: leaf, atMostMs: 60_000))
     }
 
+    private func vote(_ command: [UInt8], by voters: [TestMember]) async throws {
+        try await voters[0].administrator.stamp(
+            "members", command, version: 7, approvedBy: voters.dropFirst().map(\.administrator))
+    }
+
+    private func expectUnconfirmed(_ command: [UInt8], by voters: [TestMember]) async {
+        let refused = await #expect(throws: SharingParty.Refused.self) {
+            try await vote(command, by: voters)
+        }
+        #expect(refused?.reason.contains("not-confirmed") == true)
+    }
+
     @Test func onlyValidatorsCosignAndTheFormerOnesConfirmAChange() async throws {
         try await TestNetwork.with(Self.names) { network in
-            let (founder, surgery) = (network[0], network[5])
+            let founder = network[0]
+            let surgery = network[5]
             let ids = network.members.map(\.id)
             try await surgery.put("Patient", "1")
             let signers = try await final(at: surgery).signatures.map(\.name).joined()
@@ -30,9 +43,7 @@ import Testing
             // Four of six name themselves, while half of the validators are away.
             for away in network.members[2...3] { try await network.stop(away) }
             let named = [0, 1, 4, 5].map { network[$0] }
-            try await founder.administrator.stamp(
-                "members", Act.nameValidators(named.map(\.id)), version: 7,
-                approvedBy: named.dropFirst().map(\.administrator))
+            await expectUnconfirmed(Act.nameValidators(named.map(\.id)), by: named)
             let change = founder.node.engine.head.tip
             try await founder.put("Patient", "2")
             try await network.eventually("the new validators have cosigned the change") {
@@ -56,11 +67,9 @@ import Testing
     @Test func removingVanishedValidatorsRestoresFinality() async throws {
         try await TestNetwork.with(Self.names) { network in
             for away in network.members[2...3] { try await network.stop(away) }
-            for away in network.members[2...3] {
-                try await network[0].administrator.stamp(
-                    "members", Act.strike(away.id), version: 7,
-                    approvedBy: [1, 4, 5].map { network[$0].administrator })
-            }
+            let voters = [0, 1, 4, 5].map { network[$0] }
+            await expectUnconfirmed(Act.strike(network[2].id), by: voters)
+            try await vote(Act.strike(network[3].id), by: voters)
             try await network[5].put("Patient", "1")
             try await final(at: network[5])
         }

@@ -101,8 +101,8 @@ struct NetworkQuorumCommand: AsyncParsableCommand {
         "Set the finality quorum of two or three members, by majority decision.",
         discussion: """
             With two-thirds, all of them must cosign a block to make it final, so that a lying \
-            orderer cannot make two histories final. From four members on, the quorum is always two \
-            thirds of the validators; see `cairn network validators`.
+            orderer cannot make two histories final. From four members on, the quorum is always \
+            two thirds of the validators; see `cairn network validators`.
             """, examples: "two-thirds")
 
     @Argument(

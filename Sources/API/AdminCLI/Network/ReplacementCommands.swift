@@ -11,9 +11,9 @@ struct OrderingReplaceCommand: AsyncParsableCommand {
         "Propose that your node, or etcd, replaces an ordering node that has vanished.",
         discussion: """
             Your node must listen for peers. It first collects the blocks that the other nodes \
-            have, and takes over after the newest, once administrators of a majority of the members \
-            have run `cairn network ordering approve`. The proposal lapses if the ordering node \
-            returns first. Blocks that only the vanished node has are lost; none of them was final.
+            have, and takes over after the newest, once administrators of a majority of the \
+            members have run `cairn network ordering approve`. The proposal lapses if the ordering \
+            node returns first. Blocks that only absent nodes have are lost; none of them was final.
             """, examples: "", "--endpoints https://a:2379,https://b:2379")
 
     @Option(
@@ -58,7 +58,7 @@ struct OrderingReplaceCommand: AsyncParsableCommand {
                 channel: Execution.main, wallet: wallet,
                 nowMs: await client.stampClock(Execution.main)(), nonce: Fresh.identifier())
             let after = try await client.replaceOrderer(intent.bytes, stamps: [], wallet: wallet)
-            output.tell(replacement: intent.bytes, after)
+            try await output.tell(replacement: intent.bytes, after, client)
         }
     }
 }
@@ -102,7 +102,7 @@ struct OrderingApproveCommand: AsyncParsableCommand {
             if !endpoints.isEmpty { try await check.run(endpoints, client) }
             let after = try await client.replaceOrderer(
                 transaction.intentBytes, stamps: transaction.stamps, wallet: wallet)
-            output.tell(replacement: transaction.intentBytes, after)
+            try await output.tell(replacement: transaction.intentBytes, after, client)
         }
     }
 
@@ -143,18 +143,26 @@ extension OrdererOutageStatus.Proposal {
 
 extension OutputOptions {
     /// Says how far the replacement with that intent has come.
-    fileprivate func tell(replacement intent: [UInt8], _ outage: OrdererOutageStatus) {
+    fileprivate func tell(
+        replacement intent: [UInt8], _ outage: OrdererOutageStatus, _ client: CairnHTTPClient
+    ) async throws {
         let id = Intent.id(of: intent)
         guard let open = outage.proposals.first(where: { $0.transaction.id == id }) else {
+            let height = try OrdererReplacement.command(Intent(bytes: intent))?.height ?? .max
+            guard try await client.ordering(channel: Execution.main).since > height else {
+                throw CommandFailure(
+                    .refused, "proposal-closed", "proposal \(id) has lapsed",
+                    hint: "the ordering node has returned, or another node had later blocks; in "
+                        + "that case, run `cairn network ordering replace` again")
+            }
             return tell(
-                "proposal \(id) is closed; `cairn network ordering` shows what orders now",
-                [("proposal", "\(id)"), ("standing", "closed")])
+                "proposal \(id): carried-out", [("proposal", "\(id)"), ("standing", "carried-out")])
         }
         let url = OrdererReplacement.command(open.transaction.intent)?.url ?? ""
         tell(
             lines: [
                 "proposal: \(open.words)",
-                "other members' administrators run: cairn network ordering approve \(id) --at \(url)",
-            ], [("proposal", "\(id)"), ("standing", "pending")])
+                "other administrators run: cairn network ordering approve \(id) --at \(url)",
+            ], [("proposal", "\(id)"), ("standing", "waiting")])
     }
 }

@@ -47,7 +47,10 @@ package struct OrdererOutageStatus: Sendable {
             let height = root["height"]?.numberText.flatMap({ UInt64($0) }),
             let block = root["block"]?.string.flatMap(Digest.init(hex:))
         else { throw malformed }
-        (self.isOutage, self.node, self.height, self.block) = (isOutage, node, height, block)
+        self.isOutage = isOutage
+        self.node = node
+        self.height = height
+        self.block = block
         url = root["url"]?.string
         proposals = try (root["proposals"]?.elements.map { $0 } ?? []).map { proposal in
             guard let bytes = proposal["transaction"]?.string.flatMap({ Base64.decode($0) }) else {

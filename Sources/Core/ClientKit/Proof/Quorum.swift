@@ -29,7 +29,8 @@ enum Quorum {
         }
         let noun = validators.count == members.count ? "members" : "validators"
         let count = "\(times.count) of \(validators.count) \(noun)"
-        let (quorum, required) = (rule.quorum, rule.required)
+        let quorum = rule.quorum
+        let required = rule.required
         guard let seconds = seconds(times, required: required) else {
             throw ProofRefusal(
                 .quorumMissing, "\(count) cosigned; the \(quorum.name) quorum is \(required)")

@@ -50,7 +50,7 @@ final class CosignatureExchange: Sendable {
             var known = Set<Identifier>()
             while true {
                 let seen = engine.reconfigurations.height
-                for node in peers.nodes() where known.insert(node).inserted {
+                for node in peers.nodesToAsk() where known.insert(node).inserted {
                     group.addTask { try await self.run(with: node) }
                 }
                 try await engine.reconfigurations.wait(above: seen)
@@ -199,5 +199,17 @@ final class CosignatureExchange: Sendable {
             try forks.note(node, agrees: false)
             throw refusal
         }
+    }
+}
+
+extension PeerNetwork {
+    /// The nodes to ask for heads and cosignatures. A validator without an address calls the other
+    /// validators by itself, but nobody else, so other members reach it through a relay.
+    func nodesToAsk() -> [Identifier] {
+        let validators = FailureLog.attempt("reading the validators") {
+            try Validators.rule(engine.state.overlay).validators
+        }
+        return validators?.contains(engine.keys.identity.member) == false
+            ? reachableNodes() : nodes()
     }
 }

@@ -62,7 +62,8 @@ struct PeerCatchUp: Sendable {
 
     /// The newest header of each peer that answers, the highest first.
     func survey(_ dialer: PeerDialer) async -> [(PeerAddress, Header)] {
-        let addresses = peers.nodes().compactMap(peers.address) + [peers.contact].compactMap { $0 }
+        let addresses =
+            peers.nodesToAsk().compactMap(peers.address) + [peers.contact].compactMap { $0 }
         return await withTaskGroup(of: (PeerAddress, Header)?.self) { group in
             for address in addresses {
                 group.addTask {

@@ -212,7 +212,8 @@ package final class OrdererOutage: Sendable {
     private func take(blocks bytes: [UInt8]) async throws {
         var frames = FrameReader(bytesMax: BlockMessage.bytesMax)
         for message in try frames.add(bytes).map({ try BlockMessage(bytes: $0) }) {
-            let (head, tip) = (message.head, engine.head.tip)
+            let head = message.head
+            let tip = engine.head.tip
             guard head.header.height > tip.height else { continue }
             guard isOngoing, head.node == engine.leader || head.node == engine.node,
                 let signer = try Leader.find(

@@ -30,7 +30,8 @@ final class SuccessorOrdering: Sendable {
 
     /// Orders until it is cancelled, the engine ends, or etcd takes over.
     func run() async throws {
-        let (engine, queue) = (source.engine, source.queue)
+        let engine = source.engine
+        let queue = source.queue
         // After a restore, the other members first return the blocks that this node has lost.
         while engine.held != nil { try await Task.sleep(for: Self.heldPause) }
         try await source.waitUntilApplied(queue.status.nextHeight - 1)

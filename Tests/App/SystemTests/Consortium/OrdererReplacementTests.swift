@@ -26,7 +26,8 @@ struct OrdererReplacementTests {
 
     @Test func aMemberTakesOverWithEveryFinalWriteAndTheFounderFollows() async throws {
         let network = try await EtcdNetwork(members: 4, etcdCount: 1, onEtcd: false)
-        let (founder, clinic) = (network.members[0], network.members[1])
+        let founder = network.members[0]
+        let clinic = network.members[1]
         let survivors = Array(network.members.dropFirst())
         let early = try await clinic.run(["network", "ordering", "replace"])
         #expect(early.exit != 0 && early.stderr.contains("not waiting"), "\(early)")
