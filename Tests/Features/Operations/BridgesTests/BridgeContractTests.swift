@@ -65,6 +65,24 @@ final class BridgeContractTests {
         #expect(ended.sorted() == received.map { "acknowledged(\($0))" }.sorted() + late)
     }
 
+    @Test func onlyValidatorsProveButAllMembersAreKnown() throws {
+        try home.setMembers([0, 1, 2, 3, 4, 5])
+        try home.seat([0, 1, 2, 3])
+        // A release without validators could not read the other members.
+        #expect(try abroad.take(home.proof(for: abroad)) == .proofInvalid)
+        try abroad.seat()
+        #expect(try abroad.take(home.proof(for: abroad)) == nil)
+        let bridge = try #require(try abroad.state.bridge(home.id))
+        #expect(bridge.members.count == 6 && bridge.checkpointKeys.count == 4)
+        #expect(bridge.members.allSatisfy { bridge.key(of: $0.id) != nil })
+
+        let message = [StateKey.bridgeMessage(try send(1))]
+        let outvoted = try home.proof(message, for: abroad, signers: [2, 3, 4, 5])
+        #expect(try abroad.take(outvoted) == .proofInvalid)
+        #expect(try abroad.take(home.proof(message, for: abroad, signers: [1, 2, 3])) == nil)
+        #expect(try abroad.log == ["[1]"])
+    }
+
     @Test func noAlteredProofHasAnEffect() throws {
         let proof = try home.proof([.bridgeMessage(send(1))], for: abroad, signers: [0, 1])
         let bytes = Wire.encode(proof)

@@ -83,6 +83,19 @@ struct BridgedState {
         for bridge in try state.bridges() { try run(.publish(bridge.network)) }
     }
 
+    /// Activates validators, and names these if there are any.
+    mutating func seat(_ numbers: [UInt8] = []) throws {
+        var table = try ContractVersions.table(state)
+        var row = WireActiveContract()
+        row.name = "members"
+        row.newest = Validators.membersVersion
+        table.contracts.append(row)
+        state.set(.contracts, table)
+        guard !numbers.isEmpty else { return }
+        try Validators.record(named: numbers.map(member), at: 1, &state)
+        try setMembers(members)
+    }
+
     /// Replaces a member's key, and returns the command that tells another network.
     mutating func rotate(_ number: UInt8) throws -> WireBridgesCommand.OneOf_Command {
         let next = SigningKey.ed25519(.init())
