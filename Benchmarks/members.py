@@ -14,7 +14,6 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -52,25 +51,24 @@ def peer_options(number: int) -> list[str]:
         return ["--peer-listen", f"127.0.0.1:{free.getsockname()[1]}"]
 
 
+def admit(nodes: list[Cairn]) -> None:
+    while not (requests := command(nodes[0], "network", "requests")):
+        time.sleep(0.1)
+    proposal = command(nodes[0], "network", "admit", requests[0]["member"], "--yes").get("proposal")
+    for voter in nodes[1:len(nodes) // 2 + 1]:
+        while not any(one["id"] == proposal for one in command(voter, "network", "proposals")):
+            time.sleep(0.1)
+        command(voter, "network", "approve", proposal)
+
+
 @contextmanager
 def joined(nodes: list[Cairn]) -> Iterator[Cairn]:
     """Runs a further member, which the founder invites and a majority admits."""
     founder, number = nodes[0], len(nodes)
     link = command(founder, "network", "invite", "--kind", "practice")["link"]
-    with ExitStack() as stack, ThreadPoolExecutor() as pool:
-        starting = pool.submit(stack.enter_context, cairn(
-            founder.program, founder.data.parent / str(number), "--member", f"Member {number}",
-            "--join", link, *peer_options(number)))
-        while not (requests := command(founder, "network", "requests")):
-            if starting.done():
-                starting.result()
-            time.sleep(0.1)
-        proposal = command(founder, "network", "admit", requests[0]["member"], "--yes").get("proposal")
-        for voter in nodes[1:number // 2 + 1]:
-            while not any(one["id"] == proposal for one in command(voter, "network", "proposals")):
-                time.sleep(0.1)
-            command(voter, "network", "approve", proposal)
-        yield starting.result()
+    with cairn(founder.program, founder.data.parent / str(number), "--member", f"Member {number}",
+               "--join", link, *peer_options(number), meanwhile=lambda: admit(nodes)) as node:
+        yield node
 
 
 def median_ms(node: Cairn, query: str) -> float:

@@ -10,7 +10,7 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -97,12 +97,14 @@ class Cairn:
 
 
 @contextmanager
-def cairn(program: str, data: Path, *options: str, under: Sequence[object] = ()) -> Iterator[Cairn]:
-    """Runs a node, optionally under a command such as valgrind."""
+def cairn(program: str, data: Path, *options: str, under: Sequence[object] = (),
+          meanwhile: Callable[[], None] = lambda: None) -> Iterator[Cairn]:
+    """Runs a node, optionally under a command such as valgrind. `meanwhile` runs as it starts."""
     command = [*under, program, "serve", "--data", data, "--listen", "127.0.0.1:0", *options]
     node = subprocess.Popen(list(map(str, command)),
                             stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
     try:
+        meanwhile()
         ready = next((line for line in node.stdout or [] if line.startswith("ready ")), None)
         if not ready:
             sys.exit(f"the node did not start; see {data}/log")

@@ -23,8 +23,22 @@ package enum Proposals {
             try state.value(.proposals(of: member), as: WireMemberProposals.self)
             ?? WireMemberProposals()
         let live = kept.places.filter { $0.deadlineMs >= fromMs }
-        let own = live.count { Identifier($0.proposer) == person }
-        guard live.count < perMemberMax, own < perPersonMax else { throw Refusal(.proposalsFull) }
+        var own = live.filter { Identifier($0.proposer) == person }
+        // From `members` 7 on, one that was carried out no longer counts against its proposer, who
+        // may well admit more members than that in a week.
+        let members = Contracts.Name.members.rawValue
+        if own.count >= perPersonMax,
+            try ContractVersions.isActive(members, MemberKind.membersVersion, state)
+        {
+            own = try own.filter { place in
+                try Digest(place.intent).flatMap {
+                    try state.value(.proposal($0), as: WireProposalState.self)
+                }?.standing != .run
+            }
+        }
+        guard live.count < perMemberMax, own.count < perPersonMax else {
+            throw Refusal(.proposalsFull)
+        }
         var place = WireProposalPlace()
         place.deadlineMs = deadlineMs
         place.intent = id.bytes.field

@@ -30,6 +30,19 @@ import Testing
         return try stage.submit(stage.transaction(intent, stamps: stamps))
     }
 
+    /// The founder of a large network proposes every admission.
+    @Test func aProposalThatWasCarriedOutFreesItsProposersQuota() throws {
+        let home = stage.home
+        var open = [Intent]()
+        for _ in 0..<16 { open.append(try stage.pending()) }
+        let intent = stage.waiting(
+            PeopleCommands.grant("auditor", to: home.doctor.id), by: home.administrator)
+        let further = try stage.propose(intent, .person(home.nurse.id), by: home.administrator)
+        #expect(try stage.submit(further) == .proposalsFull)
+        try stage.accept(stage.approve(open[0], by: home.doctor))
+        try stage.accept(stage.propose(intent, .person(home.nurse.id), by: home.administrator))
+    }
+
     private func admission(_ house: House, as kind: String) throws -> [UInt8] {
         var command = try stage.admit(house)
         command.admit.member.kind = kind
