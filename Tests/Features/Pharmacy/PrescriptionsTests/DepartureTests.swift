@@ -1,4 +1,5 @@
 import ClientKit
+import Contracts
 import FHIR
 import FeatureKit
 import LedgerCore
@@ -64,6 +65,19 @@ import Testing
             let undone = try await pharmacist.ask("undo", ["dispense": dispense])
             #expect(undone.status == 200 && undone.shows(left), "\(undone.text)")
             #expect(try await pharmacist.get("/fhir/\(dispense)").shows("entered-in-error"))
+        }
+    }
+
+    @Test func aNodeThatWasOffLearnsOfItsRemoval() async throws {
+        try await TestNetwork.with(["Hospital", "Pharmacy", "Practice"]) { net in
+            try await net.stop(net[2])
+            try await net[0].administrator.stamp(
+                "members", Act.strike(net[2].id), version: 3, approvedBy: [net[1].administrator])
+            let removal = try #require(try net[0].node.engine.state.member(net[2].id)).until
+            try await net[0].put("Patient", "later")
+            try await net[2].start()
+            try await net[2].administrator.wait("/readyz", for: "Practice has left the network")
+            #expect(net[2].node.engine.head.tip.height == removal)
         }
     }
 }

@@ -130,10 +130,10 @@ final class Pharmacy: Sendable {
             key: key.map { "\(pharmacist.person)/\($0)" } ?? "\(Identifier(using: &random))")
         return try await working(on: id) {
             var redeemed: Redeemed
-            do { redeemed = try await redeem(token, as: pharmacist, for: id) } catch let error
-                as NodeError
-                where [.unavailable, .memberLeft].contains(error.code)
-            {
+            do {
+                try await records.outbox?.requireSent()
+                redeemed = try await redeem(token, as: pharmacist, for: id)
+            } catch let error as NodeError where [.unavailable, .memberLeft].contains(error.code) {
                 guard try ledger.fill(id) != nil else { throw error }
                 try await ledger.settle(id)
                 throw NodeError(

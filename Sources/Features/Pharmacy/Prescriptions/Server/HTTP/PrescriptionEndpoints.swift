@@ -44,7 +44,7 @@ extension PrescriptionsFeature: EndpointProvider {
         Endpoint(
             PrescriptionAPI.dispense, name: "dispensePrescription", permission: pharmacists,
             traits: .onRecords, documentation: dispensing
-        ) { try await PrescriptionHandler($0).dispense() }.needingNetwork,
+        ) { try await PrescriptionHandler($0).dispense() },
         Endpoint(
             PrescriptionAPI.undo, name: "undoDispense", permission: pharmacists, traits: .onRecords,
             documentation: .json(

@@ -89,11 +89,13 @@ extension PrescriptionHandler {
     }
 
     func dispense() async throws -> Response {
+        let key = call.header(.idempotencyKey)
+        // A site that is offline still tells a repeated request what became of it.
+        if key == nil { try await node.outbox.requireSent() }
         let request = try await body(PrescriptionAPI.Dispense.self)
         guard let quantity = Amount(text: request.quantity.text) else {
             throw NodeError(.badRequest, "the quantity must be \(Amount.rule)")
         }
-        let key = call.header(.idempotencyKey)
         guard (1...ReservationKeys.idempotencyKeyBytesMax).contains(key?.utf8.count ?? 1) else {
             throw NodeError(.badRequest, "Idempotency-Key must have 1 to 255 characters")
         }
